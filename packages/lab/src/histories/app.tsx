@@ -20,8 +20,8 @@ export function App({ judge }: { readonly judge: Judge }): JSX.Element {
             somebody of the past.
           </p>
           <p>
-            Drop a file here: <code>history.edn</code>, <code>history.txt</code> or <code>jepsen.log</code>, of a
-            register or of keys and their values. It does not leave your machine.
+            Drop a file here: <code>history.edn</code>, <code>history.json</code>, <code>history.txt</code> or{' '}
+            <code>jepsen.log</code>, of a register or of keys and their values. It does not leave your machine.
           </p>
           <p class="ways">
             <label class="button">

@@ -46,7 +46,7 @@ export function judge(text: string, onProgress: (progress: Progress) => void = (
 }
 
 function read(text: string): Readable {
-  const looksLikeKeys = /:(?:get|put|append)\b/.test(text.slice(0, 100_000));
+  const looksLikeKeys = /[:"](?:get|put|append)\b/.test(text.slice(0, 100_000));
   const [likely, other] = looksLikeKeys ? [readKeys, readRegister] : [readRegister, readKeys];
   try {
     return likely(text);

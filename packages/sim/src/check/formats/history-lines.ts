@@ -1,5 +1,6 @@
 import { type Edn, type EdnMap, EdnReader, isMap, Keyword, Symbolic } from './edn.ts';
 import { HistoryFormatError } from './history-format-error.ts';
+import { isJsonHistory, jsonMaps } from './json-maps.ts';
 import { messageOf } from './log-line.ts';
 
 const TYPES = ['invoke', 'ok', 'fail', 'info'] as const;
@@ -26,15 +27,29 @@ export interface HistoryLine {
 /**
  * Reads an operation log in any form that Jepsen and Knossos write:
  * - EDN maps (`history.edn`), each on its own or all in one vector: `{:process 0, :type :invoke, :f :put, :key "0", :value "x"}`;
+ * - the same as JSON: `{"process": 0, "type": "invoke", "f": "put", "key": "0", "value": "x"}`;
  * - lines of `history.txt`: `0  :invoke  :cas  [1 2]`;
- * - the same within a log (`jepsen.log`, the console), whose other lines are passed over.
+ * - these within a log (`jepsen.log`, the console), whose other lines are passed over.
  *
  * Throws `HistoryFormatError`.
  */
 export function readHistoryLines(text: string): readonly HistoryLine[] {
   const content = text.startsWith('\uFEFF') ? text.slice(1) : text;
+  if (isJsonHistory(content)) return fromJson(content);
   return /^(?:\s|;.*)*(?:[[(#]|\{(?!\s*"))/.test(content) ? fromEdn(content) : fromLog(content);
 }
+
+function fromJson(text: string): readonly HistoryLine[] {
+  const lines: HistoryLine[] = [];
+  for (const { line, map } of jsonMaps(text)) {
+    const parsed = fromMap(map, line, placeAfter(lines.at(-1), line));
+    if (parsed !== undefined) lines.push(parsed);
+  }
+  return lines;
+}
+
+const placeAfter = (last: HistoryLine | undefined, line: number): number =>
+  last?.line === line ? (last.at ?? line) + SAME_LINE : line;
 
 function fromEdn(text: string): readonly HistoryLine[] {
   const lines: HistoryLine[] = [];
@@ -48,8 +63,7 @@ function fromEdn(text: string): readonly HistoryLine[] {
     const last = lines.at(-1);
     if (closing === undefined && last !== undefined && line === before) throw new HistoryFormatError(line, ONE_MAP);
     const map = mapAt(reader, text, position, line);
-    const at = last?.line === line ? (last.at ?? line) + SAME_LINE : line;
-    const parsed = fromMap(map, line, at);
+    const parsed = fromMap(map, line, placeAfter(last, line));
     if (parsed !== undefined) lines.push(parsed);
   }
   return lines;

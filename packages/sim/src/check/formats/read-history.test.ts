@@ -259,3 +259,34 @@ describe('a history that cannot be read is refused with the line and what was ex
     expect(() => kv('{:process 0, :type :invoke, :f :get, :value nil}')).toThrow(':get needs a string as :key');
   });
 });
+
+describe('operations as JSON objects', () => {
+  const objects = [
+    { process: 0, type: 'invoke', f: 'write', value: '}"{' },
+    { process: 'nemesis', type: 'info', f: 'kill', value: { n1: true } },
+    { process: 0, type: 'fail', f: 'write', value: 'timed-out' },
+    { process: 1, type: 'invoke', f: 'read', value: null },
+    { process: 1, type: 'ok', f: 'read', value: '}"{' },
+  ];
+  const lines = objects.map((object) => JSON.stringify(object)).join('\n');
+
+  test.each([
+    ['one a line', lines],
+    ['an array on one line', JSON.stringify(objects)],
+    ['an array over many', JSON.stringify(objects, undefined, 2)],
+  ])('%s', (_, text) => {
+    const { operations, annotations } = register(text);
+    expect(operations.map(({ input, output }) => [input, output])).toEqual([
+      [{ kind: 'write', value: '}"{' }, undefined],
+      [{ kind: 'read' }, { kind: 'read', value: '}"{' }],
+    ]);
+    expect(operations[1]!.call).toBeLessThan(operations[1]!.return);
+    expect(annotations).toMatchObject([{ lane: 'nemesis', text: 'kill (info)' }]);
+  });
+
+  test('what cannot be read is named by its line', () => {
+    expect(() => register(lines.slice(0, -1))).toThrow(expect.objectContaining({ line: 5 }));
+    expect(() => register(lines.replace('null', 'nil'))).toThrow(expect.objectContaining({ line: 4 }));
+    expect(() => register(`${lines}\nend`)).toThrow(expect.objectContaining({ line: 6 }));
+  });
+});
