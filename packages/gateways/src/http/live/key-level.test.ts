@@ -63,3 +63,8 @@ test('what lies in folders is not read', async () => {
   );
   expect(keys.looked).toBeLessThan(500);
 });
+
+test('a page that begins before its level has no keys of others', async () => {
+  const keys = new Keys(['a', 'a/1', 'b/1']);
+  for (const from of ['', 'a']) expect((await level(keys, 'b/', 100, bytes(from))).rows.map(shown)).toEqual(['b/1']);
+});

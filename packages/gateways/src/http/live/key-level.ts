@@ -44,7 +44,9 @@ export async function readKeyLevel(core: Pick<Core, 'range'>, request: KeyLevelR
     const { count } = await read({ key: prefix, rangeEnd: prefixEnd(prefix), countOnly: true });
     return { kind: 'folder', prefix, count };
   };
-  let from: Uint8Array | undefined = request.from ?? startOf(under);
+  const first = startOf(under);
+  let from: Uint8Array | undefined =
+    request.from === undefined || Buffer.compare(request.from, first) < 0 ? first : request.from;
   while (from !== undefined && rows.length < rowsMax) {
     const limit = Math.min(READ_MAX, rowsMax - rows.length);
     const { kvs, more } = await read({ key: from, rangeEnd, limit, keysOnly: true });

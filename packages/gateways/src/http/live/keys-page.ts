@@ -1,5 +1,6 @@
 import type { Core } from '@quorate/cluster/core';
 import { readKeyLevel } from './key-level.ts';
+import { shownLeaseId } from './leases-page.ts';
 
 const ROWS = 100;
 const ROWS_MAX = 1000;
@@ -26,7 +27,9 @@ export async function keysPage(core: Pick<Core, 'range'>, query: KeysQuery): Pro
     count: level.count,
     next: level.next === undefined ? null : text(level.next),
     rows: level.rows.map((row) =>
-      row.kind === 'key' ? { ...row, key: text(row.key) } : { ...row, prefix: text(row.prefix) },
+      row.kind === 'key'
+        ? { ...row, key: text(row.key), lease: shownLeaseId(row.lease) }
+        : { ...row, prefix: text(row.prefix) },
     ),
   };
 }

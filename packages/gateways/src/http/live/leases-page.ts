@@ -1,4 +1,4 @@
-import { type Core, exactLeaseId, type LeaseStatus } from '@quorate/cluster/core';
+import { type Core, CoreError, exactLeaseId, type LeaseStatus } from '@quorate/cluster/core';
 
 /** Each costs a question to the leader. */
 const ASKED_MAX = 500;
@@ -8,7 +8,8 @@ const KEYS_MAX = 20;
 /** What `/leases` answers: those that end next come first. Where there are more than 500, only so many are looked at, and `count` says how many there are. */
 export async function leasesPage(core: Pick<Core, 'leases' | 'leaseStatus'>): Promise<unknown> {
   const ids = await core.leases();
-  const asked = await Promise.all(ids.slice(0, ASKED_MAX).map((id) => core.leaseStatus(id, { keys: true })));
+  const ask = (id: number) => core.leaseStatus(id, { keys: true }).catch(unlessForbidden);
+  const asked = (await Promise.all(ids.slice(0, ASKED_MAX).map(ask))).flat();
   return {
     count: ids.length,
     leases: asked
@@ -19,13 +20,22 @@ export async function leasesPage(core: Pick<Core, 'leases' | 'leaseStatus'>): Pr
   };
 }
 
+/** A lease with keys that the user may not read is left out: it does not keep him from seeing his own. */
+function unlessForbidden(error: unknown): LeaseStatus[] {
+  if (error instanceof CoreError && error.code === 'permission-denied') return [];
+  throw error;
+}
+
+/** JSON's readers have no numbers for long ones: those are texts. */
+export function shownLeaseId(id: number): number | string {
+  const exact = exactLeaseId(id);
+  return exact > Number.MAX_SAFE_INTEGER ? String(exact) : id;
+}
+
 function shown({ id, remainingSeconds, grantedSeconds, keys }: LeaseStatus): object {
   const some = keys.slice(0, KEYS_MAX).map((key) => Buffer.from(key).toString('base64url'));
-  // JSON's readers have no numbers for long ones.
-  const exact = exactLeaseId(id);
-  const shownId = exact > Number.MAX_SAFE_INTEGER ? String(exact) : id;
   return {
-    id: shownId,
+    id: shownLeaseId(id),
     remainingSeconds: Math.floor(remainingSeconds),
     grantedSeconds,
     keyCount: keys.length,

@@ -216,7 +216,9 @@ function refuseFor(request: IncomingMessage, response: ServerResponse, error: Er
     response.setHeader('www-authenticate', ASK_FOR_NAME);
     return refuse(request, response, 401, error.message);
   }
-  const isAsked = error instanceof TypeError || (error instanceof CoreError && !error.retryable);
+  // The page takes a status below 500 to say that nothing was done.
+  const isAsked =
+    error instanceof TypeError || (error instanceof CoreError && !error.retryable && error.outcome !== 'unknown');
   refuse(request, response, isAsked ? 400 : 503, error.message);
 }
 

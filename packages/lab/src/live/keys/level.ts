@@ -8,7 +8,8 @@ export interface KeyRow {
   readonly key: Key;
   readonly modRevision: number;
   readonly version: number;
-  readonly lease: number;
+  /** A text where a number cannot hold it. */
+  readonly lease: number | string;
 }
 
 export interface FolderRow {

@@ -23,11 +23,14 @@ interface Leases {
 
 const EVERY_MS = 1000;
 const SHOWN_MAX = 100;
+/** So many the node looks at. */
+const ASKED_MAX = 500;
 
 /** What goes away next, and with which keys. */
 export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.Element {
   const { shown, again } = useReadAgain('leases', EVERY_MS, () => read<Leases>('leases'));
   const { value, problem } = shown.value;
+  const shownCount = Math.min(SHOWN_MAX, value?.leases.length ?? 0);
   return (
     <section class="card" aria-label="Leases">
       <p class="hint">
@@ -39,7 +42,7 @@ export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.El
           {problem}
         </p>
       )}
-      {value?.leases.length === 0 && <p class="hint">There are no leases.</p>}
+      {value?.count === 0 && <p class="hint">There are no leases.</p>}
       <ul class="leases">
         {value?.leases.slice(0, SHOWN_MAX).map((lease) => (
           <li key={lease.id}>
@@ -47,9 +50,10 @@ export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.El
           </li>
         ))}
       </ul>
-      {value !== undefined && value.count > SHOWN_MAX && (
+      {value !== undefined && value.count > shownCount && (
         <p class="hint">
-          {SHOWN_MAX} of {value.count.toLocaleString('en')} are shown.
+          {shownCount} of {value.count.toLocaleString('en')} are shown.
+          {value.count > ASKED_MAX && ` Only ${ASKED_MAX} were looked at: others may end sooner.`}
         </p>
       )}
     </section>
