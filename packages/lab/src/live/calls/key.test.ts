@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { bytesOf, fromBase64, type Key, prefixEnd, readable, textOf, toBase64Url, toHex } from './key.ts';
+import { bytesOf, fromBase64, type Key, prefixEnd, readable, textOf, toBase64Url, toHex, typed } from './key.ts';
 
 /** Few bytes, so that neighbours and parts of characters happen. */
 const key: fc.Arbitrary<Key> = fc
-  .array(fc.constantFrom(0, 0x2f, 0x41, 0x5c, 0x78, 0xc3, 0xa4, 0xfe, 0xff), { maxLength: 6 })
+  .array(fc.constantFrom(0, 0x20, 0x2f, 0x41, 0x5c, 0x78, 0xa0, 0xc2, 0xc3, 0xa4, 0xfe, 0xff), { maxLength: 6 })
   .map((bytes) => String.fromCharCode(...bytes));
 
 test('a key comes back from what the node is sent', () => {
@@ -43,4 +43,15 @@ test('long values are no trouble, and bytes that are no text are shown as such',
   expect(textOf(bytesOf(long))).toBe(long);
   expect(textOf('\u00ff')).toBeUndefined();
   expect(toHex(`${'A'.repeat(16)}\u00ff`)).toBe(`${Array(16).fill('41').join(' ')}\nff`);
+});
+
+test('blanks that could be overlooked, or taken for others, are written out', () => {
+  const shown = ['a b', 'a ', ' a', 'a\u00a0b', 'a\u2009b', '\u3164'].map((text) => readable(bytesOf(text)));
+  expect(shown).toEqual(['a b', 'a\\x20', '\\x20a', 'a\\u{a0}b', 'a\\u{2009}b', '\\u{3164}']);
+  expect(readable('a\u00a0b')).toBe('a\\xa0b');
+});
+
+test('a key can be typed as it is shown', () => {
+  fc.assert(fc.property(key, (one) => typed(readable(one)) === one));
+  expect(typed('C:\\temp\\ä\\u{110000}')).toBe(bytesOf('C:\\temp\\ä\\u{110000}'));
 });

@@ -40,16 +40,27 @@ export function prefixEnd(prefix: Key): Key {
 
 const hex = (byte: number): string => byte.toString(16).padStart(2, '0');
 
-/** What cannot be seen, or changes how the rest is read: control characters, and those that turn the direction of text. */
-const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u00a0]/gu;
+/** What cannot be seen, or changes how the rest is read: control characters, those that turn the direction of text, and blanks but the plain one between others. */
+const UNSEEN = /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}]|^ | $/gu;
 
 /** For people to read in one line: whatever is in it, it stays in its place, and two keys that differ look different. */
 export function readable(key: Key): string {
   const text = textOf(key);
-  if (text === undefined) return [...key].map(readableByte).join('');
+  if (text === undefined) return [...key].map(readableByte).join('').replace(/^ | $/g, '\\x20');
   return text.replaceAll('\\', '\\\\').replace(UNSEEN, (character) => {
     const code = character.codePointAt(0)!;
-    return code < 0x100 ? `\\x${hex(code)}` : `\\u{${code.toString(16)}}`;
+    // `\x` is one byte.
+    return code < 0x80 ? `\\x${hex(code)}` : `\\u{${code.toString(16)}}`;
+  });
+}
+
+/** The key of what somebody has typed, or has changed of what `readable` gave. A backslash that begins none of its forms stands for itself. */
+export function typed(text: string): Key {
+  const parts = /\\x([\da-f]{2})|\\u\{((?:10|[\da-f])?[\da-f]{1,4})\}|\\\\?|[^\\]+/g;
+  return text.replace(parts, (part, byte: string | undefined, code: string | undefined) => {
+    if (byte !== undefined) return String.fromCharCode(Number.parseInt(byte, 16));
+    if (code !== undefined) return bytesOf(String.fromCodePoint(Number.parseInt(code, 16)));
+    return part.startsWith('\\') ? '\\' : bytesOf(part);
   });
 }
 

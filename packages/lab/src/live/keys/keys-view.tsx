@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useReadAgain } from '../again.ts';
-import { beginning, bytesOf, readable } from '../calls/key.ts';
+import { beginning, readable, typed } from '../calls/key.ts';
 import { formatPlace, type Place } from '../place.ts';
 import { EntryView } from './entry-view.tsx';
 import { type FolderRow, type KeyRow, type Level, readLevel, wayTo } from './level.ts';
@@ -10,6 +10,7 @@ import { NewKey } from './new-key.tsx';
 const EVERY_MS = 3000;
 /** Bytes of a name that are shown in the list. */
 const NAME_MAX = 200;
+const NOT_ALL = 'Permission denied: you may not read all keys that begin so. Type the beginning of those that you may.';
 
 interface Props {
   readonly place: Place;
@@ -25,10 +26,10 @@ export function KeysView({ place, mayWrite }: Props): JSX.Element {
     <div class={`keys ${place.open === undefined ? '' : 'with-entry'}`}>
       <section class="card" aria-label="Keys">
         <Way place={place} level={level} />
-        <Search key={place.under} place={place} />
+        <Search key={`${place.revision} ${place.under}`} place={place} />
         {problem !== undefined && (
           <p class="trouble" role="alert">
-            {problem}
+            {problem === 'permission denied' ? NOT_ALL : problem}
           </p>
         )}
         {level === undefined && problem === undefined && <p class="hint">Reading…</p>}
@@ -80,8 +81,7 @@ function Search({ place }: { readonly place: Place }): JSX.Element {
   const revision = useSignal(place.revision === undefined ? '' : String(place.revision));
   const go = (event: Event): void => {
     event.preventDefault();
-    // What was not touched may stand for bytes that nobody can type.
-    const under = text.value === readable(place.under) ? place.under : bytesOf(text.value);
+    const under = typed(text.value);
     const then = Number(revision.value);
     location.hash = formatPlace({ view: 'keys', under, ...(then > 0 ? { revision: then } : {}) });
   };

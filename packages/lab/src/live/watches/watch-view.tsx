@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { bytesOf, readable } from '../calls/key.ts';
+import { readable, typed } from '../calls/key.ts';
 import { formatPlace, type Place } from '../place.ts';
 import { type Connection, EVENTS_MAX, type SeenEvent, Watching } from './watching.ts';
 
@@ -10,8 +10,14 @@ export function WatchView({ place }: { readonly place: Place }): JSX.Element {
   const { under } = place;
   const watching = useMemo(() => new Watching(under), [under]);
   useEffect(() => {
+    const follow = (): void => (document.hidden ? watching.rest() : watching.wake());
+    document.addEventListener('visibilitychange', follow);
+    follow();
     void watching.run();
-    return () => watching[Symbol.dispose]();
+    return () => {
+      document.removeEventListener('visibilitychange', follow);
+      watching[Symbol.dispose]();
+    };
   }, [watching]);
   /** Whoever reads wants the list to stand still; it is listened all the same. */
   const held = useSignal<readonly SeenEvent[] | undefined>(undefined);
@@ -23,8 +29,7 @@ export function WatchView({ place }: { readonly place: Place }): JSX.Element {
         class="search events-of"
         onSubmit={(event) => {
           event.preventDefault();
-          if (text.value !== readable(under))
-            location.hash = formatPlace({ view: 'watch', under: bytesOf(text.value) });
+          location.hash = formatPlace({ view: 'watch', under: typed(text.value) });
         }}
       >
         <label>
@@ -52,7 +57,13 @@ export function WatchView({ place }: { readonly place: Place }): JSX.Element {
       </form>
       <ConnectionState connection={watching.connection.value} />
       {watching.isIncomplete.value && (
-        <p class="trouble">Some events were missed: they were compacted before the connection was back.</p>
+        <p class="trouble">Events may have been missed: history was compacted before the connection was back.</p>
+      )}
+      {watching.wentBackTo.value !== undefined && (
+        <p class="trouble">
+          The cluster has gone back to revision {watching.wentBackTo.value}: it was restored, or made anew. Events that
+          were heard before may be undone.
+        </p>
       )}
       {events.length === 0 && <p class="hint">Nothing has happened yet.</p>}
       <ol class="rows events">

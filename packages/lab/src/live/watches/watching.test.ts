@@ -73,3 +73,47 @@ test('however much happens, it keeps the latest events, and the beginnings of th
   ]);
   watching[Symbol.dispose]();
 });
+
+const created = (revision: number): string =>
+  JSON.stringify({ result: { header: { revision: String(revision) }, created: true } });
+
+test('a connection that breaks before what was missed has come is asked for that again', async () => {
+  const { open, asked } = connections([created(6)], [created(50)], [created(50), put(7)], []);
+  const watching = new Watching('', open);
+  void watching.run();
+  await vi.advanceTimersByTimeAsync(3000);
+  expect(asked).toEqual(['0', '7', '7', '8']);
+  watching[Symbol.dispose]();
+});
+
+test.each([
+  ['a cluster that was restored is listened to from where it is', 3, ['0', '21', '4'], 3],
+  ['a node that is only behind is waited for', 20, ['0', '21', '21'], undefined],
+])('%s', async (_, revision, wanted, wentBackTo) => {
+  const { open, asked } = connections([put(20)], [created(3)], []);
+  const watching = new Watching('', open, async () => revision);
+  void watching.run();
+  await vi.advanceTimersByTimeAsync(3000);
+  expect([asked, watching.wentBackTo.value]).toEqual([wanted, wentBackTo]);
+  watching[Symbol.dispose]();
+});
+
+test('while it rests it holds no connection, and afterwards goes on where it was', async () => {
+  const { open, asked } = connections([put(7)]);
+  const signals: AbortSignal[] = [];
+  const watching = new Watching('', (body, signal) => {
+    signals.push(signal);
+    return open(body, signal);
+  });
+  const ended = watching.run();
+  await vi.advanceTimersByTimeAsync(300);
+  watching.rest();
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+  watching.wake();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(asked).toEqual(['0', '8']);
+  watching.rest();
+  watching[Symbol.dispose]();
+  await ended;
+});

@@ -1,6 +1,6 @@
 /** Events of all keys that begin so, as they happen. What was missed while the connection was broken is fetched afterwards. */
 import { type Signal, signal } from '@preact/signals';
-import { NODE } from '../calls/calls.ts';
+import { call, NODE } from '../calls/calls.ts';
 import { beginning, fromBase64, type Key, prefixEnd, toBase64 } from '../calls/key.ts';
 
 export interface SeenEvent {
@@ -23,6 +23,7 @@ export interface Connection {
 interface WatchJson {
   readonly result?: {
     readonly header?: { readonly revision?: string };
+    readonly created?: boolean;
     readonly canceled?: boolean;
     readonly cancel_reason?: string;
     readonly compact_revision?: string;
@@ -36,6 +37,9 @@ interface WatchJson {
 
 /** Opens a stream of answers, one a line. Rejects when there is none. */
 export type OpenWatch = (body: string, signal: AbortSignal) => Promise<AsyncIterable<string>>;
+
+/** The revision of the cluster, on its leader's word, for whoever may read these keys. */
+export type ReadRevision = (range: object) => Promise<number>;
 
 /** Older events make room for newer ones, however long one listens. */
 export const EVENTS_MAX = 200;
@@ -51,35 +55,66 @@ export class Watching implements Disposable {
   readonly connection: Signal<Connection> = signal({ kind: 'connecting', since: new Date() });
   /** Events between these and the present that cannot be had any more. */
   readonly isIncomplete: Signal<boolean> = signal(false);
-  readonly #under: Key;
+  /** Where the cluster was found when it had less than had been heard of. */
+  readonly wentBackTo: Signal<number | undefined> = signal(undefined);
+  readonly #range: object;
   readonly #open: OpenWatch;
+  readonly #readRevision: ReadRevision;
   readonly #stopped = new AbortController();
+  #connected = new AbortController();
+  #isResting = false;
+  #woken: (() => void) | undefined;
   #latest: SeenEvent[] = [];
   #count = 0;
   /** The first revision that has not been heard of; 0 for what comes from now on. */
   #next = 0;
   #showing: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(under: Key, open: OpenWatch = openWatch) {
-    this.#under = under;
+  constructor(under: Key, open: OpenWatch = openWatch, readRevision: ReadRevision = revisionOf) {
+    this.#range = { key: toBase64(under === '' ? '\0' : under), range_end: toBase64(prefixEnd(under)) };
     this.#open = open;
+    this.#readRevision = readRevision;
+  }
+
+  /** Gives up its connection until `wake`. A browser has six to a node, for all its tabs: with a watch on each, nothing else is answered. */
+  rest(): void {
+    this.#isResting = true;
+    this.#connected.abort();
+  }
+
+  wake(): void {
+    this.#isResting = false;
+    this.#woken?.();
   }
 
   /** Resolves when it was stopped. */
   async run(): Promise<void> {
     let pauseMs = RETRY_MS.first;
     while (!this.#stopped.signal.aborted) {
+      if (this.#isResting) {
+        await new Promise<void>((resolve) => {
+          this.#woken = resolve;
+        });
+        continue;
+      }
+      this.#connected = new AbortController();
       let reason = 'the connection has ended';
       try {
-        for await (const line of await this.#open(this.#request(), this.#stopped.signal)) {
+        for await (const line of await this.#open(this.#request(), this.#connected.signal)) {
           if (line.trim() === '') continue;
-          this.#take(JSON.parse(line) as WatchJson);
+          const answer = JSON.parse(line) as WatchJson;
+          if (this.#isAheadOf(answer)) await this.#askWhetherItWentBack();
+          this.#take(answer);
           pauseMs = RETRY_MS.first;
         }
       } catch (error) {
         reason = (error as Error).message;
       }
-      if (this.#stopped.signal.aborted) return;
+      if (this.#connected.signal.aborted) {
+        this.connection.value = { kind: 'connecting', since: new Date() };
+        continue;
+      }
+      this.#connected.abort();
       const { kind, since } = this.connection.value;
       this.connection.value = { kind: 'broken', since: kind === 'broken' ? since : new Date(), reason };
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -88,16 +123,28 @@ export class Watching implements Disposable {
   }
 
   #request(): string {
-    const key = this.#under === '' ? '\0' : this.#under;
-    const range = { key: toBase64(key), range_end: toBase64(prefixEnd(this.#under)) };
-    return JSON.stringify({ create_request: { ...range, start_revision: String(this.#next) } });
+    return JSON.stringify({ create_request: { ...this.#range, start_revision: String(this.#next) } });
+  }
+
+  #isAheadOf({ result }: WatchJson): boolean {
+    return result?.created === true && result.canceled !== true && Number(result.header?.revision) + 1 < this.#next;
+  }
+
+  /** A node that is merely behind catches up. A cluster that was restored would be silent until it has as many revisions again. */
+  async #askWhetherItWentBack(): Promise<void> {
+    const revision = await this.#readRevision(this.#range);
+    if (revision + 1 >= this.#next) return;
+    this.wentBackTo.value = revision;
+    this.#next = revision + 1;
+    throw new Error('the cluster has gone back');
   }
 
   #take({ result, error }: WatchJson): void {
     if (result === undefined) throw new Error(error?.message ?? 'the node gave no reason');
     if (result.canceled === true) {
       const compacted = Number(result.compact_revision ?? 0);
-      if (compacted === 0) throw new Error(result.cancel_reason ?? 'the node has ended it');
+      if (compacted === 0)
+        throw new Error(result.cancel_reason?.replace(/^.*etcdserver: /, '') ?? 'the node has ended it');
       this.isIncomplete.value = true;
       this.#next = compacted;
       throw new Error('what was missed has been compacted');
@@ -114,7 +161,9 @@ export class Watching implements Disposable {
         isCut: value.length > (VALUE_MAX * 4) / 3,
       });
     }
-    this.#next = Math.max(this.#next, Number(result.header?.revision ?? 0) + 1);
+    // The header tells how far the node is, also while what was missed is still to come.
+    const heard = result.events?.at(-1)?.kv.mod_revision ?? (this.#next === 0 ? result.header?.revision : undefined);
+    if (heard !== undefined) this.#next = Number(heard) + 1;
     if (this.#latest.length > 2 * EVENTS_MAX) this.#latest = this.#latest.slice(-EVENTS_MAX);
     this.#showing ??= setTimeout(() => this.#show(), SHOW_EVERY_MS);
   }
@@ -127,7 +176,14 @@ export class Watching implements Disposable {
   [Symbol.dispose](): void {
     clearTimeout(this.#showing);
     this.#stopped.abort();
+    this.#connected.abort();
+    this.wake();
   }
+}
+
+async function revisionOf(range: object): Promise<number> {
+  const { header } = await call<{ header: { revision: string } }>('kv/range', { ...range, count_only: true });
+  return Number(header.revision);
 }
 
 async function openWatch(body: string, signal: AbortSignal): Promise<AsyncIterable<string>> {
