@@ -39,6 +39,7 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     const page = await open(own!);
     await member(page, leader.name, 'leads').waitFor();
     await page.getByText('Any one member can be restarted now.').waitFor();
+    expect(await page.locator('header dd').textContent()).toBe(own!.name);
     await cluster.kill(leader);
     await member(page, leader.name, 'does not answer').waitFor();
     await page
@@ -85,6 +86,9 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.getByLabel('Value').fill('dark');
     await put('app/theme', 'blue');
+    await page.getByRole('button', { name: 'Lock' }).click();
+    await page.getByRole('button', { name: 'Save', disabled: true }).waitFor();
+    await page.getByRole('button', { name: 'Unlock' }).click();
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByText('Not saved: somebody else was faster.').waitFor();
     await page.getByText('blue', { exact: true }).waitFor();
@@ -93,6 +97,15 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     await page.getByRole('button', { name: 'Show earlier versions' }).click();
     await page.getByText(/^Created in revision \d+\.$/).waitFor();
     expect(await page.locator('.history pre').allTextContents()).toEqual(['blue', 'light']);
+
+    // A yes is for the value that was there when the question was asked.
+    await page.getByRole('button', { name: 'Delete…' }).click();
+    await put('app/theme', 'green');
+    await page.getByText('green', { exact: true }).waitFor();
+    await page.getByRole('button', { name: 'Delete it' }).click();
+    await page.getByText('Not done: somebody has changed it meanwhile.').waitFor();
+    await page.getByRole('button', { name: 'Delete it' }).click();
+    await page.getByText('There is no such key any more.').waitFor();
     await page.close();
   });
 
@@ -102,11 +115,22 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     const page = await open(node!, { viewport, reducedMotion: 'reduce', colorScheme: 'dark' });
     await page.getByRole('link', { name: 'Events' }).click();
     await page.getByText(/^Listening since/).waitFor();
+    const setHidden = (value: boolean): Promise<unknown> =>
+      page.evaluate((hidden) => {
+        Object.defineProperty(document, 'hidden', { value: hidden, configurable: true });
+        document.dispatchEvent(new Event('visibilitychange'));
+      }, value);
+    // A tab that nobody looks at leaves its connection to the others, and fetches later what has happened.
+    await Promise.all([
+      page.waitForEvent('requestfailed', (request) => request.url().endsWith('/watch')),
+      setHidden(true),
+    ]);
     for (const [call, body] of [
       ['put', { key: btoa('gone'), value: btoa('with the wind') }],
       ['deleterange', { key: btoa('gone') }],
     ] as const)
       await fetch(`http://127.0.0.1:${node!.httpPort}/v3/kv/${call}`, { method: 'POST', body: JSON.stringify(body) });
+    await setHidden(false);
     const press = async (name: string | RegExp, role: 'link' | 'button' = 'button'): Promise<void> => {
       await page.getByRole(role, { name }).focus();
       await page.keyboard.press('Enter');

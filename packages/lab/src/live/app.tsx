@@ -2,7 +2,7 @@ import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { PagesMenu } from '../parts/pages-menu.tsx';
 import { Absence } from './cluster/absence.tsx';
-import type { ClusterStatus } from './cluster/answers.ts';
+import { type ClusterStatus, nameOf } from './cluster/answers.ts';
 import type { ClusterPoll } from './cluster/cluster-poll.ts';
 import { CopyView } from './copies/copy-view.tsx';
 import { DataView } from './data/data-view.tsx';
@@ -21,6 +21,9 @@ const TITLES: Readonly<Record<View, string>> = {
   copy: 'Copy',
 };
 
+/** Views of what needs a leader to be up to date. */
+const OF_THE_CORE: readonly View[] = ['keys', 'leases', 'watch'];
+
 interface Props {
   readonly cluster: ClusterPoll;
   readonly place: Signal<Place>;
@@ -36,9 +39,10 @@ export function App({ cluster, place }: Props): JSX.Element {
       <header>
         <h1>Quorate</h1>
         <PagesMenu open="live" />
+        {status !== undefined && <Source status={status} />}
         {status !== undefined && <Lock isUnlocked={isUnlocked} readOnly={status.readOnly} />}
       </header>
-      <Absence cluster={cluster} />
+      <Absence cluster={cluster} hash={location.hash} />
       {status !== undefined && (
         <>
           <nav class="tabs" aria-label="Views">
@@ -53,6 +57,11 @@ export function App({ cluster, place }: Props): JSX.Element {
             ))}
           </nav>
           <main class="live">
+            {status.leaderId === null && OF_THE_CORE.includes(view) && (
+              <p class="trouble" role="status">
+                This node knows of no leader: what it shows may be out of date, and it hears of no events.
+              </p>
+            )}
             <Open cluster={cluster} status={status} place={place.value} mayWrite={mayWrite} />
           </main>
         </>
@@ -91,6 +100,18 @@ function Open({ cluster, status, place, mayWrite }: OpenProps): JSX.Element {
     case 'copy':
       return <CopyView status={status} />;
   }
+}
+
+/** Whose word all of it is: behind a tunnel or a proxy the address does not tell. */
+function Source({ status: { members, answeredBy } }: { readonly status: ClusterStatus }): JSX.Element {
+  return (
+    <dl class="run">
+      <div>
+        <dt>as seen by</dt>
+        <dd>{nameOf(members.find(({ id }) => id === answeredBy) ?? { id: answeredBy, name: '' })}</dd>
+      </div>
+    </dl>
+  );
 }
 
 /** A look does no harm: whoever wants to change something says so first. */

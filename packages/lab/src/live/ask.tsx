@@ -1,6 +1,7 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { failureOf } from './calls/calls.ts';
 
 interface Props {
   readonly isAsked: Signal<boolean>;
@@ -27,7 +28,7 @@ export function Ask({ isAsked, title, what, yes, refused, act }: Props): JSX.Ele
       await act();
       isAsked.value = false;
     } catch (error) {
-      problem.value = `Not done: ${(error as Error).message}`;
+      problem.value = failureOf(error as Error);
     }
     isBusy.value = false;
   };

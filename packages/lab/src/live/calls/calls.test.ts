@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { call, Refused, read } from './calls.ts';
+import { call, failureOf, Refused, read } from './calls.ts';
 
 afterEach(() => {
   vi.unstubAllGlobals();
@@ -19,4 +19,18 @@ test('a refusal tells the reason that the node gave, or at least its status', as
   await expect(call('kv/range', {})).rejects.toEqual(new Refused(503, 'no leader'));
   answering('<h1>Not here</h1>', 404);
   await expect(read('cluster')).rejects.toMatchObject({ status: 404, message: 'it answers 404' });
+});
+
+test('a change is said not to be done only where that is certain', async () => {
+  const said = (): Promise<unknown> => call('kv/txn', {}).catch(failureOf);
+  answering('{"message": "etcdserver: request is too large"}', 400);
+  expect(await said()).toBe('Not done: request is too large');
+  answering('{"message": "etcdserver: unhealthy cluster"}', 503);
+  expect(await said()).toBe('Not done: unhealthy cluster');
+  answering('{"message": "etcdserver: leader changed"}', 503);
+  expect(await said()).toMatch(/^It may have been done, or may still be: leader changed/);
+  answering('{"succ');
+  expect(await said()).toMatch(/^It may have been done/);
+  vi.stubGlobal('fetch', () => Promise.reject(new TypeError('Failed to fetch')));
+  expect(await said()).toMatch(/^It may have been done/);
 });

@@ -1,6 +1,6 @@
 /** What this page asks its node for, and the node's reasons when it refuses. */
 
-/** A call that had an answer: no. */
+/** A call that had an answer: no. Of a change that may be less than the whole truth: see `failureOf`. */
 export class Refused extends Error {
   override readonly name = 'Refused';
   readonly status: number;
@@ -8,6 +8,23 @@ export class Refused extends Error {
     super(message);
     this.status = status;
   }
+}
+
+/** A call whose answer has not come, or not all of it. */
+class Unanswered extends Error {
+  override readonly name = 'Unanswered';
+}
+
+/** What a cluster says before it has begun with a change, although the same may succeed later. */
+const NOT_BEGUN = /^unhealthy cluster/;
+
+/** For whoever has asked for a change. One that has run out of time, or has lost its leader or its answer, may still take effect. */
+export function failureOf(error: Error): string {
+  const isOpen =
+    error instanceof Unanswered || (error instanceof Refused && error.status >= 500 && !NOT_BEGUN.test(error.message));
+  return isOpen
+    ? `It may have been done, or may still be: ${error.message}. Look before you rely on either.`
+    : `Not done: ${error.message}`;
 }
 
 const TIMEOUT_MS = 10_000;
@@ -29,7 +46,12 @@ export async function read<T>(path: string, timeoutMs: number = TIMEOUT_MS): Pro
 /** A change that takes its time. */
 export async function post<T>(path: string, body: object, timeoutMs: number = 2 * TIMEOUT_MS): Promise<T> {
   const signal = AbortSignal.timeout(timeoutMs);
-  return (await answerOf(await fetch(`${NODE}/${path}`, { method: 'POST', body: JSON.stringify(body), signal }))) as T;
+  try {
+    const response = await fetch(`${NODE}/${path}`, { method: 'POST', body: JSON.stringify(body), signal });
+    return (await answerOf(response)) as T;
+  } catch (error) {
+    throw error instanceof Refused ? error : new Unanswered('the node has not answered', { cause: error });
+  }
 }
 
 /** One of etcd's calls, as JSON: keys and values in base64, large numbers as text, and nothing where there is nothing. */

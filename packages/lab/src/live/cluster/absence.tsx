@@ -2,8 +2,14 @@ import type { JSX } from 'preact';
 import { type ClusterStatus, nameOf } from './answers.ts';
 import type { ClusterPoll } from './cluster-poll.ts';
 
+interface Props {
+  readonly cluster: ClusterPoll;
+  /** What is open. */
+  readonly hash: string;
+}
+
 /** Says that the node behind the page has gone, and where else the page can be opened. */
-export function Absence({ cluster }: { readonly cluster: ClusterPoll }): JSX.Element | null {
+export function Absence({ cluster, hash }: Props): JSX.Element | null {
   const problem = cluster.problem.value;
   if (problem === undefined) return null;
   const status = cluster.status.value;
@@ -21,7 +27,7 @@ export function Absence({ cluster }: { readonly cluster: ClusterPoll }): JSX.Ele
         <p class="others">
           The others have the same page:
           {others.map(({ name, url }) => (
-            <a key={url} href={url}>
+            <a key={url} href={`${url}${hash}`}>
               {name}
             </a>
           ))}

@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { Ask } from '../ask.tsx';
 import { type Entry, readEntry, write } from './entry.ts';
+import { useSeen } from './seen.ts';
 
 interface Props {
   /** Its value is written again. */
@@ -14,8 +15,10 @@ interface Props {
 /** Undoes changes of a key, or its deletion. */
 export function BringBack({ version, present, done }: Props): JSX.Element {
   const isAsked = useSignal(false);
+  const seen = useSeen(present, isAsked);
   const act = async (): Promise<void> => {
-    const outcome = await write(version.key, version.value, present);
+    const outcome = await write(version.key, version.value, seen.current);
+    if (!outcome.done && present !== undefined) seen.current = outcome.theirs ?? present;
     if (!outcome.done && present === undefined && (await readEntry(version.key)) !== undefined)
       throw new Error('the key is there. Open it as it is now: its earlier versions can be brought back there');
     if (!outcome.done) throw new Error('somebody has changed it meanwhile. Look again');
@@ -26,9 +29,9 @@ export function BringBack({ version, present, done }: Props): JSX.Element {
       isAsked={isAsked}
       title="Bring it back…"
       what={
-        present === undefined
+        seen.current === undefined
           ? 'Creates the key again, with this value and without a lease.'
-          : `Writes this value again, in place of that of revision ${present.modRevision}, which stays among the earlier ones.`
+          : `Writes this value again, in place of that of revision ${seen.current.modRevision}, which stays among the earlier ones.`
       }
       yes="Bring it back"
       act={act}

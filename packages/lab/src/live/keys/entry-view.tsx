@@ -9,6 +9,7 @@ import { BringBack } from './bring-back.tsx';
 import { Editor } from './editor.tsx';
 import { type Entry, readEntry, remove } from './entry.ts';
 import { HistoryView } from './history-view.tsx';
+import { useSeen } from './seen.ts';
 import { ValueText } from './value-text.tsx';
 
 const EVERY_MS = 2000;
@@ -64,7 +65,7 @@ export function EntryView({ place, open, mayWrite, changed }: Props): JSX.Elemen
         </p>
       )}
       {editing.value !== undefined ? (
-        <Editor entry={editing.value} done={done} />
+        <Editor entry={editing.value} mayWrite={mayWrite && revision === 0} done={done} />
       ) : (
         entry !== undefined && (
           <>
@@ -132,11 +133,14 @@ function Actions({
   readonly done: () => void;
 }) {
   const isAsked = useSignal(false);
+  const seen = useSeen(entry, isAsked);
   const isText = textOf(entry.value) !== undefined && !entry.value.includes('\r');
   const confirm = async (): Promise<void> => {
-    const outcome = await remove(entry);
-    if (!outcome.done) throw new Error('somebody has changed it meanwhile. What you see now is what is there');
+    const outcome = await remove(seen.current);
     done();
+    if (outcome.done) return;
+    seen.current = outcome.theirs ?? entry;
+    throw new Error('somebody has changed it meanwhile. What you see now is what is there');
   };
   return (
     <div class="actions">

@@ -31,3 +31,8 @@ test('or as far as history was kept', async () => {
   const { versions, end } = await goBack(version(6), NONE, compacted);
   expect([versions.map(({ value }) => value), end]).toEqual([['5', '4'], 'What was before has been compacted.']);
 });
+
+test('a node that cannot answer now is not taken for history that is gone', async () => {
+  const away = (): Promise<Entry> => Promise.reject(new Refused(502, 'it answers 502'));
+  await expect(goBack(version(6), NONE, away)).rejects.toThrow('it answers 502');
+});

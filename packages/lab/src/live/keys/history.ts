@@ -24,7 +24,7 @@ export async function goBack(now: Entry, { versions }: History, readAt: Read = r
       if (earlier === undefined) return { versions: found, end: undefined };
       found.push(earlier);
     } catch (error) {
-      if (!(error instanceof Refused)) throw error;
+      if (!(error instanceof Refused && error.message.includes('compacted'))) throw error;
       return { versions: found, end: 'What was before has been compacted.' };
     }
   }

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { failureOf } from '../calls/calls.ts';
 import { bytesOf, type Key, readable, textOf } from '../calls/key.ts';
 import { formatPlace } from '../place.ts';
 import { write } from './entry.ts';
@@ -22,7 +23,7 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
       done();
       location.hash = formatPlace({ view: 'keys', under, open: key });
     } catch (error) {
-      problem.value = (error as Error).message;
+      problem.value = failureOf(error as Error);
     }
   };
   if (!isOpen.value) {

@@ -33,3 +33,7 @@ test('a new member is started by a command that finds the others', () => {
   );
   expect(startCommand('d', '[fd00::4]:7410', [n1])).toContain('--host fd00::4 --insecure --port 7410');
 });
+
+test('the command can be pasted into a shell, whatever the name is', () => {
+  expect(startCommand("anna's $HOME", '127.0.0.1:7440', [n1])).toContain("--name 'anna'\\''s $HOME' --host");
+});

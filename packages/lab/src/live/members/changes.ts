@@ -38,12 +38,15 @@ export function removal(member: Member, cluster: ClusterStatus): Consequence {
   };
 }
 
+/** For a shell. */
+const asWord = (text: string): string => (/^[\w.,:/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+
 /** As a rule; on the machine of another node the default ports are taken. */
 export function startCommand(name: string, address: string, members: readonly Member[]): string {
   const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(address) ?? [];
   const bare = host.replace(/^\[(.*)\]$/, '$1');
   const isHere = /^(?:localhost|::1|127\..*)$/.test(bare);
   const ports = `--port ${port} --http-port ${Number(port) + 1} --etcd-port ${Number(port) + 2}`;
-  const join = members.map(({ peerAddress }) => peerAddress).join(',');
-  return `quorate serve --name ${name} --host ${bare}${isHere ? '' : ' --insecure'} ${ports} --data-dir DIRECTORY --join ${join}`;
+  const join = asWord(members.map(({ peerAddress }) => peerAddress).join(','));
+  return `quorate serve --name ${asWord(name)} --host ${asWord(bare)}${isHere ? '' : ' --insecure'} ${ports} --data-dir DIRECTORY --join ${join}`;
 }

@@ -42,3 +42,10 @@ test('without a leader nothing is restarted, and who is missing is named', () =>
   expect(safe(cluster)).toEqual([false, false, false]);
   expect(clusterAdvice(cluster).reason).toContain('n2 and n3 cannot be reached');
 });
+
+test('nobody is told to wait for members that are down, or that all is down when his node may be cut off', () => {
+  const cluster = clusterOf([n1, member('n2', { problem: 'gone' }), member('n3', { said: null })], { leaderId: null });
+  expect(restartAdvice(2, cluster).reason).toBe('nobody leads: if it is down, start it');
+  expect(clusterAdvice(cluster).reason).toContain('only this node is cut off');
+  expect(clusterAdvice(clusterOf([n1, n2, n3], { leaderId: null })).reason).not.toContain('cut off');
+});
