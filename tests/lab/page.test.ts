@@ -121,6 +121,9 @@ describe.skipIf(path === undefined)('the page of the lab, in a browser', () => {
     await page.getByText('All promises were kept.').waitFor();
     await page.getByRole('tab', { name: 'Actions' }).click();
     expect(await faults.count()).toBe(before - 1);
+    // As well when the link is pasted over another one.
+    await page.goto(`${lab.url}#seed=3&nodes=1&seconds=1&faults=kill`);
+    await page.getByText('All promises were kept.').waitFor();
     await page.close();
   });
 

@@ -35,7 +35,9 @@ function What({ player }: { readonly player: Player }): JSX.Element {
   return (
     <p class={obstacle === undefined ? 'what' : 'what obstacle'}>
       {obstacle ??
-        `${player.names.length} machines keep one list of facts. Click one to break it, and see whether the others go on.`}
+        (player.names.length === 1
+          ? 'One machine keeps a list of facts. Click it to break it.'
+          : `${player.names.length} machines keep one list of facts. Click one to break it, and see whether the others go on.`)}
     </p>
   );
 }

@@ -24,11 +24,14 @@ const looks = new Looks();
 /** By then somebody leads, and there is something to see. */
 const BEGIN_MS = 1500;
 const wantsStillness = matchMedia('(prefers-reduced-motion: reduce)').matches;
-if (link.families !== undefined && link.atMs === 0) {
-  // A run under faults is opened for what is wrong with it.
+/** A run under faults is opened for what is wrong with it. */
+function judgeIfUnderFaults({ families, atMs }: LabLink): void {
+  if (families === undefined || atMs !== 0) return;
   looks.panel.value = 'verdict';
   player.lookAtEnd();
-} else if (link.atMs === 0) {
+}
+judgeIfUnderFaults(link);
+if (link.families === undefined && link.atMs === 0) {
   player.lookAt(BEGIN_MS);
   if (!wantsStillness) player.play();
 }
@@ -49,6 +52,7 @@ addEventListener('hashchange', () => {
   shown = opened.link;
   player.open(opened.link);
   player.problem.value = opened.problem;
+  judgeIfUnderFaults(opened.link);
 });
 
 addEventListener('pagehide', () => keepRun(player.hash()));
