@@ -149,6 +149,20 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [program.n
       await pool.end();
     });
 
+    test('who waits for a rate takes what is still to come, unless somebody else has', async () => {
+      const pool = createPromisePool(settings(server.port));
+      const shared = mysql(pool, { database: 'clock' });
+      await shared.prepare();
+      const spend = () => shared.engine.meters!.spend('ahead', 1, { perSecond: 0.001, burst: 1 }, true);
+      const answers = [await spend(), await spend(), await spend()];
+      expect(answers.map(({ waitMs, isAhead }) => [Math.round(waitMs / 1_000_000), isAhead])).toEqual([
+        [0, undefined],
+        [1, true],
+        [2, undefined],
+      ]);
+      await pool.end();
+    });
+
     test('work hands its transaction to what the application has for its own client, whose types it keeps', async () => {
       const pool = createPool(settings(server.port));
       const own = createPromisePool(settings(server.port));

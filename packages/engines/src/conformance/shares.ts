@@ -121,6 +121,28 @@ export const shareCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: 'the whole burst of a new limit can be taken, whatever its rate',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        if (client!.shared.engine.meters === undefined) return;
+        // Of these, one call costs no whole number of microseconds.
+        for (const perSecond of [6, 7, 15, 17, 19, 22, 24, 26, 34, 36, 60, 1500]) {
+          const limit = client!.shared.limit(`whole ${perSecond}`, { perSecond, burst: 1 });
+          expectEqual(await limit.tryTake(), { taken: true, retryAfterMs: 0 }, `the first of ${perSecond} a second`);
+        }
+      }),
+  },
+  {
+    name: 'a rate that was raised is not held up by what was spent under the one before',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        if (client!.shared.engine.meters === undefined) return;
+        await client!.shared.limit('raised', { perSecond: 0.0001, burst: 1 }).take();
+        const { retryAfterMs } = await client!.shared.limit('raised', { perSecond: 1, burst: 1 }).tryTake();
+        expectThat(retryAfterMs <= 1001, `one a second is there within a second, not in ${retryAfterMs} ms`);
+      }),
+  },
+  {
     name: 'who needs the whole burst gets it while others take one at a time',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {

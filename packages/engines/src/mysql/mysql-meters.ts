@@ -1,5 +1,5 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it allows. */
-import type { MeterLimit, Meters, Quota } from '../ports.ts';
+import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import type { Query } from './client.ts';
 import { bytes, microseconds, NOW, NUMBERS } from './expressions.ts';
 
@@ -23,18 +23,36 @@ export class MysqlMeters implements Meters {
     this.#tables = tables;
   }
 
-  /** The generic cell rate algorithm: one time per name, up to which everything has been spent. One row is one queue. */
-  async spend(name: string, amount: number, { perSecond, burst }: MeterLimit): Promise<{ waitMs: number }> {
+  /**
+   * The generic cell rate algorithm: one time per name, up to which everything has been spent. One row is one queue. Who spends ahead may do so while that time is no further away
+   * than the whole burst; so it is never further than twice that, unless the server's clock was set back or the rate was lower before.
+   */
+  async spend(name: string, amount: number, { perSecond, burst }: MeterLimit, ahead: boolean = false): Promise<Spent> {
     const { meter } = this.#tables;
+    const key = bytes(name);
     const [cost, most] = [amount, burst].map((units) => (units / perSecond) * 1_000_000) as [number, number];
-    const spend = `update ${meter} set tat = greatest(tat, ${NOW}) + ? where name = ? and greatest(tat - ${NOW}, 0) + ? <= ?`;
-    const wait = `select greatest(tat - ${NOW}, 0) + ? - ? as wait from ${meter} where name = ?`;
-    for (;;) {
-      const { count } = await this.#query(spend, [Math.ceil(cost), bytes(name), Math.floor(cost), Math.ceil(most)]);
-      if (count > 0) return { waitMs: 0 };
-      const [row] = (await this.#query(wait, [cost, most, bytes(name)])).rows;
-      if (row !== undefined) return { waitMs: Math.max(1, Number(row['wait']) / 1000) };
-      await this.#query(`insert ignore into ${meter} values (?, 0)`, [bytes(name)]);
+    const spent = `greatest(tat - ${NOW}, 0)`;
+    const spend = `update ${meter} set tat = ${NOW} + last_insert_id(${spent} + ?) where name = ? and ${spent} + ? <= ?`;
+    for (let isCorrected = false; ; ) {
+      const { count, id } = await this.#query(spend, [
+        Math.ceil(cost),
+        key,
+        ahead ? 0 : Math.floor(cost),
+        Math.ceil(most),
+      ]);
+      const aheadMs = (Number(id) - Math.ceil(most)) / 1000;
+      if (count > 0) return ahead && aheadMs > 0 ? { waitMs: aheadMs, isAhead: true } : { waitMs: 0 };
+      const [row] = (await this.#query(`select ${spent} as spent from ${meter} where name = ?`, [key])).rows;
+      if (row === undefined) {
+        await this.#query(`insert ignore into ${meter} values (?, 0)`, [key]);
+        continue;
+      }
+      const furthest = 2 * Math.ceil(most);
+      if (isCorrected || Number(row['spent']) <= furthest)
+        return { waitMs: Math.max(1, (Number(row['spent']) + cost - most) / 1000) };
+      const correct = `update ${meter} set tat = ${NOW} + ? where name = ? and tat > ${NOW} + ?`;
+      await this.#query(correct, [Math.ceil(most), key, furthest]);
+      isCorrected = true;
     }
   }
 

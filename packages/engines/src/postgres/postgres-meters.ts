@@ -16,6 +16,9 @@ interface Statements {
 /** More limits than that forget where they were. */
 const PLACES_MAX = 1024;
 
+/** Times are kept in whole microseconds. A cost that is rounded up to one must still fit into a burst that is as large. */
+const ROUNDING_MS = 0.001;
+
 const msUntil = (time: string): string => `extract(epoch from ${time} - clock_timestamp())::float8 * 1000`;
 
 /**
@@ -40,9 +43,9 @@ export class PostgresMeters implements Meters {
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {
-      take: `update ${meter} set tat = ${end} where name = $1 and ${wait} <= 0 returning ${FORGETFUL} as taken`,
+      take: `update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} returning ${FORGETFUL} as taken`,
       spend: `with spent as (
-  update ${meter} set tat = ${end} where name = $1 and ${wait} <= case when $4::boolean then $2::float8 else 0 end returning tat, ${FORGETFUL}
+  update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${FORGETFUL}
 )
 select true as spent, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
 union all select false, greatest(1, ${wait})::float8 from ${meter} where name = $1 and not exists (select from spent)`,
@@ -86,7 +89,8 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
       answer = await ask();
     }
     const { isSpent, waitMs } = answer ?? { isSpent: false, waitMs: 1 };
-    return isSpent && waitMs > 0 ? { waitMs, isAhead: true } : { waitMs };
+    if (!isSpent) return { waitMs };
+    return ahead && waitMs > 0 ? { waitMs, isAhead: true } : { waitMs: 0 };
   }
 
   async spendWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
