@@ -21,6 +21,35 @@ async function simulated(work: Work): Promise<void> {
 }
 
 describe('a limit', () => {
+  test.each([
+    { max: 2, windowMs: 300_000 },
+    { perSecond: 0.005, burst: 2 },
+  ])('that was reset elsewhere serves who waits and who comes behind them, and counts both (%o)', (rule) =>
+    simulated(async (shared, env, engine) => {
+      const limit = shared.limit('x', rule);
+      await limit.take({ amount: 2 });
+      const waiting = limit.take();
+      await pause(env, 5500);
+      await new Coordinator(engine, env).limit('x', rule).reset();
+      await limit.take({ waitMaxMs: 2000 });
+      await waiting;
+      expect(await limit.left()).toBe(0);
+    }),
+  );
+
+  test.each([
+    ['away', () => Promise.reject(new EngineError('unavailable', 'away'))],
+    ['silent', () => new Promise<number>(() => {})],
+  ])('serves who waits at its time, neither sooner nor later, though the engine is %s meanwhile', (_how, left) =>
+    simulated(async (shared, env, engine) => {
+      const limit = shared.limit('x', { max: 1, windowMs: 10_500, onFailure: 'allow' });
+      engine.meters.left = left;
+      const since = env.clock.monotonic();
+      for (const _ of [1, 2]) await limit.take();
+      expect(env.clock.monotonic() - since).toBeCloseTo(10_500, -1);
+    }),
+  );
+
   test('serves who waits by priority, and in turn among equals', () =>
     simulated(async (shared) => {
       const limit = shared.limit('x', { perSecond: 10, burst: 1 });

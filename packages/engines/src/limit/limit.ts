@@ -161,7 +161,7 @@ export class Limit {
     return Math.max(0, Math.floor(await limited(this.#env, this.#timeoutMs, `asking for ${this.name}`, look)));
   }
 
-  /** As if nobody had taken any, for all instances within a second. Who waits already may wait for as long as before. */
+  /** As if nobody had taken any, for all instances within a second, and within two for those who wait already. */
   async reset(): Promise<void> {
     const { reset } = this.#meters;
     if (reset === undefined) throw unsupported(`${this.#engine} resets no limits`);
@@ -181,12 +181,32 @@ export class Limit {
         const turnAt = this.#env.clock.monotonic() + waitMs;
         if (turnAt > giveUpAt) throw this.#refusal(waitMs);
         this.#lines.expect(this.name, turnAt);
-        await wait(this.#env, waitMs, stop, this.#lines.closing);
-        if (isAhead === true) return;
+        // What was spent ahead is a debt, which a reset forgives.
+        if (await this.#isResetBefore(turnAt, isAhead === true ? 0 : amount, stop)) this.#empty = NOTHING_KNOWN;
+        else if (isAhead === true) return;
       }
     } finally {
       leave();
     }
+  }
+
+  /** Waits until `turnAt`, unless `enough` is left before. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */
+  async #isResetBefore(turnAt: number, enough: number, stop: AbortSignal | undefined): Promise<boolean> {
+    const { clock } = this.#env;
+    const { closing } = this.#lines;
+    const { left } = this.#meters;
+    // There is the time for a pause and a look: an engine that is silent or away makes nobody late, and fails nobody.
+    while (left !== undefined && turnAt - clock.monotonic() > 2 * KNOWN_MAX_MS) {
+      await wait(this.#env, KNOWN_MAX_MS, stop, closing);
+      const look = (): Promise<number> => left.call(this.#meters, this.name, this.#rule);
+      const isThere = limited(this.#env, KNOWN_MAX_MS, `asking for ${this.name}`, look).then(
+        (found) => found >= enough,
+        () => false,
+      );
+      if (await orAborted(isThere, stop)) return true;
+    }
+    await wait(this.#env, Math.max(0, turnAt - clock.monotonic()), stop, closing);
+    return false;
   }
 
   #refusal(waitMs: number): EngineError {
