@@ -1,10 +1,7 @@
-import { createReadStream } from 'node:fs';
-import { createServer, type ServerResponse } from 'node:http';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { pipeline, Readable } from 'node:stream';
-import { setTimeout } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { Readable } from 'node:stream';
 import { type Coordinator, EngineError, type IdempotencyOptions, idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import express from 'express';
@@ -230,80 +227,6 @@ test("headers that Node.js's own writeHead gets belong to the answer", async () 
   ]);
 });
 
-describe('a request that is never answered', () => {
-  const served = async (handle: (response: ServerResponse, count: number) => void): Promise<string> => {
-    const answering = idempotency(memory());
-    let count = 0;
-    const server = createServer(
-      (request, response) => void answering(request, response, () => handle(response, ++count)),
-    );
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    open.push(() => new Promise((resolve) => server.close(resolve)));
-    return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  };
-  const headers = { 'idempotency-key': 'a', connection: 'close' };
-
-  test('is not carried out again: it had paid before the file for its answer turned out to be missing', async () => {
-    let paid = 0;
-    const url = await served((response) => {
-      paid += 1;
-      pipeline(createReadStream('/nowhere/receipt.pdf'), response, () => {});
-    });
-    await expect(fetch(url, { method: 'POST', headers })).rejects.toThrow();
-    const again = await fetch(url, { method: 'POST', headers });
-    expect([again.status, await again.json(), paid]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
-  });
-
-  test.each<[string, (response: ServerResponse) => void]>([
-    ['has destroyed the response', (response) => void response.destroy()],
-    ['has failed, for which Express cuts the connection', (response) => void response.req.socket.destroy()],
-  ])('is not carried out again when its answer had begun before its handler %s', async (_how, fail) => {
-    let count = 0;
-    const url = await served((response, times) => {
-      count = times;
-      response.write('paid');
-      fail(response);
-    });
-    await expect(fetch(url, { method: 'POST', headers }).then((answer) => answer.text())).rejects.toThrow();
-    const again = await fetch(url, { method: 'POST', headers });
-    expect([again.status, await again.json(), count]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
-  });
-
-  test('is not carried out again: its client had gone, and its handler gave the answer to nobody', async () => {
-    let begun = (): void => {};
-    const url = await served((response, count) => void (count === 1 ? begun() : response.end(`${count}`)));
-    const client = new AbortController();
-    begun = () => client.abort();
-    await expect(fetch(url, { method: 'POST', headers, signal: client.signal })).rejects.toThrow();
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
-    let answer = await fetch(url, { method: 'POST', headers });
-    for (let attempts = 0; answer.status === 409 && attempts < 100; attempts++) {
-      await setTimeout(20);
-      collect();
-      answer = await fetch(url, { method: 'POST', headers });
-    }
-    expect([answer.status, await answer.json()]).toMatchObject([500, { title: 'The first request broke off' }]);
-  });
-
-  test('is not carried out a second time while its handler still works, though its client has gone', async () => {
-    let finish = (): void => {};
-    let begun = (): void => {};
-    const url = await served((response, count) => {
-      finish = () => response.end(`${count}`);
-      begun();
-    });
-    const client = new AbortController();
-    begun = () => client.abort();
-    await expect(fetch(url, { method: 'POST', headers, signal: client.signal })).rejects.toThrow();
-    await setTimeout(50);
-    expect((await fetch(url, { method: 'POST', headers })).status).toBe(409);
-    finish();
-    await setTimeout(50);
-    expect(await (await fetch(url, { method: 'POST', headers })).text()).toBe('1');
-  });
-});
-
 const POST = { method: 'POST', headers: { 'idempotency-key': 'a' } } as const;
 
 test('what others do to an answer on its way is not kept, and is done again', async () => {
@@ -363,6 +286,32 @@ describe('Fastify', () => {
       expect([answer.statusCode, answer.body, answer.headers['idempotent-replayed']]).toEqual([status, body, replayed]);
     }
     expect(count).toBe(1);
+  });
+
+  test.each([
+    ['before a Response began', true],
+    ['in the middle of a Response', false],
+  ])('keeps no part of an answer as all of it when the client left %s', async (_when, isEarly) => {
+    const client = new AbortController();
+    let cancel = (): void => {};
+    const cancelled = new Promise<void>((resolve) => {
+      cancel = resolve;
+    });
+    const app = await served((routes) =>
+      routes.post('/', async (_request, reply) => {
+        if (isEarly) await Promise.all([once(reply.raw, 'close'), client.abort()]);
+        const start = (stream: ReadableStreamDefaultController) => isEarly || stream.enqueue(Buffer.from('pa'));
+        return new Response(new ReadableStream({ start, cancel }), { status: 201 });
+      }),
+    );
+    const url = await app.listen({ port: 0, host: '127.0.0.1' });
+    await fetch(url, { ...POST, signal: client.signal }).catch(() => {});
+    client.abort();
+    await cancelled;
+    await new Promise(setImmediate);
+    const again = await app.inject({ ...POST, url: '/' });
+    expect([again.statusCode, again.body]).toEqual([500, expect.stringContaining('The first request broke off')]);
+    app.server.closeAllConnections();
   });
 });
 

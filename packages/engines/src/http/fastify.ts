@@ -17,10 +17,17 @@ interface Reply {
 }
 export interface FastifyLike {
   addHook(name: 'preHandler', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
+  addHook(name: 'onSend', hook: (request: Request, reply: Reply, payload: unknown, done: () => void) => void): unknown;
 }
 
 /** For all routes of the instance: the body is there from `preHandler` on, and what is not valid has been refused. */
 export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions, instance: FastifyLike): void {
+  const followed = new WeakMap<Reply, () => void>();
+  // Fastify cancels such a stream when its client leaves, and then ends the response as if that had been all.
+  instance.addHook('onSend', (_request, reply, payload, done) => {
+    if (isWebStream(payload)) followed.get(reply)?.();
+    done();
+  });
   instance.addHook('preHandler', async (request, reply) => {
     const { method, url, headers, body } = request;
     const key = headers['idempotency-key'] as string | undefined;
@@ -29,7 +36,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     if (verdict === undefined) return undefined;
     if ('claim' in verdict) {
       // What is written there is the answer as it was sent, after all hooks, and also that of handlers which write it themselves.
-      follow(request.raw, reply.raw, verdict.claim);
+      followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
       return undefined;
     }
     for (const [name, value] of Object.entries(reply.getHeaders()))
@@ -39,6 +46,12 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     reply.hijack();
     return reply;
   });
+}
+
+/** By itself, or as the body of a `Response`. */
+function isWebStream(payload: unknown): boolean {
+  const { body = payload } = (payload ?? {}) as { readonly body?: unknown };
+  return typeof (body as Partial<ReadableStream> | null | undefined)?.getReader === 'function';
 }
 
 /** Of a form. */

@@ -20,9 +20,14 @@ const giveUp = (claim: Claim): void => void keepAnswer(claim, BROKEN_OFF);
 /** Told of responses that nobody has any more, so that nobody can end them. */
 const lost = new FinalizationRegistry<Claim>(giveUp);
 
-/** Listens to what the handler writes, and holds its end back until the answer is kept. */
-export function follow(request: IncomingMessage, response: ServerResponse, claim: Claim): void {
+/**
+ * Listens to what the handler writes, and holds its end back until the answer is kept. What it gives is to be called when the body comes from a source that is cancelled once
+ * the client has left.
+ */
+export function follow(request: IncomingMessage, response: ServerResponse, claim: Claim): () => void {
   const chunks: Uint8Array[] = [];
+  /** How many there were when the client left. */
+  let chunksSeen: number | undefined;
   let isAnswered = response.headersSent;
   let head: Head | undefined;
   let isSettled = false;
@@ -32,18 +37,16 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     lost.unregister(claim);
     return true;
   };
-  const add = (chunk: unknown, encoding: unknown): void => {
-    if (typeof chunk === 'string')
-      chunks.push(Buffer.from(chunk, typeof encoding === 'string' ? (encoding as BufferEncoding) : 'utf8'));
-    else if (chunk instanceof Uint8Array) chunks.push(new Uint8Array(chunk));
-  };
   const abandon = (): void => {
     if (settle()) giveUp(claim);
   };
   lost.register(response, claim, claim);
   // A client that has gone is no reason by itself: the work may go on.
   response.once('close', () => {
+    chunksSeen = chunks.length;
     if (isAnswered && !hasClientLeft(request)) abandon();
+    // But a stream that is piped into it stops here, and nobody ends it.
+    response.once('unpipe', abandon);
   });
   const own = response as unknown as Record<'destroy' | 'end' | 'write' | 'writeHead', Method>;
   const { destroy, end, write, writeHead } = own;
@@ -61,30 +64,63 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   };
   own.write = (...parameters) => {
     if (isSettled) return false;
-    add(parameters[0], parameters[1]);
+    chunks.push(...bytesOf(parameters));
     return write.apply(response, parameters);
   };
   own.end = (...parameters) => {
-    if (!settle()) return response;
-    const isWhole = chunks.length === 0;
-    add(parameters[0], parameters[1]);
-    const body = Buffer.concat(chunks);
+    if (isSettled) return response;
+    // What is refused is refused now, to the handler, which may still answer otherwise.
+    if (!isBody(parameters[0])) return end.apply(response, parameters);
+    const all = [...chunks, ...bytesOf(parameters)];
+    const body = Buffer.concat(all);
     // From here on nobody can change them, as after any other end.
-    if (!response.headersSent) {
-      if (isWhole && body.length > 0 && !response.hasHeader('content-length'))
-        response.setHeader('content-length', body.length);
-      response.writeHead(response.statusCode);
-    }
+    if (!response.headersSent) writeOwnHead(response, chunks.length === 0 ? body.length : 0);
+    settle();
     Object.defineProperty(response, 'writableEnded', { value: true, configurable: true });
     const answer = { status: response.statusCode, headers: headersOf(response.getHeaders()), ...head, body };
-    void keepAnswer(claim, answer).then(() => {
-      delete (response as { writableEnded?: boolean }).writableEnded;
-      own.write = write;
-      end.apply(response, parameters);
-    });
+    // Who adds nothing after its client has left in the middle has most likely stopped for that reason.
+    const isCut = (all.length > 0 && all.length === chunksSeen && lengthOf(answer) === undefined) || isShort(answer);
+    void keepAnswer(claim, isCut ? BROKEN_OFF : answer)
+      .then(() => {
+        delete (response as { writableEnded?: boolean }).writableEnded;
+        own.write = write;
+        end.apply(response, parameters);
+      })
+      .catch((error: unknown) => destroy.call(response, error));
     return response;
   };
+  return () => (response.destroyed || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
 }
+
+/** Of what `write` or `end` gets: one, or none. */
+function bytesOf([chunk, encoding]: readonly unknown[]): Uint8Array[] {
+  if (typeof chunk === 'string')
+    return [Buffer.from(chunk, typeof encoding === 'string' ? (encoding as BufferEncoding) : 'utf8')];
+  return chunk instanceof Uint8Array ? [new Uint8Array(chunk)] : [];
+}
+
+/** As `end` takes it: also nothing, or only a callback. */
+const isBody = (chunk: unknown): boolean =>
+  !chunk || typeof chunk === 'string' || typeof chunk === 'function' || ArrayBuffer.isView(chunk);
+
+/** `length`: 0 when it is not to be said. Throws for a status that there is not, and leaves nothing behind then. */
+function writeOwnHead(response: ServerResponse, length: number): void {
+  const saysLength = length > 0 && !response.hasHeader('content-length');
+  if (saysLength) response.setHeader('content-length', length);
+  try {
+    response.writeHead(response.statusCode);
+  } catch (error) {
+    if (saysLength) response.removeHeader('content-length');
+    throw error;
+  }
+}
+
+const lengthOf = ({ headers }: Head): string | undefined =>
+  headers.find(([name]) => name.toLowerCase() === 'content-length')?.[1];
+
+/** Less than it says, which its client has noticed. Who gets it again would be told the length that it has, and notice nothing. */
+const isShort = (answer: Answer): boolean =>
+  ![204, 304].includes(answer.status) && answer.body.length < Number(lengthOf(answer) ?? 0);
 
 /** Its side of the connection has ended or failed. Otherwise it was this one that cut it, as Express does when a handler fails within its answer. */
 function hasClientLeft({ httpVersionMajor, socket }: IncomingMessage): boolean {

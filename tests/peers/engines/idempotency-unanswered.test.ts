@@ -1,0 +1,144 @@
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { PassThrough, pipeline } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import { afterEach, describe, expect, test } from 'vitest';
+
+const open: (() => Promise<unknown>)[] = [];
+afterEach(async () => {
+  for (const close of open.splice(0)) await close();
+});
+
+describe('a request that is never answered', () => {
+  const served = async (handle: (response: ServerResponse, count: number) => void): Promise<string> => {
+    const answering = idempotency(memory());
+    let count = 0;
+    const server = createServer(
+      (request, response) => void answering(request, response, () => handle(response, ++count)),
+    );
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    open.push(() => new Promise((resolve) => server.close(resolve)));
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  };
+  const headers = { 'idempotency-key': 'a', connection: 'close' };
+
+  test('is not carried out again: it had paid before the file for its answer turned out to be missing', async () => {
+    let paid = 0;
+    const url = await served((response) => {
+      paid += 1;
+      pipeline(createReadStream('/nowhere/receipt.pdf'), response, () => {});
+    });
+    await expect(fetch(url, { method: 'POST', headers })).rejects.toThrow();
+    const again = await fetch(url, { method: 'POST', headers });
+    expect([again.status, await again.json(), paid]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
+  });
+
+  test.each<[string, (response: ServerResponse) => void]>([
+    ['has destroyed the response', (response) => void response.destroy()],
+    ['has failed, for which Express cuts the connection', (response) => void response.req.socket.destroy()],
+  ])('is not carried out again when its answer had begun before its handler %s', async (_how, fail) => {
+    let count = 0;
+    const url = await served((response, times) => {
+      count = times;
+      response.write('paid');
+      fail(response);
+    });
+    await expect(fetch(url, { method: 'POST', headers }).then((answer) => answer.text())).rejects.toThrow();
+    const again = await fetch(url, { method: 'POST', headers });
+    expect([again.status, await again.json(), count]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
+  });
+
+  test('is not carried out again: its client had gone, and its handler gave the answer to nobody', async () => {
+    let begun = (): void => {};
+    const url = await served((response, count) => void (count === 1 ? begun() : response.end(`${count}`)));
+    const client = new AbortController();
+    begun = () => client.abort();
+    await expect(fetch(url, { method: 'POST', headers, signal: client.signal })).rejects.toThrow();
+    setFlagsFromString('--expose-gc');
+    const collect = runInNewContext('gc') as () => void;
+    let answer = await fetch(url, { method: 'POST', headers });
+    for (let attempts = 0; answer.status === 409 && attempts < 100; attempts++) {
+      await setTimeout(20);
+      collect();
+      answer = await fetch(url, { method: 'POST', headers });
+    }
+    expect([answer.status, await answer.json()]).toMatchObject([500, { title: 'The first request broke off' }]);
+  });
+
+  /** Leaves once the first part has come, and asks again when the server has seen that. */
+  async function askedAgain(handle: (response: ServerResponse) => void): Promise<Response> {
+    let closed: Promise<unknown> | undefined;
+    const url = await served((response) => {
+      closed = once(response, 'close');
+      handle(response);
+    });
+    const client = new AbortController();
+    await fetch(url, { method: 'POST', headers, signal: client.signal });
+    client.abort();
+    await closed;
+    return fetch(url, { method: 'POST', headers });
+  }
+
+  test.each<[string, (response: ServerResponse) => void]>([
+    ['its handler stopped for that', (response) => void response.on('close', () => response.end())],
+    ['a stream stopped for that', (response) => void new PassThrough().pipe(response)],
+  ])('has broken off when its client left in the middle, and %s', async (_how, handle) => {
+    const again = await askedAgain((response) => {
+      response.write('pa');
+      handle(response);
+    });
+    expect([again.status, await again.text()]).toEqual([500, expect.stringContaining('The first request broke off')]);
+  });
+
+  test('is answered in full when its handler went on after its client had left in the middle', async () => {
+    const again = await askedAgain((response) => void response.on('close', () => response.end('id')).write('pa'));
+    expect([again.status, await again.text()]).toEqual([200, 'paid']);
+  });
+
+  test('has broken off when its answer was shorter than it said', async () => {
+    const url = await served((response) => void response.writeHead(200, { 'content-length': 4 }).end('pa'));
+    await expect(fetch(url, { method: 'POST', headers }).then((answer) => answer.text())).rejects.toThrow();
+    expect((await fetch(url, { method: 'POST', headers })).status).toBe(500);
+  });
+
+  test.each<[string, (response: ServerResponse) => void]>([
+    ['a body that is no text', (response) => void response.end({ paid: true })],
+    ['an encoding that there is not', (response) => void response.end('paid', 'morse' as never)],
+    ['a status that there is not', (response) => void Object.assign(response, { statusCode: 42 }).end('paid')],
+  ])('can still be answered with an error after its handler tried %s', async (_what, mistake) => {
+    const url = await served((response) => {
+      try {
+        mistake(response);
+      } catch {
+        Object.assign(response, { statusCode: 500, statusMessage: 'Failed' }).end('something went wrong');
+      }
+    });
+    for (const _ of [1, 2]) {
+      const answer = await fetch(url, { method: 'POST', headers });
+      expect([answer.status, await answer.text()]).toEqual([500, 'something went wrong']);
+    }
+  });
+
+  test('is not carried out a second time while its handler still works, though its client has gone', async () => {
+    let finish = (): void => {};
+    let begun = (): void => {};
+    const url = await served((response, count) => {
+      finish = () => response.end(`${count}`);
+      begun();
+    });
+    const client = new AbortController();
+    begun = () => client.abort();
+    await expect(fetch(url, { method: 'POST', headers, signal: client.signal })).rejects.toThrow();
+    await setTimeout(50);
+    expect((await fetch(url, { method: 'POST', headers })).status).toBe(409);
+    finish();
+    await setTimeout(50);
+    expect(await (await fetch(url, { method: 'POST', headers })).text()).toBe('1');
+  });
+});
