@@ -54,6 +54,8 @@ export class Turns {
       await this.#subscribe((attempt) => this.#hear(attempt), ended);
       this.#isLive = true;
     } catch (error) {
+      // The end of that connection is no news either.
+      isOver = true;
       this.#subscribed = undefined;
       throw error;
     }

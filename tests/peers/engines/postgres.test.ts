@@ -170,6 +170,21 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       for (const each of subscribers) await each.end();
     }));
 
+  test('what a function has connected as subscriber is given up by close, so that the process can end', () =>
+    asked(async (client) => {
+      const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+      const shared = postgres(client, { schema: 'ending', subscriber: () => pool.connect() });
+      await shared.prepare();
+      const held = await postgres(client, { schema: 'ending' }).lock('x').take();
+      const next = shared.lock('x').run(() => {});
+      await new Promise((resolve) => pool.once('acquire', resolve));
+      await held.release();
+      await next;
+      await shared.close();
+      expect(pool.totalCount).toBe(0);
+      await pool.end();
+    }));
+
   test('a limit survives that the clock of the server is set back', () =>
     asked(async (client) => {
       const shared = postgres(client, { schema: 'clock' });

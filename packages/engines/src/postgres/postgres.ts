@@ -24,7 +24,7 @@ import { PostgresMeters } from './postgres-meters.ts';
 import { PostgresOutboxes } from './postgres-outboxes.ts';
 import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
 import { createdBy, migrationOf, tablesIn } from './schema.ts';
-import { type PostgresSubscriber, subscribeBy } from './subscriber.ts';
+import { owning, type PostgresSubscriber, subscribeBy } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
 
 const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, env: true };
@@ -39,7 +39,7 @@ export interface PostgresOptions {
   readonly prepares?: boolean;
   /**
    * A connection that only listens, and not through a pooler in transaction mode: so that who waits for a lock hears at once when it is free and its turn, rather than ask now and then.
-   * A connected `pg.Client`, or, so that a lost one is replaced, a function that connects one; or what `postgres()` of postgres.js gives.
+   * A connected `pg.Client`, or, so that a lost one is replaced, a function that connects one, which `close()` ends; or what `postgres()` of postgres.js gives.
    */
   readonly subscriber?: PostgresSubscriber;
   readonly env?: EngineEnv;
@@ -122,8 +122,15 @@ export function postgres<Own extends PostgresJsClient>(
 export function postgres(client: PostgresJsClient, options?: PostgresOptions): Coordinator<PostgresJsClient>;
 export function postgres(client: PostgresClient, options?: PostgresOptions): Coordinator<PostgresClient>;
 export function postgres(client: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
-  const engine = new PostgresEngine(client, options);
+  const own = owning(options?.subscriber);
+  const engine = new PostgresEngine(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
   const pool = 'totalCount' in client ? client : undefined;
-  return new Coordinator(engine, options.env ?? ownEnv(), hearErrors(pool, options.subscriber));
+  const ears = hearErrors(pool, options.subscriber);
+  return new Coordinator(engine, options.env ?? ownEnv(), {
+    [Symbol.dispose]() {
+      own?.[Symbol.dispose]();
+      ears[Symbol.dispose]();
+    },
+  });
 }

@@ -1,5 +1,5 @@
 /** The connections over which waiters hear of their turn, by their shapes. */
-import { invalid, shown } from '../engine-error.ts';
+import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Subscribe } from '../turns.ts';
 
 /** A `pg.Client` that is connected and that nobody else uses. */
@@ -16,27 +16,61 @@ export interface PostgresJsSubscriber {
 export type PostgresSubscriber =
   | PgSubscriber
   | PostgresJsSubscriber
-  /** Connects one. Asked for the first who waits, and again when the connection has ended. */
+  /** Connects one. Asked for the first who waits, and again when the connection has ended. What it gives is ended by `close()`, or given back to its pool. */
   | (() => PgSubscriber | Promise<PgSubscriber>);
 
 export function subscribeBy(subscriber: PostgresSubscriber, channel: string): Subscribe {
   const { listen } = (subscriber ?? {}) as Partial<PostgresJsSubscriber>;
   if (typeof listen === 'function') return (hear) => (subscriber as PostgresJsSubscriber).listen(channel, hear);
   if (typeof subscriber !== 'function') checkClient(subscriber, 'subscriber');
-  const heard = new WeakSet<PgSubscriber>();
+  /** Who is told of its end: whoever has subscribed over it last. */
+  const heard = new WeakMap<PgSubscriber, () => void>();
   return async (hear, ended) => {
     const client = typeof subscriber === 'function' ? await (subscriber as () => PgSubscriber)() : subscriber;
     checkClient(client, 'what subscriber gives');
     if (!heard.has(client)) {
-      heard.add(client);
       client.on('notification', ({ channel: from, payload }) => from === channel && hear(payload ?? ''));
       const events = client as unknown as { on(event: 'end' | 'error', listener: () => void): unknown };
-      events.on('end', ended);
+      const tell = (): void => heard.get(client)?.();
+      events.on('end', tell);
       // An event that nobody hears would end the process; those who wait ask now and then.
-      events.on('error', ended);
+      events.on('error', tell);
     }
+    heard.set(client, ended);
     await client.query(`listen ${channel}`);
   };
+}
+
+/** Nobody else has what a function connects. So each is ended here: when the next one takes its place, and the last one when this is disposed of. */
+export function owning(subscriber: PostgresSubscriber | undefined): (Disposable & { connect: Connect }) | undefined {
+  if (typeof subscriber !== 'function' || 'listen' in subscriber) return undefined;
+  let last: PgSubscriber | undefined;
+  let isClosed = false;
+  const replaceBy = (next: PgSubscriber | undefined): void => {
+    if (last !== undefined && last !== next) void end(last).catch(() => {});
+    last = next;
+  };
+  return {
+    async connect() {
+      const client = await subscriber();
+      replaceBy(client);
+      if (!isClosed) return client;
+      replaceBy(undefined);
+      throw new EngineError('closed', 'everything that is shared is being closed');
+    },
+    [Symbol.dispose]() {
+      isClosed = true;
+      replaceBy(undefined);
+    },
+  };
+}
+
+type Connect = () => Promise<PgSubscriber>;
+
+/** One of a pool would go on listening there: so that is told to throw it away. */
+async function end(client: PgSubscriber): Promise<void> {
+  const ends = client as { release?(destroy: true): void; end?(): Promise<void> };
+  await (ends.release === undefined ? ends.end?.() : ends.release(true));
 }
 
 function checkClient(client: unknown, what: string): asserts client is PgSubscriber {

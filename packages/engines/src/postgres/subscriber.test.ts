@@ -1,0 +1,41 @@
+import { EventEmitter } from 'node:events';
+import { expect, test } from 'vitest';
+import { Turns } from '../turns.ts';
+import { owning, subscribeBy } from './subscriber.ts';
+
+class Connection extends EventEmitter {
+  isOpen = true;
+  query = async (): Promise<void> => {};
+
+  async end(): Promise<void> {
+    this.isOpen = false;
+    setImmediate(() => this.emit('end'));
+  }
+}
+
+const { signal } = new AbortController();
+
+test('a connection that cannot listen is ended when the next one is there, which is not taken for ended', async () => {
+  const made = [new Connection(), new Connection()];
+  made[0]!.query = () => Promise.reject(new Error('cannot execute LISTEN during recovery'));
+  const next = [...made];
+  const turns = new Turns(subscribeBy(owning(() => next.shift()!)!.connect, 'turns'));
+  await expect(turns.of('a', signal).next()).rejects.toThrow('during recovery');
+  void turns.of('a', signal).next();
+  for (const _ of [1, 2]) await new Promise(setImmediate);
+  expect([made.map(({ isOpen }) => isOpen), turns.isLive]).toEqual([[false, true], true]);
+});
+
+test('a connection that is made while everything is being closed is ended', async () => {
+  const made = new Connection();
+  const own = owning(async () => made)!;
+  const connecting = own.connect();
+  own[Symbol.dispose]();
+  await expect(connecting).rejects.toMatchObject({ code: 'closed' });
+  expect(made.isOpen).toBe(false);
+});
+
+test('what the application has connected itself stays its own', () => {
+  const postgresJs = Object.assign(() => new Connection(), { listen: async () => {} });
+  expect([owning(new Connection()), owning(postgresJs)]).toEqual([undefined, undefined]);
+});
