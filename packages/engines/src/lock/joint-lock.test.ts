@@ -74,6 +74,18 @@ describe('several names as one lock', () => {
       expect(await second!.lockAll(['ann', 'bob']).run(() => 'free')).toBe('free');
     }));
 
+  test('are refused at once within one of them, also while another is held by who waits for that one', () =>
+    simulated(async ([first, second], env) => {
+      let other: Promise<string> | undefined;
+      const within = first!.lock('bob').run(async () => {
+        other = second!.lockAll(['ann', 'bob']).run(() => 'done');
+        await pause(env, 100);
+        return first!.lockAll(['ann', 'bob']).take({ waitMaxMs: 60_000 });
+      });
+      await expect(within).rejects.toThrow('this code runs within the lock bob already');
+      expect(await other).toBe('done');
+    }));
+
   test('are refused within themselves, and when there are none', () =>
     simulated(async ([shared]) => {
       const both = shared!.lockAll(['ann', 'bob']);
@@ -81,5 +93,6 @@ describe('several names as one lock', () => {
       await expect(within).rejects.toThrow('this code runs within the lock bob already');
       expect(() => shared!.lockAll([])).toThrow('names must be a list of at least one');
       expect(() => shared!.lockAll('ann' as never)).toThrow("names must be a list of at least one, not 'ann'");
+      expect(() => shared!.lockAll(new Array<string>(1))).toThrow('name must be text, not undefined');
     }));
 });

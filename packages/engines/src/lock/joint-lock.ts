@@ -2,7 +2,7 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
 import type { Held } from './held.ts';
-import { Lock, type LockOptions, type Place } from './lock.ts';
+import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
 import { type LockTakeOptions, patiently } from './patience.ts';
 import { runWithin } from './scopes.ts';
 
@@ -57,15 +57,17 @@ export class JointLock<Tx = never> {
   constructor(place: Place<Tx>, names: readonly string[], options?: LockOptions) {
     if (!Array.isArray(names) || names.length === 0)
       throw invalid(`names must be a list of at least one, not ${shown(names)}`);
-    this.names = [...new Set(names.map((name) => checkName(name)))].sort();
+    this.names = [...new Set(Array.from(names, (name) => checkName(name)))].sort();
     this.#place = place;
     this.#locks = this.names.map((name) => new Lock(place, name, options));
   }
 
   /** Waits until it has all of them. */
-  take(options: LockTakeOptions = {}): Promise<JointHeld<Tx>> {
+  async take(options: LockTakeOptions = {}): Promise<JointHeld<Tx>> {
     checkKnown('lockAll.take', options, TAKE);
-    const { env, holdings } = this.#place;
+    const { env, holdings, lines } = this.#place;
+    // Before the first is waited for: its holder may be waiting for the one that this code has.
+    for (const name of this.names) refuseWithin(lines, name);
     // Those that are taken for this are none that it waits for.
     const others = options.waitMaxMs === undefined ? [] : [...holdings].filter(({ name }) => this.names.includes(name));
     const isOurs = (): boolean => others.some((held) => holdings.has(held));

@@ -81,7 +81,7 @@ export class Lock<Tx = never> {
 
   async #enter(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
     const { lines, engine, env, holdings } = this.#place;
-    this.#refuseItself();
+    refuseWithin(lines, this.name);
     const leave = await lines.enter(this.name, signal);
     // Engines with a queue keep their own order.
     const isUnfair = waits && engine.guarantees.waiters === 'unfair';
@@ -131,10 +131,10 @@ export class Lock<Tx = never> {
       if (held === undefined) leave();
     }
   }
+}
 
-  /** It would wait for itself, for ever. */
-  #refuseItself(): void {
-    if (heldAround(this.#place.lines, (name) => name === this.name).length === 0) return;
-    throw invalid(`this code runs within the lock ${this.name} already: hand its held on instead of taking it again`);
-  }
+/** Code that runs within a lock and takes it again would wait for itself, for ever. */
+export function refuseWithin(lines: Lines, name: string): void {
+  if (heldAround(lines, (each) => each === name).length === 0) return;
+  throw invalid(`this code runs within the lock ${name} already: hand its held on instead of taking it again`);
 }
