@@ -49,6 +49,22 @@ test('is delivered with 2xx alone; who wants nothing more is not asked again', a
   await expect(deliver(message)).rejects.toMatchObject({ message: 'a.example answers 410', retryable: false });
 });
 
+test('a user and a password in the address go into a header, since fetch refuses them there', async () => {
+  const { sent, fetch } = receiver(200, 200);
+  await webhookTarget({ url: 'https://ann:p%40ß%@a.example/in?x=1', secret, fetch })(message);
+  await webhookTarget({ url: 'https://a.example', secret, fetch })(message);
+  expect(sent.map(([url, { headers }]) => [url, headers['authorization']])).toEqual([
+    ['https://a.example/in?x=1', `Basic ${Buffer.from('ann:p@ß%').toString('base64')}`],
+    ['https://a.example', undefined],
+  ]);
+});
+
+test('a receiver that cannot be reached is told with the reason, which fetch keeps in a cause', async () => {
+  const fetch = () => Promise.reject(new TypeError('fetch failed', { cause: new Error('no route') }));
+  const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
+  await expect(delivered).rejects.toThrow('a.example did not take the message: fetch failed: no route');
+});
+
 test('what cannot be used is refused at once, and no secret is told', () => {
   const told = (receiver: unknown) => () => webhookTarget(receiver as never);
   expect(told({ url: 'a.example', secret })).toThrow("url must be an address of http or https, not 'a.example'");

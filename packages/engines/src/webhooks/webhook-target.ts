@@ -1,11 +1,13 @@
 /** Delivers the messages of an outbox to web addresses, signed as Standard Webhooks has it: https://www.standardwebhooks.com, version 1.0. */
 import { createHmac } from 'node:crypto';
+import { reasonOf } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
-import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Deliver, Delivery } from '../outbox/delivery.ts';
 import { ownEnv } from '../own-env.ts';
 
 export interface WebhookReceiver {
+  /** A user and a password in it are sent as `Authorization: Basic`. */
   readonly url: string;
   /** `whsec_` and 24 to 64 bytes in base64, which the receiver has, too. Several while one takes the place of another: each signs. */
   readonly secret: string | readonly string[];
@@ -32,10 +34,12 @@ export function webhookTarget<M = unknown>(
   if (typeof to !== 'function') checked(to);
   return async (delivery) => {
     const { id, body, signal } = delivery;
-    const { url, keys, fetch } = checked(typeof to === 'function' ? await to(delivery) : to);
+    const { url: given, keys, fetch } = checked(typeof to === 'function' ? await to(delivery) : to);
+    const { url, login } = withoutLogin(given);
     const timestamp = String(Math.floor(ownEnv().clock.wall() / 1000));
     const text = JSON.stringify(body);
     const headers = {
+      ...login,
       'content-type': 'application/json',
       'webhook-id': id,
       'webhook-timestamp': timestamp,
@@ -49,7 +53,7 @@ export function webhookTarget<M = unknown>(
       status = answer.status;
       await answer.body?.cancel();
     } catch (cause) {
-      throw new EngineError('unavailable', `${host} did not take the message: ${messageOf(cause)}`, { cause });
+      throw new EngineError('unavailable', `${host} did not take the message: ${reasonOf(cause)}`, { cause });
     }
     if (status >= 200 && status < 300) return;
     throw new EngineError(status === 410 ? 'refused' : 'unavailable', `${host} answers ${status}`);
@@ -68,6 +72,18 @@ function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetc
   const keys = [secret].flat().map(keyOf);
   if (keys.length === 0) throw invalid('secret must be one at least');
   return { url, keys, fetch };
+}
+
+/** `fetch` refuses an address with a password, and repeats it in its error, which is stored with the message. */
+function withoutLogin(given: string): { url: string; login?: { authorization: string } } {
+  const url = new URL(given);
+  if (url.username === '' && url.password === '') return { url: given };
+  // What is not ASCII has been escaped, so each character is a byte.
+  const bytes = `${url.username}:${url.password}`.replace(/%([0-9a-f]{2})/gi, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  [url.username, url.password] = ['', ''];
+  return { url: url.href, login: { authorization: `Basic ${btoa(bytes)}` } };
 }
 
 /** It is not repeated in the message, which may be logged. */
