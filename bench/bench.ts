@@ -20,7 +20,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
 
   core               the consistent core beside a real etcd; the default
   embedded           data that processes hold themselves beside ioredis with a Redis on the same machine
-  engines            locks, limits and an outbox on Redis and PostgreSQL beside the packages for them; needs the servers' programs
+  engines            locks, limits, an outbox and jobs on Redis and PostgreSQL beside the packages for them; needs the servers' programs
   groups             a hundred Raft groups on three nodes beside one
   members            a thousand simulated processes: who finds out that one has died, when, and how often wrongly
   partitioning       balance, movement and lookup cost of the ways to place keys
@@ -99,6 +99,7 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       return benchEngines(
         {
           runs,
+          hasJobs: !short,
           ...(short ? { forMs: 200, messages: 50, backlog: 300 } : { forMs: 1000, messages: 1000, backlog: 5000 }),
         },
         say,

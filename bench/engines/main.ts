@@ -3,6 +3,8 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { type Figure, table } from '../core/report.ts';
 import { inTurns } from './in-turns.ts';
+import { JOB_CONTENDERS } from './job-contenders.ts';
+import { JOB_MEASURES, measureJobs } from './jobs.ts';
 import { POSTGRES_LIMITS, redisLimits } from './limit-contenders.ts';
 import { limitMeasures, measureLimits } from './limits.ts';
 import { POSTGRES_LOCKS, redisLocks } from './lock-contenders.ts';
@@ -15,6 +17,8 @@ export interface EnginesBenchOptions extends OutboxSize {
   readonly runs: number;
   /** How long each lock and each limit is measured. */
   readonly forMs: number;
+  /** Whether scheduled jobs are measured, which takes a minute for each side. */
+  readonly hasJobs: boolean;
 }
 
 type Say = (text: string) => void;
@@ -94,6 +98,7 @@ async function onPostgres(options: EnginesBenchOptions, say: Say): Promise<reado
     ({ open }) => measureOutbox(open, options),
     say,
   );
+  const jobs = options.hasJobs ? await inTurns(1, JOB_MEASURES, JOB_CONTENDERS, measureJobs, say) : [];
   await server?.stop();
-  return [...locks, ...limits, ...outboxes];
+  return [...locks, ...limits, ...outboxes, ...jobs];
 }

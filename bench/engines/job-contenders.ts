@@ -1,0 +1,76 @@
+/** What people use to run something by a schedule on one of several instances, each on the same server. */
+import { type LogFunctionFactory, Logger, parseCronItems, run } from 'graphile-worker';
+import pg from 'pg';
+import PgBoss from 'pg-boss';
+import { postgres } from 'quorate/engines/postgres';
+
+export interface JobContender {
+  readonly name: string;
+  /** One instance of an application, which has all of `jobs`, each for `cron` in UTC. Gives what ends it. */
+  start(jobs: readonly string[], cron: string, work: (job: string) => void): Promise<() => Promise<unknown>>;
+}
+
+const CONNECTIONS = 10;
+const SILENT: LogFunctionFactory = () => () => {};
+
+/** `options`: how often it looks at its schedules, at what they have sent, and at each queue. */
+function pgBoss(name: string, options: PgBoss.ConstructorOptions): JobContender {
+  return {
+    name,
+    async start(jobs, cron, work) {
+      const boss = new PgBoss({ max: CONNECTIONS, ...options });
+      boss.on('error', () => {});
+      await boss.start();
+      // A schedule belongs to a queue, so each job has its own.
+      for (const job of jobs) {
+        await boss.createQueue(job);
+        await boss.schedule(job, cron);
+        await boss.work(job, async () => work(job));
+      }
+      return async () => {
+        for (const job of jobs) await boss.unschedule(job);
+        await boss.stop({ graceful: false });
+      };
+    },
+  };
+}
+
+export const JOB_CONTENDERS: readonly JobContender[] = [
+  {
+    name: 'graphile-worker',
+    async start(jobs, cron, work) {
+      const pgPool = new pg.Pool({ max: CONNECTIONS });
+      const runner = await run({
+        pgPool,
+        concurrency: CONNECTIONS - 2,
+        noHandleSignals: true,
+        logger: new Logger(SILENT),
+        taskList: Object.fromEntries(jobs.map((job) => [job, async () => work(job)])),
+        parsedCronItems: parseCronItems(jobs.map((task) => ({ task, match: cron }))),
+      });
+      return async () => {
+        await runner.stop();
+        await pgPool.end();
+      };
+    },
+  },
+  pgBoss('pg-boss', {}),
+  pgBoss('pg-boss, looking as often as it can', {
+    cronMonitorIntervalSeconds: 1,
+    cronWorkerIntervalSeconds: 1,
+    pollingIntervalSeconds: 0.5,
+  }),
+  {
+    name: 'Quorate',
+    async start(jobs, cron, work) {
+      const pool = new pg.Pool({ max: CONNECTIONS });
+      const shared = postgres(pool);
+      await shared.prepare();
+      for (const job of jobs) await shared.job(job, { cron }, () => work(job));
+      return async () => {
+        await shared.close();
+        await pool.end();
+      };
+    },
+  },
+];
