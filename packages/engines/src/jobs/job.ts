@@ -35,8 +35,8 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
   /** How often a run is tried at most, when it fails or its process vanishes. Who is closed or stopped at work does not count. 1: never begun twice, whatever happens. Default 3. */
   readonly attemptsMax?: number;
   /**
-   * How long a run may take: then its signal aborts, and it has failed. One that does not end within another `ttlMs` is left to itself, and others may run the job
-   * beside it. Default: no end.
+   * How long a run may take: then its signal aborts, and it has failed unless it still resolves, which says that all is done. One that does not end within another `ttlMs`
+   * has failed and is left to itself, and others may run the job beside it. Default: no end.
    */
   readonly runMaxMs?: number;
   /** How many runs are kept to be looked at. Default 50. */
