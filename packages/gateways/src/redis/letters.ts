@@ -13,16 +13,30 @@ export const ADDED: Readonly<Partial<Record<Letter, string>>> = { s: '+', h: 'i'
 
 export const TYPE = 't';
 export const EXPIRY = 'x';
+/** So many of a fraction are sure. */
+const DIGITS = 15;
 
 /** Undefined: nothing is there. A text says by itself what it is, so that most keys have a single cell. */
 export function letterOf(cells: Cells): Letter | undefined {
   if (cells.has('s')) return 's';
-  const said = cells.all(TYPE).map((bytes) => binaryFromBytes(bytes));
-  const others = said.length === 0 ? 0 : 1;
-  if (cells.size <= others + (cells.has(EXPIRY) ? 1 : 0)) return undefined;
-  // Whoever took away the last that he knew of took the type with it, though somebody has added more.
-  const found = said.length > 0 ? said : cells.names.map((name) => name[0]!);
+  if (cells.size <= (cells.has(TYPE) ? 1 : 0) + (cells.has(EXPIRY) ? 1 : 0)) return undefined;
+  const said = saidOf(cells);
+  const found = said === undefined ? cells.names.map((name) => name[0]!) : [said];
   return LETTERS.find((letter) => found.includes(letter) || found.includes(ADDED[letter] ?? letter));
+}
+
+/** The cells of types that have lost against another, written at the same time. Nobody sees them. */
+export function losersOf(cells: Cells): string[] {
+  if (cells.has('s') || saidOf(cells) !== undefined) return [];
+  const letter = letterOf(cells);
+  const kept = [TYPE, EXPIRY, letter, letter && ADDED[letter]];
+  return cells.names.filter((name) => !kept.includes(name[0]));
+}
+
+/** Undefined when several were said at once, or none: whoever took away the last that he knew of took the type with it, though somebody has added more. */
+function saidOf(cells: Cells): string | undefined {
+  const [first, ...others] = cells.all(TYPE).map((bytes) => binaryFromBytes(bytes));
+  return others.every((other) => other === first) ? first : undefined;
 }
 
 /** A text, and what was added to the number that it is: nothing, when somebody has written at the same time what is none. */
@@ -30,13 +44,26 @@ export function countedOf(cells: Cells, letter: Letter, name: string): Uint8Arra
   const text = cells.get(letter + name);
   const added = cells.all(ADDED[letter] + name);
   if (added.length === 0 || (text !== undefined && !isNumber(text))) return text;
-  const sum = added.reduce((sum, bytes) => sum + numberOf(bytes), text === undefined ? 0 : numberOf(text));
+  const sum = added.reduce(
+    (sum, bytes) => sumOf(letter, sum, numberOf(bytes)),
+    text === undefined ? 0 : numberOf(text),
+  );
   return letter === 'z' ? numberText(sum) : bytesFromBinary(plain(sum));
 }
 
-/** As Redis, which adds with more digits than it shows, but not to scores: 0.1 and 0.2 are 0.3. Without an exponent. */
+/** As Redis, which adds with more digits than it shows, but not to scores: 0.1 and 0.2 are 0.3, and 100.1 less 100 is 0.1. */
+export function sumOf(letter: Letter, a: number, b: number): number {
+  const sum = a + b;
+  // Infinities that two nodes have added at once, one of each sign.
+  if (Number.isNaN(sum)) return 0;
+  if (letter === 'z' || Number.isInteger(sum) || !Number.isFinite(sum) || a === 0) return sum;
+  const places = DIGITS - 1 - Math.floor(Math.log10(Math.max(Math.abs(a), Math.abs(b))));
+  return Number(sum.toFixed(Math.min(100, Math.max(0, places))));
+}
+
+/** Without an exponent. */
 function plain(sum: number): string {
-  const text = String(Number.isInteger(sum) ? sum : Number(sum.toPrecision(15)));
+  const text = String(Number.isInteger(sum) ? sum : Number(sum.toPrecision(DIGITS)));
   if (!text.includes('e')) return text;
   return sum.toLocaleString('en', { useGrouping: false, maximumFractionDigits: 17 });
 }

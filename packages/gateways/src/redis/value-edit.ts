@@ -1,6 +1,6 @@
 import type { CellEdit } from '@quorate/cluster/store';
 import { bytesFromBinary } from '@quorate/patterns/base';
-import { ADDED, EXPIRY, type Letter, TYPE } from './letters.ts';
+import { ADDED, EXPIRY, type Letter, losersOf, sumOf, TYPE } from './letters.ts';
 import { numberOf, numberText, wholeNumberOf } from './numbers.ts';
 import type { Orders } from './orders.ts';
 import { placeAt, placeBetween } from './places.ts';
@@ -21,7 +21,10 @@ export class ValueEdit {
     this.#edit = edit;
     this.#orders = orders;
     this.#nowMs = nowMs;
-    if (edit.cells.size > 0 && this.value.type === 'none') this.clear();
+    if (edit.cells.size === 0) return;
+    if (this.value.type === 'none') this.clear();
+    // They would keep the key there when the last of what it is has gone.
+    else for (const name of losersOf(edit.cells)) edit.remove(name);
   }
 
   /** With the changes so far. Its order costs little before the first change only: ask first, then change. */
@@ -35,9 +38,12 @@ export class ValueEdit {
 
   /** `keepExpiry`: the key goes when it was to go. */
   setText(bytes: Uint8Array, keepExpiry: boolean): void {
-    for (const name of this.#edit.cells.names)
-      if (name !== 's' && !(keepExpiry && name === EXPIRY)) this.#edit.remove(name);
+    const { cells } = this.#edit;
+    const endsExpiry = !keepExpiry && cells.all(EXPIRY).some(({ length }) => length > 0);
+    for (const name of cells.names) if (name !== 's' && !(keepExpiry && name === EXPIRY)) this.#edit.remove(name);
     this.#edit.set('s', bytes);
+    // Like `PERSIST` it must win against who puts off that expiry at the same time.
+    if (endsExpiry) this.expireAt(undefined);
   }
 
   add(by: number): number {
@@ -158,7 +164,9 @@ export class ValueEdit {
   }
 
   #add(letter: Letter, name: string, by: number): void {
-    this.#edit.setOwn(ADDED[letter] + name, (before) => numberText((before === undefined ? 0 : numberOf(before)) + by));
+    this.#edit.setOwn(ADDED[letter] + name, (before) =>
+      numberText(sumOf(letter, before === undefined ? 0 : numberOf(before), by)),
+    );
     this.#say(letter);
   }
 

@@ -1,0 +1,66 @@
+/** What two nodes do to one key without knowing of each other. */
+import { DataNode } from '@quorate/cluster/store';
+import { createNodeEnv } from '@quorate/env/node';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { Keyspace } from './keyspace.ts';
+import type { ValueEdit } from './value-edit.ts';
+
+type Change = (edit: ValueEdit) => unknown;
+
+const BYTES = new Uint8Array([97]);
+const keyspaces: Keyspace[] = [];
+const closing: (() => unknown)[] = [];
+
+beforeAll(async () => {
+  const seeds: string[] = [];
+  for (let i = 0; i < 2; i++) {
+    const env = createNodeEnv({ log: { level: 'error' } });
+    const node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds });
+    seeds.push(node.address);
+    keyspaces.push(new Keyspace(node.cells('keys', { copies: 2 }), () => 0));
+    closing.push(
+      () => node.stop(),
+      () => env[Symbol.dispose](),
+    );
+  }
+  await vi.waitFor(() => keyspaces[0]!.edit('begun', (edit) => edit.add(1)), { timeout: 30_000, interval: 50 });
+});
+
+afterAll(async () => {
+  for (const close of closing) await close();
+});
+
+/** Each at its node, in one turn: nothing travels between. */
+async function atOnce(key: string, ...changes: readonly Change[]): Promise<void> {
+  await Promise.all(changes.map((change, at) => keyspaces[at]!.edit(key, change)));
+}
+
+test('a text that is set for good stays, though its old expiry is put off elsewhere', async () => {
+  await atOnce('text', (edit) => [edit.setText(BYTES, true), edit.expireAt(1000)]);
+  await atOnce(
+    'text',
+    (edit) => edit.setText(BYTES, false),
+    (edit) => edit.expireAt(2000),
+  );
+  expect(keyspaces.map((each) => each.read('text').expiresAt)).toEqual([undefined, undefined]);
+});
+
+test('a key that was made a hash and a set is gone with the last of its fields', async () => {
+  await atOnce(
+    'mixed',
+    (edit) => edit.setField('a', BYTES),
+    (edit) => edit.addMember('b'),
+  );
+  await atOnce('mixed', (edit) => edit.setField('c', BYTES));
+  await atOnce('mixed', (edit) => [edit.removeField('a'), edit.removeField('c')]);
+  expect(keyspaces.map((each) => each.read('mixed').type)).toEqual(['none', 'none']);
+});
+
+test('infinities of both signs leave a sorted set that can be read', async () => {
+  await atOnce(
+    'scores',
+    (edit) => edit.addToScore('a', Number.POSITIVE_INFINITY),
+    (edit) => edit.addToScore('a', Number.NEGATIVE_INFINITY),
+  );
+  for (const each of keyspaces) expect(each.read('scores').order('zset').items).toEqual([['a', 0]]);
+});
