@@ -1,4 +1,5 @@
 /** What a command needs to be permitted, while the cluster has users: for keys and channels alike the keys of the cluster that begin with `redis/`. */
+import { scanPattern } from './commands/scan.ts';
 import { keySpecOf, keysAmong } from './commands/specs.ts';
 import { nameOf } from './keyspace.ts';
 
@@ -29,7 +30,7 @@ export function demandsOf(command: string, args: readonly Uint8Array[]): readonl
     case 'KEYS':
       return [underPattern(names[0]!)];
     case 'SCAN':
-      return [underPattern(names[names.findIndex((name, at) => at > 0 && name.toUpperCase() === 'MATCH') + 1] ?? '')];
+      return [underPattern(scanPattern(names.slice(1)))];
     case 'DBSIZE':
     case 'RANDOMKEY':
     case 'PUBSUB':

@@ -87,6 +87,21 @@ test('512 MB are refused when they are announced, and so are lists in lists', as
   expect(await other.says('EXISTS a')).toBe(':0\r\n');
 });
 
+test('what a web page makes a browser send is not taken for commands', async () => {
+  for (const method of ['POST', 'PUT']) {
+    const browser = await connected('browser');
+    browser.end(`${method} / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET page 1\r\n`);
+    expect(await heard(browser)).toMatch(/-ERR Protocol error: this port speaks Redis, not HTTP\r\n$/);
+  }
+  expect(await other.says('EXISTS page')).toBe(':0\r\n');
+});
+
+test('what comes before something that is no command is done', async () => {
+  const broken = await connected('broken');
+  broken.write('SET before 1\r\n*1\r\n:1\r\n');
+  expect(await heard(broken)).toBe("+OK\r\n-ERR Protocol error: expected '$', got ':'\r\n");
+});
+
 test('whoever ends his side after the last command hears all answers', async () => {
   const piped = await connected('piped');
   piped.end('SET piped 1\r\nINCR piped\r\nBLPOP none 0\r\nGET piped\r\n');

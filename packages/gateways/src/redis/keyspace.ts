@@ -1,5 +1,5 @@
 import type { CellStore } from '@quorate/cluster/store';
-import { binaryFromBytes } from '@quorate/patterns/base';
+import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { type Page, PersistentMap } from '@quorate/patterns/crdt';
 import { Orders } from './orders.ts';
 import { ValueEdit } from './value-edit.ts';
@@ -89,3 +89,7 @@ export class Keyspace implements Disposable {
 }
 
 export const nameOf = (bytes: Uint8Array): string => binaryFromBytes(bytes, 0, bytes.length);
+
+/** Of the cluster's users and settings, which are text: what it is among bytes that clients send and get. */
+export const binaryOf = (text: string): string => nameOf(new TextEncoder().encode(text));
+export const textOf = (binary: string): string => new TextDecoder().decode(bytesFromBinary(binary));

@@ -2,11 +2,21 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { formatNumber } from './format-number.ts';
 import { Refusal } from './reply.ts';
 
+const NOT_WHOLE = 'ERR value is not an integer or out of range';
+
 export const numberText = (value: number): Uint8Array => bytesFromBinary(formatNumber(value));
 
 export function wholeNumberOf(bytes: Uint8Array): number {
-  if (!isWholeNumber(bytes)) throw new Refusal('ERR value is not an integer or out of range');
+  if (!isWholeNumber(bytes)) throw new Refusal(NOT_WHOLE);
   return Number(binaryFromBytes(bytes));
+}
+
+/** An index or a count. Clients say the greatest of 64 bits for "all": nothing here has that many. */
+export function clampedOf(bytes: Uint8Array): number {
+  if (isWholeNumber(bytes)) return wholeNumberOf(bytes);
+  const text = bytes.length > 20 ? '' : binaryFromBytes(bytes);
+  if (!/^-?[1-9]\d*$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text)) throw new Refusal(NOT_WHOLE);
+  return Math.sign(Number(text)) * Number.MAX_SAFE_INTEGER;
 }
 
 /** As Redis reads it, but for those that are too large here. */

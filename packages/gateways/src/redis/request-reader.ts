@@ -45,17 +45,16 @@ export class RequestReader {
     );
   }
 
-  /** All commands that are complete with this chunk. Throws `ProtocolError`. */
-  push(chunk: Uint8Array): Uint8Array[][] {
+  /** Adds to `commands` all that are complete with this chunk. Throws `ProtocolError`: those before it have been added. */
+  push(chunk: Uint8Array, commands: Uint8Array[][] = []): Uint8Array[][] {
     this.#waiting.push(chunk);
     this.#waitingBytes += chunk.length;
-    if (this.#input.length - this.#at + this.#waitingBytes < this.#needed) return [];
+    if (this.#input.length - this.#at + this.#waitingBytes < this.#needed) return commands;
     this.#input = joined([this.#input.subarray(this.#at), ...this.#waiting]);
     this.#at = 0;
     this.#waiting = [];
     this.#waitingBytes = 0;
     this.#needed = 0;
-    const commands: Uint8Array[][] = [];
     for (let command = this.#next(); command !== undefined; command = this.#next())
       if (command.length > 0) commands.push(command);
     return commands;

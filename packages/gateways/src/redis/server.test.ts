@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { type AuditEntry, CoreError, type CoreUsers } from '@quorate/cluster/core';
 import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { Client } from './client.fixture.ts';
 import { type RedisGatewayOptions, startRedisGateway } from './server.ts';
 
@@ -179,4 +179,79 @@ test('an audit hears who changes what, and who is refused, and no values or pass
     { user: 'ann', command: 'lpush', keys: ['ann:1'], error: expect.stringMatching(/^WRONGTYPE/) },
     { user: 'ann', command: 'del', keys: ['ann:1'] },
   ]);
+});
+
+test('names and passwords may have any letters', async () => {
+  const client = await connected({ users: USERS });
+  const name = Buffer.from('zoë').toString('latin1');
+  const enter = vi.spyOn(USERS, 'authenticate');
+  const login = String.raw`AUTH "zo\xc3\xab" "of zo\xc3\xab"`;
+  expect(await client.says(login, 'ACL WHOAMI')).toBe(`+OK\r\n$4\r\n${name}\r\n`);
+  await client.says(`HELLO 2 ${login}`);
+  expect(enter.mock.calls.map((call) => call.slice(0, 2))).toEqual([0, 1].map(() => ['zoë', 'of zoë']));
+  enter.mockRestore();
+});
+
+test('a scan needs the permission for the pattern that it goes by', async () => {
+  const client = await connected({ users: USERS });
+  await client.says('AUTH ann "of ann"');
+  expect(await client.says('SCAN 0 MATCH ann:* MATCH *')).toMatch(/^-NOPERM/);
+  expect(await client.says('SCAN 0 MATCH * NOVALUES MATCH ann:*')).toBe('*2\r\n$1\r\n0\r\n*0\r\n');
+  expect(await client.says('SCAN 0')).toContain("reading 'redis/' and what begins so");
+});
+
+test('a permission that is taken away ends also for who waits with it, and for a transaction that was begun', async () => {
+  let isPermitted = true;
+  const objection = (): CoreError | undefined => (isPermitted ? undefined : denied);
+  const ann = { users: { objectionToReading: objection, objectionToWriting: objection } };
+  const as = (who: { name: string }): unknown => (who.name === 'ann' ? ann : USERS.as(who as never));
+  const root = await connected({ users: { ...USERS, as } as unknown as CoreUsers });
+  const [waiting, gathering] = [new Client(port), new Client(port)];
+  const taken = waiting.says('AUTH ann "of ann"', 'BLPOP jobs 0');
+  // The end of what it says is gathered too, so it is heard with the answer to `EXEC`, or with what follows.
+  void gathering.says('AUTH ann "of ann"', 'MULTI', 'SET a 1');
+  await root.says('AUTH root "of root"');
+  await expect.poll(() => root.says('CLIENT LIST')).toMatch(/cmd=blpop.*cmd=echo|cmd=echo.*cmd=blpop/s);
+  isPermitted = false;
+  expect(await root.says('RPUSH jobs x')).toBe(':1\r\n');
+  expect(await taken).toMatch(/^\+OK\r\n-NOPERM/);
+  expect(await gathering.says('EXEC')).toMatch(/QUEUED\r\n-NOPERM/);
+  expect(await root.says('LLEN jobs', 'EXISTS a')).toBe(':1\r\n:0\r\n');
+  for (const each of [waiting, gathering]) await each.close();
+});
+
+test.each([
+  'SET b 1 NX',
+  'SETNX b 1',
+  'RENAMENX a b',
+  'HSETNX b f 1',
+  'ZADD b CH GT 1 m',
+  'EVAL "return 1" 1 b',
+  'SUBSCRIBE b c',
+])('nothing is done of a transaction with %s, which cannot be had', async (command) => {
+  const client = await connected();
+  expect(await client.says('MULTI', 'SET a 1', command, 'EXEC', 'EXISTS a b')).toMatch(
+    /^\+OK\r\n\+QUEUED\r\n-ERR .*\r\n-EXECABORT .*\r\n:0\r\n$/,
+  );
+});
+
+test('the greatest number of 64 bits means all, as an index and as a count', async () => {
+  const client = await connected();
+  const [all, one] = ['9223372036854775807', '*1\r\n$1\r\na\r\n'];
+  await client.says('RPUSH l a', 'ZADD z 1 a', 'SET t a');
+  for (const command of [
+    `LRANGE l -${all} ${all}`,
+    `ZRANGE z 0 ${all}`,
+    `ZRANGEBYSCORE z 0 1 LIMIT 0 ${all}`,
+    `LPOP l ${all}`,
+  ])
+    expect(await client.says(command), command).toBe(one);
+  expect(await client.says(`GETRANGE t 0 ${all}`)).toBe('$1\r\na\r\n');
+  expect(await client.says('LRANGE l 0 9223372036854775808', `INCRBY n ${all}`)).toMatch(/^(-ERR .* range\r\n){2}$/);
+});
+
+test('fractions that are added and taken away again leave no dust', async () => {
+  const client = await connected();
+  expect(await client.says('INCRBYFLOAT a 0.1', 'INCRBYFLOAT a 0.2', 'INCRBYFLOAT a -0.3')).toMatch(/\n0\r\n$/);
+  expect(await client.says('HSET h f 100.1', 'HINCRBYFLOAT h f -100')).toBe(':1\r\n$3\r\n0.1\r\n');
 });

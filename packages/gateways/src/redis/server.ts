@@ -4,7 +4,7 @@ import type { Audit, Core, CoreUsers } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
 import { type Address, ClientPlaces, type Connection, type ConnectionHandler, type Env } from '@quorate/env';
 import { Consistent } from './consistent/consistent.ts';
-import { Keyspace } from './keyspace.ts';
+import { binaryOf, Keyspace } from './keyspace.ts';
 import { Login } from './login.ts';
 import { Neighbours } from './neighbours.ts';
 import { Port } from './port.ts';
@@ -37,7 +37,7 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
   const places = new ClientPlaces(connectionsMax);
   const keyspace = new Keyspace(node.cells(STORE, { copies }), () => env.clock.wall());
   const { core, prefixes = [] } = options.consistent ?? {};
-  const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes) : undefined;
+  const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
   const gate = new Port({ env, node, keyspace, copies: copies ?? 1, connectionsMax, audit, consistent });
   const listener = await env.net.listen({ host, port }, (connection) => {
     const { host: from } = connection.remote;

@@ -7,7 +7,7 @@ import { type Caller, type Command, checkCount, withKeys } from './commands/comm
 import { commands } from './commands/table.ts';
 import type { Consistent, Work } from './consistent/consistent.ts';
 import { type Demand, underPattern } from './demands.ts';
-import { type Keyspace, nameOf } from './keyspace.ts';
+import { binaryOf, type Keyspace, nameOf } from './keyspace.ts';
 import type { Login } from './login.ts';
 import type { Client, Port } from './port.ts';
 import { encodeReply, Refusal, type Reply } from './reply.ts';
@@ -32,6 +32,8 @@ const UNHEARD_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
+/** They answer once for each channel, which the one answer of `EXEC` has no place for. */
+const NOT_IN_TRANSACTION = /^P?(UN)?SUBSCRIBE$/;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -74,6 +76,8 @@ export class Session implements ConnectionHandler, Caller, Client {
   /** Nothing is read from it. */
   #isHeld = false;
   #endWait: () => void = () => {};
+  /** Of the command that is being run. */
+  #args: readonly Uint8Array[] = [];
 
   constructor(
     connection: Connection,
@@ -105,7 +109,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     return this.port.random;
   }
   get user(): string {
-    return this.login.name;
+    return binaryOf(this.login.name);
   }
   get counts(): Client['counts'] {
     return { channel: this.subscriptions.countOf('channel'), pattern: this.subscriptions.countOf('pattern') };
@@ -119,7 +123,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   data(chunk: Uint8Array): void {
     try {
-      for (const command of this.#reader.push(chunk)) this.#commands.push(command);
+      this.#reader.push(chunk, this.#commands);
       this.#work();
       if (this.heldBytes > STRANGER_BYTES_MAX && this.port.freeBytes === 0)
         throw new ProtocolError('clients have begun so much that there is no room for this command: try again later');
@@ -129,6 +133,8 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#work();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
+      // What came before it counts, wherever the network has cut.
+      this.#work();
       this.#answer({ bytes: undefined }, new Refusal(`ERR Protocol error: ${error.message}`), true);
       this.leave();
     }
@@ -179,7 +185,13 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   waitFor(keys: readonly string[], attempt: Attempt, timeoutMs: number, otherwise: Reply): Promise<Reply> {
-    const { reply, end } = this.port.waiters.wait(keys, attempt, timeoutMs, otherwise);
+    const [name, args] = [this.lastCommand, this.#args];
+    // He may have lost the permission while he waited.
+    const permitted: Attempt = () => {
+      const objection = this.login.objectionTo(name, args);
+      return objection === undefined ? attempt() : Promise.reject(objection);
+    };
+    const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
     this.#endWait = end;
     return reply;
   }
@@ -203,6 +215,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#run(nameOf(name!), args);
     }
     this.#isWorking = false;
+    this.#args = [];
     if (this.#next === this.#commands.length) {
       this.#commands = [];
       this.#next = 0;
@@ -223,14 +236,17 @@ export class Session implements ConnectionHandler, Caller, Client {
   #run(given: string, args: readonly Uint8Array[]): void {
     const place: Place = { bytes: undefined };
     const name = given.toUpperCase();
+    // Any web page can make a browser send a request here, and the lines of its body would be commands.
+    if (name === 'POST' || name === 'HOST:') return this.#turnAwayHttp();
     this.port.commands += 1;
+    this.#args = args;
     this.lastMs = this.port.nowMs;
     this.lastCommand = name;
     try {
       const command = this.#find(name, given, args);
       if (this.port.monitors.size > 0) this.port.watched(this, given, args, command);
-      const isLater = this.transaction.isOpen && command.isImmediate !== true;
       const work = this.port.consistent && this.#workOf(this.port.consistent, name, args);
+      const isLater = this.#isLater(command, args, work);
       // Asked before it runs: then nothing is open any more.
       const isDecided = !isLater && (work !== undefined || (name === 'EXEC' && this.transaction.isDecided));
       const reply = isLater ? this.#queue(name, command, args, work) : this.#perform(name, command, args, work);
@@ -251,6 +267,19 @@ export class Session implements ConnectionHandler, Caller, Client {
     }
   }
 
+  #turnAwayHttp(): void {
+    this.#answer({ bytes: undefined }, new Refusal('ERR Protocol error: this port speaks Redis, not HTTP'), true);
+    this.leave();
+  }
+
+  /** Whether it waits for `EXEC`. What cannot be had here says so at once, and nothing of its transaction is done. */
+  #isLater(command: Command, args: readonly Uint8Array[], work: Work | undefined): boolean {
+    if (!this.transaction.isOpen || command.isImmediate === true) return false;
+    const isRefused = command.isRefused === true || (work === undefined && command.needsCore?.(args) === true);
+    if (isRefused) this.transaction.spoil();
+    return !isRefused;
+  }
+
   #perform(name: string, command: Command, args: readonly Uint8Array[], work: Work | undefined): ReturnType<Run> {
     const run =
       work === undefined
@@ -264,7 +293,12 @@ export class Session implements ConnectionHandler, Caller, Client {
     const run = (keyspace?: Keyspace): ReturnType<Run> =>
       command.run(args, keyspace === undefined ? this : withKeys(this, keyspace));
     const told = (told: Run): ReturnType<Run> => (trail === undefined ? told() : trail.run(name, args, told));
-    return this.transaction.add({ command: name, args, work, run, told }, this.port.freeBytes);
+    const objection = (): Refusal | undefined => {
+      const found = command.isOpen === true ? undefined : this.login.objectionTo(name, args);
+      if (found !== undefined) trail?.refused(name, args, found);
+      return found;
+    };
+    return this.transaction.add({ command: name, args, work, run, told, objection }, this.port.freeBytes);
   }
 
   /** What it is about in the core. */
@@ -292,6 +326,8 @@ export class Session implements ConnectionHandler, Caller, Client {
         throw new Refusal(
           `ERR Can't execute '${given.toLowerCase()}' while you listen to channels: use RESP3, or another connection`,
         );
+      if (this.transaction.isOpen && NOT_IN_TRANSACTION.test(name))
+        throw new Refusal('ERR Command not allowed inside a transaction');
       return command;
     } catch (error) {
       this.transaction.spoil();

@@ -19,6 +19,8 @@ export interface Queued {
   run(keyspace?: Keyspace): Answer;
   /** Runs what answers for it, and tells those who write down what is done. */
   told(run: Run): Answer;
+  /** Why it may not be run now: permissions may have changed since it was said. */
+  objection(): Refusal | undefined;
 }
 
 const QUEUED = new Status('QUEUED');
@@ -100,6 +102,10 @@ export class Transaction {
     const watched = new Map(this.watched);
     const queue = this.discard('EXEC');
     if (this.#isSpoiled) throw new Refusal('EXECABORT Transaction discarded because of previous errors.');
+    for (const each of queue) {
+      const objection = each.objection();
+      if (objection !== undefined) throw objection;
+    }
     if (isDecided && consistent !== undefined) {
       if (queue.some(({ work, command }) => work === undefined && keySpecOf(command) !== undefined))
         throw new Refusal(

@@ -1,6 +1,6 @@
 /** Texts as rows of bits, the highest of the first byte first. */
 import { type Keyspace, nameOf } from '../keyspace.ts';
-import { wholeNumberOf } from '../numbers.ts';
+import { clampedOf, wholeNumberOf } from '../numbers.ts';
 import { Refusal, type Reply } from '../reply.ts';
 import { type Caller, type Commands, syntaxError } from './command.ts';
 import { grown } from './strings.ts';
@@ -63,7 +63,7 @@ function spanOf(
   const size = named === 'BIT' ? 1 : 8;
   const length = (text.length * 8) / size;
   const at = (index: number): number => Math.max(0, index < 0 ? index + length : index);
-  const [first, last] = [wholeNumberOf(from), to === undefined ? -1 : wholeNumberOf(to)];
+  const [first, last] = [clampedOf(from), to === undefined ? -1 : clampedOf(to)];
   return [at(first) * size, Math.min(length, at(last) + 1) * size];
 }
 
@@ -72,13 +72,7 @@ function count([key, from, to, unit, ...more]: readonly Uint8Array[], { keyspace
   if (more.length > 0 || (from === undefined) !== (to === undefined)) throw syntaxError();
   const [first, end] = from === undefined ? [0, text.length * 8] : spanOf(text, from, to, unit);
   // Unlike elsewhere an end before the first byte is the first.
-  if (
-    from !== undefined &&
-    wholeNumberOf(from) < 0 &&
-    wholeNumberOf(to!) < 0 &&
-    wholeNumberOf(from) > wholeNumberOf(to!)
-  )
-    return 0;
+  if (from !== undefined && clampedOf(from) < 0 && clampedOf(to!) < 0 && clampedOf(from) > clampedOf(to!)) return 0;
   let sum = 0;
   for (let at = first; at < end; ) {
     const isWhole = (at & 7) === 0 && at + 8 <= end;

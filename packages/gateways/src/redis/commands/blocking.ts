@@ -1,6 +1,6 @@
 /** What takes from lists and sorted sets, and waits when there is nothing. */
 import { nameOf } from '../keyspace.ts';
-import { numberOf, wholeNumberOf } from '../numbers.ts';
+import { clampedOf, numberOf } from '../numbers.ts';
 import { Double, NO_LIST, Refusal, type Reply } from '../reply.ts';
 import type { Attempt } from '../waiters.ts';
 import { type Caller, type Command, type Commands, syntaxError } from './command.ts';
@@ -38,7 +38,7 @@ const several = (type: keyof Ends, waits: boolean): Command => ({
     const [where, option, given, ...more] = rest;
     if (where === undefined || more.length > 0 || (option !== undefined && nameOf(option).toUpperCase() !== 'COUNT'))
       throw syntaxError();
-    const count = option === undefined ? 1 : wholeNumberOf(given ?? option);
+    const count = option === undefined ? 1 : clampedOf(given ?? option);
     if (count < 1) throw new Refusal('ERR count should be greater than 0');
     const names = keys.map(nameOf);
     const attempt =

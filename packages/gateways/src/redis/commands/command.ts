@@ -30,6 +30,8 @@ export interface Command {
   readonly isImmediate?: boolean;
   /** It says why it cannot be had here: `COMMAND` leaves it out. */
   readonly isRefused?: boolean;
+  /** With these arguments somebody must decide: but for keys of the core it says why it cannot be had, and does nothing. */
+  needsCore?(args: readonly Uint8Array[]): boolean;
   /** For those too who have not said who they are. */
   readonly isOpen?: boolean;
   /** What the client says next waits until it is done. */

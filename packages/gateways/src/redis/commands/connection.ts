@@ -1,4 +1,4 @@
-import { nameOf } from '../keyspace.ts';
+import { nameOf, textOf } from '../keyspace.ts';
 import { OK, Push, Refusal, type Reply, Status } from '../reply.ts';
 import { type Caller, type Commands, syntaxError } from './command.ts';
 import { VERSION } from './version.ts';
@@ -19,7 +19,7 @@ export const connection: Commands = {
     isAwaited: true,
     run: async ([first, second, ...more], { login }) => {
       if (more.length > 0) throw syntaxError();
-      await login.enter(second === undefined ? 'default' : nameOf(first!), nameOf(second ?? first!));
+      await login.enter(second === undefined ? 'default' : textOf(nameOf(first!)), textOf(nameOf(second ?? first!)));
       return OK;
     },
   },
@@ -60,7 +60,8 @@ async function hello([version, ...options]: readonly Uint8Array[], caller: Calle
   const [texts, rest] = [options.map(nameOf), { name: caller.name }];
   while (texts.length > 0) {
     const option = texts.shift()!.toUpperCase();
-    if (option === 'AUTH' && texts.length >= 2) await caller.login.enter(texts.shift()!, texts.shift()!);
+    if (option === 'AUTH' && texts.length >= 2)
+      await caller.login.enter(textOf(texts.shift()!), textOf(texts.shift()!));
     else if (option === 'SETNAME' && texts.length >= 1) rest.name = texts.shift()!;
     else throw syntaxError();
   }

@@ -1,5 +1,5 @@
 import { randomBelow, randomSample } from '@quorate/patterns/base';
-import { wholeNumberOf } from '../numbers.ts';
+import { clampedOf } from '../numbers.ts';
 import { Refusal } from '../reply.ts';
 import type { SortedList } from '../sorted-list.ts';
 import type { Caller } from './command.ts';
@@ -14,7 +14,7 @@ export function drawOne<T>({ random }: Caller, list: SortedList<T>): T | undefin
 
 /** Some by lot: different ones, or when the count is below 0 any. */
 export function drawMany<T>(caller: Caller, list: SortedList<T>, count: Uint8Array): T[] {
-  const most = wholeNumberOf(count);
+  const most = clampedOf(count);
   if (most < -DRAWN_MAX) throw new Refusal(`ERR value is out of range: at most ${DRAWN_MAX} are drawn at once`);
   if (list.size === 0) return [];
   if (most < 0) return Array.from({ length: -most }, () => drawOne(caller, list)!);

@@ -76,6 +76,7 @@ export const keys: Commands = {
   },
   RENAMENX: {
     arity: 3,
+    needsCore: () => true,
     run: async ([from, to], caller) => {
       const { keyspace } = caller;
       if (!keyspace.decides) throw notAlone(caller);

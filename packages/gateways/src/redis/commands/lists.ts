@@ -1,5 +1,5 @@
 import { nameOf } from '../keyspace.ts';
-import { wholeNumberOf } from '../numbers.ts';
+import { clampedOf } from '../numbers.ts';
 import type { Scored } from '../orders.ts';
 import { indexOf } from '../places.ts';
 import { NO_LIST, OK, Refusal, type Reply } from '../reply.ts';
@@ -31,7 +31,7 @@ export const lists: Commands = {
     arity: 3,
     run: ([key, index], { keyspace }) => {
       const value = keyspace.read(nameOf(key!));
-      const found = placesOf(value).at(wholeNumberOf(index!));
+      const found = placesOf(value).at(clampedOf(index!));
       return found === undefined ? null : value.item(found[0]);
     },
   },
@@ -42,7 +42,7 @@ export const lists: Commands = {
       keyspace.edit(nameOf(key!), (edit) => {
         const places = placesOf(edit.value);
         if (places.size === 0) throw new Refusal('ERR no such key');
-        const found = places.at(wholeNumberOf(index!));
+        const found = places.at(clampedOf(index!));
         if (found === undefined) throw new Refusal('ERR index out of range');
         edit.setItem(found[0], item!);
         return OK;
@@ -61,7 +61,7 @@ export const lists: Commands = {
     run: ([key, count, item], { keyspace }) =>
       keyspace.edit(nameOf(key!), (edit) => {
         const { value } = edit;
-        const [most, wanted] = [wholeNumberOf(count!), nameOf(item!)];
+        const [most, wanted] = [clampedOf(count!), nameOf(item!)];
         const places = placesOf(value).items;
         if (most < 0) places.reverse();
         const equal = places.filter(([place]) => nameOf(value.item(place)) === wanted);
@@ -116,7 +116,7 @@ function put(edit: ValueEdit, items: readonly Uint8Array[], end: End): number {
 
 function pop([key, count, ...more]: readonly Uint8Array[], { keyspace }: Caller, end: End): Promise<Reply> {
   if (more.length > 0) throw syntaxError();
-  const most = count === undefined ? 1 : wholeNumberOf(count);
+  const most = count === undefined ? 1 : clampedOf(count);
   if (most < 0) throw new Refusal('ERR value is out of range, must be positive');
   return keyspace.edit(nameOf(key!), (edit) => {
     if (!edit.value.is('list')) return count === undefined ? null : NO_LIST;
@@ -185,7 +185,7 @@ function positions([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Ca
   for (let at = 0; at < rest.length; at += 2) {
     const name = nameOf(rest[at]!).toUpperCase();
     if (!(name in options) || rest[at + 1] === undefined) throw syntaxError();
-    const given = wholeNumberOf(rest[at + 1]!);
+    const given = clampedOf(rest[at + 1]!);
     if (name === 'RANK' ? given === 0 : given < 0)
       throw new Refusal(
         name === 'RANK'

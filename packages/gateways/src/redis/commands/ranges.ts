@@ -1,4 +1,4 @@
-import { numberOf, wholeNumberOf } from '../numbers.ts';
+import { clampedOf, numberOf } from '../numbers.ts';
 import type { SortedList } from '../sorted-list.ts';
 
 /** What is from one index to another, both included; below 0 they count from the end. */
@@ -10,7 +10,7 @@ export function within<T>(list: SortedList<T>, from: Uint8Array, to: Uint8Array)
 /** The same as indexes: the first, and the one after the last. */
 export function spanOf(size: number, from: Uint8Array, to: Uint8Array): [first: number, end: number] {
   const [first, last] = [from, to].map((index) => {
-    const at = wholeNumberOf(index);
+    const at = clampedOf(index);
     return at < 0 ? at + size : at;
   }) as [number, number];
   const start = Math.max(0, first);

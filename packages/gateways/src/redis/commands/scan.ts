@@ -2,7 +2,7 @@
 import { globOf } from '../glob.ts';
 import { type Keyspace, nameOf } from '../keyspace.ts';
 import type { TypeName } from '../letters.ts';
-import { wholeNumberOf } from '../numbers.ts';
+import { clampedOf } from '../numbers.ts';
 import { Refusal, type Reply } from '../reply.ts';
 import type { Value } from '../values.ts';
 import { syntaxError } from './command.ts';
@@ -15,10 +15,19 @@ interface ScanOptions {
   readonly namesOnly: boolean;
 }
 
+/** The pattern that counts among the options: the last. Permissions are asked for this one. */
+export function scanPattern(options: readonly string[]): string {
+  let pattern = '*';
+  for (let at = 0; at < options.length; at += options[at]!.toUpperCase() === 'NOVALUES' ? 1 : 2)
+    if (options[at]!.toUpperCase() === 'MATCH') pattern = options[at + 1] ?? '*';
+  return pattern;
+}
+
 export function scanOptions(cursor: Uint8Array, options: readonly Uint8Array[]): ScanOptions {
   const place = Number(nameOf(cursor));
   if (!Number.isInteger(place) || place < 0) throw new Refusal('ERR invalid cursor');
-  const found = { place, count: 10, matches: (_name: string): boolean => true, type: undefined, namesOnly: false };
+  const matches = globOf(scanPattern(options.map(nameOf)));
+  const found = { place, count: 10, matches, type: undefined, namesOnly: false };
   const given: { -readonly [K in keyof ScanOptions]: ScanOptions[K] } = found;
   for (let at = 0; at < options.length; at += 2) {
     const [option, value] = [nameOf(options[at]!).toUpperCase(), options[at + 1]];
@@ -28,10 +37,9 @@ export function scanOptions(cursor: Uint8Array, options: readonly Uint8Array[]):
       continue;
     }
     if (value === undefined) throw syntaxError();
-    if (option === 'COUNT') given.count = wholeNumberOf(value);
-    else if (option === 'MATCH') given.matches = globOf(nameOf(value));
+    if (option === 'COUNT') given.count = clampedOf(value);
     else if (option === 'TYPE') given.type = nameOf(value).toLowerCase();
-    else throw syntaxError();
+    else if (option !== 'MATCH') throw syntaxError();
   }
   if (given.count < 1) throw syntaxError();
   return given;

@@ -1,6 +1,6 @@
 /** Several sorted sets, or sets with a score of 1 for each member, as one. */
 import { nameOf } from '../keyspace.ts';
-import { numberOf, wholeNumberOf } from '../numbers.ts';
+import { clampedOf, numberOf } from '../numbers.ts';
 import type { Scored } from '../orders.ts';
 import { Refusal, type Reply } from '../reply.ts';
 import { type Caller, type Commands, syntaxError } from './command.ts';
@@ -46,7 +46,7 @@ export const scoreAlgebra: Commands = {
     run: (args, caller) => {
       const { keys, rest } = countedKeys(args);
       if (rest.length !== 0 && (rest.length !== 2 || nameOf(rest[0]!).toUpperCase() !== 'LIMIT')) throw syntaxError();
-      const most = rest.length === 0 ? 0 : wholeNumberOf(rest[1]!);
+      const most = rest.length === 0 ? 0 : clampedOf(rest[1]!);
       if (most < 0) throw new Refusal('ERR LIMIT must not be below 0');
       const { length } = combine(
         keys.map((key) => membersOf(caller, key)),

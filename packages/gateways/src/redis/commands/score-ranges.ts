@@ -1,6 +1,6 @@
 /** Parts of a sorted set: by rank, by score, or by name where all scores are equal. */
 import { nameOf } from '../keyspace.ts';
-import { wholeNumberOf } from '../numbers.ts';
+import { clampedOf } from '../numbers.ts';
 import type { Scored } from '../orders.ts';
 import { Refusal, type Reply } from '../reply.ts';
 import type { SortedList } from '../sorted-list.ts';
@@ -117,7 +117,7 @@ function rangeOf(
   for (let at = 0; at < rest.length; at++) {
     const option = nameOf(rest[at]!).toUpperCase();
     if (option === 'LIMIT' && rest[at + 2] !== undefined) {
-      limit = [wholeNumberOf(rest[at + 1]!), wholeNumberOf(rest[at + 2]!)];
+      limit = [clampedOf(rest[at + 1]!), clampedOf(rest[at + 2]!)];
       at += 2;
     } else if (['REV', 'BYSCORE', 'BYLEX', 'WITHSCORES'].includes(option)) options.add(option);
     else throw syntaxError();

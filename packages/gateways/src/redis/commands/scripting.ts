@@ -16,6 +16,7 @@ const OR_CLUSTER = 'use a transaction of the cluster (etcdctl txn), or run it in
 export function scripting(table: () => Commands): Commands {
   const evaluate = (find: (consistent: Consistent, script: Uint8Array) => Block): Command => ({
     arity: -3,
+    needsCore: () => true,
     run: async ([script, count, ...rest], caller) => {
       const { consistent } = caller.port;
       if (consistent === undefined || !caller.keyspace.decides)

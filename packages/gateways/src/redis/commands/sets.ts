@@ -1,5 +1,5 @@
 import { nameOf } from '../keyspace.ts';
-import { wholeNumberOf } from '../numbers.ts';
+import { clampedOf } from '../numbers.ts';
 import { Refusal, type Reply } from '../reply.ts';
 import { type Caller, type Commands, syntaxError } from './command.ts';
 import { countedKeys } from './counted-keys.ts';
@@ -76,8 +76,7 @@ export const sets: Commands = {
     arity: -2,
     run: ([key, count, ...more], caller) => {
       if (more.length > 0) throw syntaxError();
-      if (count !== undefined && wholeNumberOf(count) < 0)
-        throw new Refusal('ERR value is out of range, must be positive');
+      if (count !== undefined && clampedOf(count) < 0) throw new Refusal('ERR value is out of range, must be positive');
       return caller.keyspace.edit(nameOf(key!), (edit) => {
         const members = edit.value.order('set');
         const drawn = count === undefined ? [drawOne(caller, members)] : drawMany(caller, members, count);
@@ -107,7 +106,7 @@ export const sets: Commands = {
 
 function limitOf([option, value, ...more]: readonly Uint8Array[]): number {
   if (nameOf(option!).toUpperCase() !== 'LIMIT' || value === undefined || more.length > 0) throw syntaxError();
-  const most = wholeNumberOf(value);
+  const most = clampedOf(value);
   if (most < 0) throw new Refusal('ERR LIMIT must not be below 0');
   return most;
 }

@@ -1,6 +1,6 @@
 import { formatNumber } from '../format-number.ts';
 import { nameOf } from '../keyspace.ts';
-import { numberOf, wholeNumberOf } from '../numbers.ts';
+import { clampedOf, numberOf } from '../numbers.ts';
 import type { Scored } from '../orders.ts';
 import { Double, NO_LIST, Refusal, type Reply } from '../reply.ts';
 import type { SortedList } from '../sorted-list.ts';
@@ -10,7 +10,11 @@ import { drawMany, drawOne } from './draw.ts';
 import { scanInside } from './scan.ts';
 
 export const sortedSets: Commands = {
-  ZADD: { arity: -4, run: add },
+  ZADD: {
+    arity: -4,
+    needsCore: ([, ...args]) => optionsOf(args).some((option) => !OPTIONS.includes(option)),
+    run: add,
+  },
   ZINCRBY: {
     arity: 4,
     run: ([key, by, member], { keyspace }) =>
@@ -76,9 +80,9 @@ const NOT_COMPARED =
   'ERR the least or the greatest cannot be kept where every node writes by itself: read the score first, or keep a member for each';
 
 function add([key, ...args]: readonly Uint8Array[], { keyspace }: Caller): Promise<Reply> {
-  const options = new Set<string>();
-  while (args.length > 0 && /^(NX|XX|GT|LT|CH|INCR)$/i.test(nameOf(args[0]!)))
-    options.add(nameOf(args.shift()!).toUpperCase());
+  const given = optionsOf(args);
+  const options = new Set(given);
+  args.splice(0, given.length);
   if (options.has('NX')) throw new Refusal(NOT_ALONE);
   if ([...options].some((option) => !OPTIONS.includes(option))) throw new Refusal(NOT_COMPARED);
   if (args.length % 2 !== 0 || args.length === 0) throw syntaxError();
@@ -123,7 +127,7 @@ function rank(
 
 function pop([key, count, ...more]: readonly Uint8Array[], caller: Caller, end: 'min' | 'max'): Promise<Reply> {
   if (more.length > 0) throw syntaxError();
-  const most = count === undefined ? 1 : wholeNumberOf(count);
+  const most = count === undefined ? 1 : clampedOf(count);
   if (most < 0) throw new Refusal('ERR value is out of range, must be positive');
   return caller.keyspace.edit(nameOf(key!), (edit) => {
     const taken = takeScored(edit, most, end);
@@ -139,4 +143,10 @@ export function takeScored(edit: ValueEdit, most: number, end: 'min' | 'max'): S
   const taken = end === 'min' ? scores.slice(0, most) : scores.slice(scores.size - most, most).reverse();
   for (const [member] of taken) edit.removeScore(member);
   return taken;
+}
+
+/** Those of `ZADD`, which stand before the first score. */
+function optionsOf(args: readonly Uint8Array[]): string[] {
+  const end = args.findIndex((arg) => !/^(NX|XX|GT|LT|CH|INCR)$/i.test(nameOf(arg)));
+  return args.slice(0, end < 0 ? args.length : end).map((arg) => nameOf(arg).toUpperCase());
 }

@@ -1,5 +1,5 @@
 import { type Keyspace, nameOf } from '../keyspace.ts';
-import { numberOf, wholeNumberOf } from '../numbers.ts';
+import { clampedOf, numberOf, wholeNumberOf } from '../numbers.ts';
 import { OK, Refusal, type Reply } from '../reply.ts';
 import { type Caller, type Command, type Commands, notAlone, syntaxError } from './command.ts';
 import { expiryOf, isExpiryUnit } from './expiries.ts';
@@ -20,6 +20,7 @@ export const strings: Commands = {
   GET: { arity: 2, run: ([key], { keyspace }) => keyspace.read(nameOf(key!)).text ?? null },
   SET: {
     arity: -3,
+    needsCore: (args) => args.slice(2).some((option) => nameOf(option).toUpperCase() === 'NX'),
     run: ([key, text, ...rest], caller) => {
       const { keyspace } = caller;
       const { expiresAt, keepsExpiry, givesOld, ifThere, ifNew } = setOptions(rest, keyspace.nowMs);
@@ -28,7 +29,7 @@ export const strings: Commands = {
         const { value } = edit;
         const old = givesOld ? (value.text ?? null) : undefined;
         if (value.type === 'none' ? ifThere : ifNew) return old ?? null;
-        edit.setText(text!, keepsExpiry);
+        edit.setText(text!, keepsExpiry || expiresAt !== undefined);
         if (expiresAt !== undefined) edit.expireAt(expiresAt);
         return old === undefined ? OK : old;
       });
@@ -104,6 +105,7 @@ export const strings: Commands = {
 function setIfNew(arity: number): Command {
   return {
     arity,
+    needsCore: () => true,
     run: async (args, caller) => {
       const { keyspace } = caller;
       if (!keyspace.decides) throw notAlone(caller);
@@ -123,7 +125,7 @@ async function setAll(args: readonly Uint8Array[], keyspace: Keyspace): Promise<
 function partOf([key, from, to]: readonly Uint8Array[], { keyspace }: Caller): Reply {
   const text = keyspace.read(nameOf(key!)).text ?? NO_TEXT;
   // Unlike elsewhere an end before the first byte is the first.
-  const [first, last] = [from!, to!].map(wholeNumberOf) as [number, number];
+  const [first, last] = [from!, to!].map(clampedOf) as [number, number];
   if (first < 0 && last < 0 && first > last) return NO_TEXT;
   const at = (index: number): number => Math.max(0, index < 0 ? index + text.length : index);
   return text.subarray(at(first), at(last) + 1);
@@ -167,7 +169,7 @@ function setFor(
 ): Promise<Reply> {
   const expiresAt = expiryOf(unit, time, keyspace.nowMs, unit === 'EX' ? 'setex' : 'psetex');
   return keyspace.edit(nameOf(key), (edit) => {
-    edit.setText(text, false);
+    edit.setText(text, true);
     edit.expireAt(expiresAt);
     return OK;
   });
