@@ -1,9 +1,13 @@
 /** `quorate import --from-redis`, from a real Redis. */
 import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
+import { freePorts } from '../free-ports.ts';
 import { OwnServer, program } from './own-server.fixture.ts';
 import { startRedisNodes } from './redis-nodes.fixture.ts';
 
@@ -12,9 +16,9 @@ if (redis === undefined) console.warn('skipped: redis-server is not installed');
 const quorate = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 class OwnRedis extends OwnServer {
-  static async start(): Promise<OwnRedis> {
+  static async start(...flags: readonly string[]): Promise<OwnRedis> {
     const server = new OwnRedis(await OwnServer.place(redis!));
-    await server.spawn(redis!, ['--port', String(server.port), '--bind', '127.0.0.1', '--save', '']);
+    await server.spawn(redis!, ['--port', String(server.port), '--bind', '127.0.0.1', '--save', '', ...flags]);
     return server;
   }
 }
@@ -53,3 +57,60 @@ test.skipIf(redis === undefined)('all keys of a Redis are copied, with the time 
   target.disconnect();
   await server.stop();
 });
+
+const imported = (from: string, ...flags: readonly string[]): Promise<{ readonly stdout: string }> =>
+  promisify(execFile)(process.execPath, [quorate, 'import', '--from-redis', from, ...flags]);
+
+test.skipIf(redis === undefined)('large keys come in parts, and what stays behind is named', async () => {
+  await using nodes = await startRedisNodes(1);
+  const server = await OwnRedis.start();
+  const [source, target] = [new Redis(server.port), new Redis(nodes.ports[0]!)];
+  const part = Buffer.alloc(22 * 2 ** 20);
+  await source.rpush('long', part, 'a', part, part, 'z');
+  await source
+    .pipeline()
+    .expire('long', 1000)
+    .setrange('huge', 2 ** 26, 'x')
+    .exec();
+  await source.pipeline().set('far', 1, 'PXAT', '9000000000000000000').select(2).set('other', 1).exec();
+  const { stdout } = await imported(
+    `redis://127.0.0.1:${server.port}`,
+    '--to-redis',
+    `redis://127.0.0.1:${nodes.ports[0]}`,
+  );
+  expect(stdout).toMatch(/^copied 2 keys .*\nnot "huge": .*\nnot 1 keys of database 2: .*\n$/);
+  expect([await target.llen('long'), await target.lindex('long', 1), await target.lindex('long', 4)]).toEqual([
+    5,
+    'a',
+    'z',
+  ]);
+  expect(Math.min(await target.ttl('long'), await target.ttl('far'))).toBeGreaterThan(0);
+  source.disconnect();
+  target.disconnect();
+  await server.stop();
+});
+
+test.skipIf(redis === undefined)(
+  'a wrong password ends the command, and a node of a cluster is said to be one',
+  async () => {
+    const [bus] = await freePorts(1);
+    const nodes = join(await mkdtemp(join(tmpdir(), 'quorate-import-')), 'nodes.conf');
+    const server = await OwnRedis.start(
+      ...[
+        '--requirepass',
+        'right',
+        '--cluster-enabled',
+        'yes',
+        '--cluster-port',
+        String(bus),
+        '--cluster-config-file',
+        nodes,
+      ],
+    );
+    await expect(imported(`redis://:wrong@127.0.0.1:${server.port}`, '--dry-run')).rejects.toThrow('WRONGPASS');
+    const { stdout } = await imported(`redis://:right@127.0.0.1:${server.port}`, '--dry-run');
+    expect(stdout).toContain('import from each of its masters');
+    await server.stop();
+    await rm(dirname(nodes), { recursive: true });
+  },
+);

@@ -35,11 +35,18 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
   return flags.json ? jsonOf(copied) : textOf(copied, flags.dryRun);
 }
 
-const jsonOf = ({ left, ...counts }: RedisCopied): string =>
-  JSON.stringify({ ...counts, left: Object.fromEntries(left) });
+const jsonOf = ({ left, databases, ...counts }: RedisCopied): string =>
+  JSON.stringify({ ...counts, left: Object.fromEntries(left), databases: Object.fromEntries(databases) });
 
-function textOf({ keys, bytes, left }: RedisCopied, isDryRun: boolean): string {
+function textOf({ keys, bytes, left, tooLarge, databases, isOfCluster }: RedisCopied, isDryRun: boolean): string {
   const others = [...left].map(([type, count]) => `${count} of type ${type}`).join(', ');
   const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
-  return `${isDryRun ? 'would copy' : 'copied'} ${keys} keys (${formatBytes(bytes)})${omitted}`;
+  return [
+    `${isDryRun ? 'would copy' : 'copied'} ${keys} keys (${formatBytes(bytes)})${omitted}`,
+    ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here`),
+    ...[...databases].map(
+      ([number, count]) => `not ${count} keys of database ${number}: end the address with /${number} for them`,
+    ),
+    ...(isOfCluster ? ['not the keys of the other nodes of that cluster: import from each of its masters'] : []),
+  ].join('\n');
 }

@@ -17,13 +17,15 @@ interface Waiter {
 
 /** A Redis, or what speaks like one. Commands that are given in one turn travel together. */
 export class RedisConnection implements Disposable {
+  readonly database: string;
   readonly #name: string;
   readonly #socket: Socket;
   readonly #waiters: Waiter[] = [];
   #pieces: Buffer[] = [];
   #failure: Error | undefined;
 
-  private constructor(name: string, socket: Socket) {
+  private constructor(name: string, database: string, socket: Socket) {
+    this.database = database;
     this.#name = name;
     this.#socket = socket;
     const replies = new RedisReplies();
@@ -50,19 +52,28 @@ export class RedisConnection implements Disposable {
     const url = /^rediss?:\/\//.test(address) && URL.canParse(address) ? new URL(address) : undefined;
     if (url === undefined)
       throw new SettingsError(`"${address.replace(/\/\/.*@/, '//')}" is no address of a Redis: redis://host:6379`);
-    const { hostname, port, username, password, pathname } = url;
+    const { hostname, port, pathname } = url;
     const at = { host: hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1', port: Number(port || 6379) };
     const isSecure = url.protocol === 'rediss:';
     const socket = isSecure ? connectSecurely({ ...at, servername: at.host }) : connect(at);
-    const connection = new RedisConnection(`${url.protocol}//${url.host}`, socket);
+    const connection = new RedisConnection(`${url.protocol}//${url.host}`, pathname.slice(1) || '0', socket);
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
+    try {
+      await connection.#begin(url, login);
+      return connection;
+    } catch (error) {
+      // It would keep the process from ending.
+      socket.destroy();
+      throw error;
+    }
+  }
+
+  async #begin({ username, password }: URL, login: Login | undefined): Promise<void> {
     const words = [username, password].filter((word) => word !== '').map(decodeURIComponent);
-    if (login !== undefined) await connection.ask('AUTH', login.user, login.password);
-    else if (password !== '') await connection.ask('AUTH', ...words);
-    const database = pathname.slice(1);
-    if (database !== '' && database !== '0') await connection.ask('SELECT', database);
-    else await connection.ask('PING');
-    return connection;
+    if (login !== undefined) await this.ask('AUTH', login.user, login.password);
+    else if (password !== '') await this.ask('AUTH', ...words);
+    if (this.database !== '0') await this.ask('SELECT', this.database);
+    else await this.ask('PING');
   }
 
   /** Rejects with what the server says against it. */

@@ -1,10 +1,18 @@
 /** Copies the keys of a Redis to another, or to the Redis port of a node, with the time that they have left. */
+import { reasonOf } from '@quorate/patterns/base';
 import type { Argument, RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
 
 const KEYS_AT_ONCE = 100;
 /** Elements of one command, so that none becomes too large. */
 const ELEMENTS_AT_ONCE = 1000;
+/** Of a command or a transaction, with so much for each argument: a node takes 64 MB. */
+const PART_BYTES = 32 * 1024 * 1024;
+const ARGUMENT_BYTES = 100;
+/** With its key. No command could carry a larger one. */
+const ELEMENT_BYTES_MAX = 64 * 1024 * 1024 - 1024;
+/** Some 140,000 years: a node counts up to 2⁵³. */
+const LEFT_MS_MAX = 2 ** 52;
 
 interface Reading {
   readonly read: (key: Buffer) => readonly Argument[];
@@ -34,11 +42,17 @@ export interface RedisCopied {
   bytes: number;
   /** Keys of types that there are not here, by type. */
   readonly left: Map<string, number>;
+  /** Keys with a text or an element that is too large. */
+  readonly tooLarge: string[];
+  /** How many keys the other databases of the source have, by their numbers. */
+  readonly databases: ReadonlyMap<string, number>;
+  /** The source is one node of a cluster, and has only its own keys. */
+  readonly isOfCluster: boolean;
 }
 
 /** What is written to the source meanwhile may be missing. A key that is there already is replaced. */
 export async function copyRedis({ source, target, prefix, progress }: RedisCopyOptions): Promise<RedisCopied> {
-  const copied: RedisCopied = { keys: 0, bytes: 0, left: new Map() };
+  const copied: RedisCopied = { keys: 0, bytes: 0, left: new Map(), tooLarge: [], ...(await unseenOf(source)) };
   const total = Number(await source.ask('DBSIZE'));
   const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&');
   let cursor = '0';
@@ -67,16 +81,61 @@ async function copyKey(
   const found = await source.ask(...reading.read(key));
   const elements = (Array.isArray(found) ? found : found === null ? [] : [found]) as Buffer[];
   if (elements.length === 0) return;
+  if (elements.some(({ length }) => key.length + length > ELEMENT_BYTES_MAX))
+    return void copied.tooLarge.push(String(key));
   copied.keys += 1;
-  copied.bytes += elements.reduce((sum, { length }) => sum + length, key.length);
+  copied.bytes += bytesOf(elements) + key.length;
   if (target === undefined) return;
-  const writes: Promise<RedisReply>[] = [target.ask('MULTI'), target.ask('DEL', key)];
-  for (let at = 0; at < elements.length; at += ELEMENTS_AT_ONCE)
-    writes.push(target.ask(reading.write, key, ...ordered(type, elements.slice(at, at + ELEMENTS_AT_ONCE))));
-  if (Number(left) > 0) writes.push(target.ask('PEXPIRE', key, Number(left)));
-  const answers = (await Promise.all([...writes, target.ask('EXEC')])).at(-1) as readonly RedisReply[];
-  const refused = answers.find((answer) => answer instanceof Error);
-  if (refused !== undefined) throw new Error(`key "${key}" cannot be written: ${(refused as Error).message}`);
+  const commands = partsOf(type, elements).map((part) => [reading.write, key, ...part]);
+  const expiry = Number(left) > 0 ? [['PEXPIRE', key, Math.min(Number(left), LEFT_MS_MAX)]] : [];
+  // What no transaction can hold is seen in parts for a moment.
+  const fits = bytesOf(elements) + (elements.length + commands.length * 2) * ARGUMENT_BYTES <= PART_BYTES;
+  await write(target, [['DEL', key], ...commands, ...expiry], fits ? 'at-once' : 'in-parts').catch((error: unknown) => {
+    throw new Error(`key "${key}" cannot be written: ${reasonOf(error)}`);
+  });
+}
+
+async function write(
+  target: RedisConnection,
+  commands: readonly (readonly Argument[])[],
+  how: 'at-once' | 'in-parts',
+): Promise<void> {
+  if (how === 'in-parts') {
+    for (const command of commands) await target.ask(...command);
+    return;
+  }
+  const answers = await Promise.all([['MULTI'], ...commands, ['EXEC']].map((command) => target.ask(...command)));
+  const refused = (answers.at(-1) as readonly RedisReply[]).find((answer) => answer instanceof Error);
+  if (refused !== undefined) throw refused;
+}
+
+/** Each for one command. A field stays with its value, and a member with its score. */
+function partsOf(type: string, elements: readonly Buffer[]): Buffer[][] {
+  const width = type === 'hash' || type === 'zset' ? 2 : 1;
+  const parts: Buffer[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (let at = 0; at < elements.length; at += width) {
+    const entry = ordered(type, elements.slice(at, at + width));
+    if (bytes + bytesOf(entry) > PART_BYTES || parts.at(-1)!.length >= ELEMENTS_AT_ONCE) {
+      parts.push([]);
+      bytes = 0;
+    }
+    parts.at(-1)!.push(...entry);
+    bytes += bytesOf(entry);
+  }
+  return parts;
+}
+
+const bytesOf = (elements: readonly Buffer[]): number => elements.reduce((sum, { length }) => sum + length, 0);
+
+/** What a scan of this connection does not come to. A server need not tell: some forbid `INFO`. */
+async function unseenOf(source: RedisConnection): Promise<Pick<RedisCopied, 'databases' | 'isOfCluster'>> {
+  const info = String(await source.ask('INFO').catch(() => ''));
+  const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, number]) => number !== source.database);
+  return {
+    databases: new Map(databases.map(([, number, keys]) => [number!, Number(keys)])),
+    isOfCluster: /^cluster_enabled:1/m.test(info),
+  };
 }
 
 /** `ZRANGE` tells the member first, and `ZADD` wants the score first. */
