@@ -5,7 +5,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { Cluster, Redis } from 'ioredis';
 import { startNode } from 'quorate';
 import { createClient, createCluster } from 'redis';
-import { afterAll, beforeAll, describe, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
@@ -79,6 +79,76 @@ const subjectAt = (port: () => number, driver: string, inCluster: boolean) => as
   return { env, open };
 };
 
+/** A client that sends all by `send`. */
+const sendingBy = (send: (...command: [string, ...(string | number)[]]) => Promise<unknown>): RedisClient => ({
+  call: send,
+});
+
+function testServer(open: () => Promise<Opened>, port: () => number): void {
+  let [opened, own] = [] as unknown as [Opened, Redis];
+  beforeAll(async () => {
+    [opened, own] = [await open(), new Redis(port())];
+  });
+  afterAll(() => {
+    opened.close();
+    own.disconnect();
+  });
+
+  test('a change that the client sends again, at once or much later, counts once', async () => {
+    const sent: [string, ...(string | number)[]][] = [];
+    const twice = sendingBy(async (...command) => {
+      await own.call(...command);
+      sent.push(command);
+      return own.call(...command);
+    });
+    const shared = redis(twice, { prefix: `case ${++count}` });
+    const [counter, texts] = [shared.store('n', { type: 'counter' }), shared.store('t', { type: 'text' })];
+    await Promise.all([counter.add('a'), counter.add('a'), counter.add('b')]);
+    await counter.add('a');
+    await texts.insert('a', 0, 'x');
+    for (const command of sent.splice(0)) await own.call(...command);
+    expect([await counter.get('a'), await counter.get('b'), await texts.get('a')]).toEqual([3, 1, 'x']);
+    await shared.close();
+  });
+
+  test('a channel is subscribed to for as long as somebody listens by that connection', async () => {
+    const prefix = `case ${++count}`;
+    const [one, other] = [0, 1].map(() => redis(opened.client, { prefix, subscriber: opened.subscriber }));
+    const subscribed = async (): Promise<number> => (await own.pubsub('CHANNELS', `${prefix}:*`)).length;
+    const [first, second] = [one!, other!].map((shared) => shared.channel('c')[Symbol.asyncIterator]());
+    const heard = second!.next();
+    await expect.poll(subscribed).toBe(1);
+    await first!.return!();
+    await one!.channel('c').publish('still');
+    expect((await heard).value).toBe('still');
+    await second!.return!();
+    await expect.poll(subscribed).toBe(0);
+    const again = one!.channel('c')[Symbol.asyncIterator]().next();
+    await expect.poll(subscribed).toBe(1);
+    await other!.channel('c').publish('again');
+    expect((await again).value).toBe('again');
+    await Promise.all([one!.close(), other!.close()]);
+    await expect.poll(subscribed).toBe(0);
+  });
+
+  test('half a character is refused, which would come back as another', async () => {
+    const shared = redis(opened.client, { prefix: `case ${++count}` });
+    await expect(shared.store('s', { type: 'set' }).add('a', '\ud800')).rejects.toThrow('well-formed');
+    await expect(shared.store('m', { type: 'map' }).set('a', '\ud800', 1)).rejects.toThrow('well-formed');
+    await expect(shared.presence('r').join('\ud800')).rejects.toThrow('well-formed');
+    await shared.close();
+  });
+
+  test('close keeps its time when the server does not answer', async () => {
+    let isSilent = false;
+    const client = sendingBy((...command) => (isSilent ? new Promise(() => {}) : own.call(...command)));
+    const shared = redis(client, { prefix: `case ${++count}` });
+    await shared.presence('room').join('ann');
+    isSilent = true;
+    await shared.close({ timeoutMs: 10 });
+  });
+}
+
 describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
   'on %s',
   (_name, program) => {
@@ -90,6 +160,12 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       afterAll(() => server?.stop());
       describe.each(Object.keys(drivers))('with %s', (driver) =>
         testSharing(subjectAt(() => server.port, driver, false)),
+      );
+      describe.each(Object.keys(drivers))('and what only a server has, with %s', (driver) =>
+        testServer(
+          () => drivers[driver]!(server.port, false),
+          () => server.port,
+        ),
       );
     });
 

@@ -134,7 +134,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
   }
 
   override async close(options?: CloseOptions): Promise<void> {
-    await Promise.all([this.#sharing.close(), super.close(options)]);
+    await Promise.all([this.#sharing.close(options?.timeoutMs), super.close(options)]);
   }
 }
 

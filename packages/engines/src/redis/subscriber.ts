@@ -5,6 +5,7 @@ import type { Subscribe } from '../turns.ts';
 /** What `duplicate()` of ioredis gives. */
 export interface IoredisSubscriber {
   subscribe(channel: string): Promise<unknown>;
+  unsubscribe?(channel: string): Promise<unknown>;
   on(event: 'message', listener: (channel: string, message: string) => void): unknown;
   call(command: string, ...args: (string | number)[]): Promise<unknown>;
 }
@@ -12,6 +13,7 @@ export interface IoredisSubscriber {
 /** What `duplicate()` of `redis` gives, once it is connected. */
 export interface NodeRedisSubscriber {
   subscribe(channel: string, listener: (message: string) => void): Promise<unknown>;
+  unsubscribe?(channel: string, listener: (message: unknown) => void): Promise<unknown>;
 }
 
 export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;

@@ -1,5 +1,5 @@
 /** Who is here: entries that end unless the process that made them goes on saying so. */
-import { Instant } from '@quorate/patterns/base';
+import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { EngineError } from '../../engine-error.ts';
 import type { SharedPresence, SharedPresent } from '../../sharing.ts';
@@ -115,12 +115,17 @@ export class RedisPresences {
     };
   }
 
-  /** Tells the others at once. */
-  async close(): Promise<void> {
+  /** Tells the others at once. When the server does not answer in time, the entries end by themselves. */
+  async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
     const rooms = [...this.#own].flatMap(([room, own]) => [...own.keys()].map((id) => this.leave(room, id)));
-    await Promise.allSettled(rooms);
+    let timer: Disposable | undefined;
+    const late = new Promise<void>((resolve) => {
+      timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), timeoutMs), resolve);
+    });
+    await Promise.race([Promise.allSettled(rooms), late]);
+    timer?.[Symbol.dispose]();
   }
 
   #renewLater(): Disposable {
@@ -156,7 +161,7 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
   }
 
   async join(id: string, data?: T): Promise<void> {
-    await this.#presences.join(this.name, id, JSON.stringify(frozenJson(data ?? null, 'data')));
+    await this.#presences.join(this.name, wellFormedKey(id, 'an id'), JSON.stringify(frozenJson(data ?? null, 'data')));
   }
 
   async leave(id: string): Promise<void> {

@@ -1,5 +1,6 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
+import { checkAbove } from '../../arguments.ts';
 import { EngineError, invalid, shown } from '../../engine-error.ts';
 import type { SharedChannel, SharedPresence, SharedTypes, Sharing } from '../../sharing.ts';
 import { drawId, type EngineEnv } from '../../world.ts';
@@ -11,6 +12,7 @@ import { Places } from './places.ts';
 import { RedisPresence, RedisPresences } from './presence.ts';
 import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet } from './stores.ts';
 import { RedisTexts } from './texts.ts';
+import { Writer } from './writer.ts';
 
 const STORES = {
   register: RedisRegister,
@@ -27,13 +29,12 @@ export class RedisSharing implements Sharing {
   readonly #prefix: string;
   readonly #ears: Ears;
   readonly #presences: RedisPresences;
-  /** Who writes here, in what remembers its writers. */
-  readonly #actor: string;
+  readonly #writer: Writer;
 
   constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
     this.#run = run;
     this.#prefix = prefix;
-    this.#actor = drawId(env);
+    this.#writer = new Writer(drawId(env));
     this.#ears = new Ears(subscriber);
     this.#presences = new RedisPresences(env, run, new Places(prefix, 'room', ''), this.#ears, drawId(env));
   }
@@ -54,7 +55,7 @@ export class RedisSharing implements Sharing {
         );
     const checked = wellFormedKey(name, 'the name of a store');
     const places = new Places(this.#prefix, type, checked);
-    return new Made(checked, this.#run, places, this.#ears, this.#actor) as unknown as SharedTypes<T>[K];
+    return new Made(checked, this.#run, places, this.#ears, this.#writer) as unknown as SharedTypes<T>[K];
   }
 
   presence<T = Json>(room: string): SharedPresence<T> {
@@ -66,8 +67,8 @@ export class RedisSharing implements Sharing {
     return new RedisChannel(checked, this.#run, new Places(this.#prefix, 'channel', checked), this.#ears);
   }
 
-  async close(): Promise<void> {
+  async close(timeoutMs: number = 10_000): Promise<void> {
     this.#ears.close();
-    await this.#presences.close();
+    await this.#presences.close(checkAbove('timeoutMs', timeoutMs, 0));
   }
 }

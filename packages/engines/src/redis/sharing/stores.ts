@@ -7,6 +7,7 @@ import type { EndOptions, ListenedStore, SharedCounter, SharedExpiring, SharedMa
 import { type Run, type Script, scriptOf } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { Places } from './places.ts';
+import { onceOnly, type Writer } from './writer.ts';
 
 /** KEYS value, index; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
 export const changeOf = (change: string): Script =>
@@ -26,8 +27,10 @@ return result`);
 
 const SET = changeOf(`redis.call('set', KEYS[1], ARGV[3])
 kept()`);
-const ADD = changeOf(`redis.call('incrby', KEYS[1], ARGV[3])
-kept()`);
+const ADD = changeOf(
+  onceOnly(`redis.call('incrby', KEYS[1], ARGV[3])
+kept()`),
+);
 const SET_ADD = changeOf(`redis.call('sadd', KEYS[1], ARGV[3])
 kept()`);
 const SET_REMOVE = changeOf(`redis.call('srem', KEYS[1], ARGV[3])
@@ -73,14 +76,14 @@ export abstract class RedisStore implements ListenedStore {
   readonly #run: Run;
   readonly #places: Places;
   readonly #ears: Ears;
-  protected readonly actor: string;
+  protected readonly writer: Writer;
 
-  constructor(name: string, run: Run, places: Places, ears: Ears, actor: string) {
+  constructor(name: string, run: Run, places: Places, ears: Ears, writer: Writer) {
     this.name = name;
     this.#run = run;
     this.#places = places;
     this.#ears = ears;
-    this.actor = actor;
+    this.writer = writer;
   }
 
   async keys(prefix: string = ''): Promise<string[]> {
@@ -115,6 +118,16 @@ export abstract class RedisStore implements ListenedStore {
     const { value, index } = this.#places.of(name);
     return Number(await this.#run(script, [value, index], [this.#places.channel, name, ...args]));
   }
+
+  /** For a script that is `onceOnly`. */
+  protected async changeOnce(script: Script, key: string, ...args: string[]): Promise<number> {
+    const name = wellFormedKey(key, 'a key');
+    const { value, index } = this.#places.of(name);
+    const keys = [value, index, `${index}/${this.writer.actor}`];
+    const send = (numbers: readonly string[]): Promise<unknown> =>
+      this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
+    return Number(await this.writer.numbered(send));
+  }
 }
 
 const textOf = (value: unknown): string => JSON.stringify(frozenJson(value, 'a value'));
@@ -143,7 +156,7 @@ export class RedisCounter extends RedisStore implements SharedCounter {
 
   async add(key: string, by: number = 1): Promise<void> {
     if (!Number.isSafeInteger(by)) throw invalid(`what is added to "${key}" must be a whole number, not ${shown(by)}`);
-    if (by !== 0) await this.change(ADD, key, String(by));
+    if (by !== 0) await this.changeOnce(ADD, key, String(by));
   }
 }
 
@@ -157,7 +170,7 @@ export class RedisSet extends RedisStore implements SharedSet {
   }
 
   async add(key: string, item: string): Promise<void> {
-    await this.change(SET_ADD, key, item);
+    await this.change(SET_ADD, key, wellFormedKey(item, 'an element'));
   }
 
   async remove(key: string, item: string): Promise<void> {
@@ -173,7 +186,7 @@ export class RedisMap<T = Json> extends RedisStore implements SharedMap<T> {
   }
 
   async set(key: string, name: string, value: T): Promise<void> {
-    await this.change(MAP_SET, key, name, textOf(value));
+    await this.change(MAP_SET, key, wellFormedKey(name, 'a name'), textOf(value));
   }
 
   async remove(key: string, name: string): Promise<void> {

@@ -4,11 +4,14 @@ import { changedPart, decodeCrdt, encodeCrdt, replaceInText, type TextState, tex
 import { invalid } from '../../engine-error.ts';
 import type { SharedTexts } from '../../sharing.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
+import { onceOnly } from './writer.ts';
 
 /** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */
-const REPLACE = changeOf(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
+const REPLACE = changeOf(
+  onceOnly(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
 redis.call('set', KEYS[1], ARGV[4])
-if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`);
+if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`),
+);
 
 export class RedisTexts extends RedisStore implements SharedTexts {
   async get(key: string): Promise<string> {
@@ -16,15 +19,15 @@ export class RedisTexts extends RedisStore implements SharedTexts {
   }
 
   async insert(key: string, index: number, inserted: string): Promise<void> {
-    await this.#edit(key, (state) => replaceInText(state, { index, count: 0, inserted }, this.actor));
+    await this.#edit(key, (state) => replaceInText(state, { index, count: 0, inserted }, this.writer.actor));
   }
 
   async remove(key: string, index: number, count: number): Promise<void> {
-    await this.#edit(key, (state) => replaceInText(state, { index, count, inserted: '' }, this.actor));
+    await this.#edit(key, (state) => replaceInText(state, { index, count, inserted: '' }, this.writer.actor));
   }
 
   async set(key: string, value: string): Promise<void> {
-    await this.#edit(key, (state) => replaceInText(state, changedPart(text.value(state), value), this.actor));
+    await this.#edit(key, (state) => replaceInText(state, changedPart(text.value(state), value), this.writer.actor));
   }
 
   async save(key: string): Promise<Uint8Array> {
@@ -51,7 +54,7 @@ export class RedisTexts extends RedisStore implements SharedTexts {
         .update(String(stored ?? ''))
         .digest('hex');
       const bytes = Buffer.from(encodeCrdt(text, after)).toString('base64');
-      if ((await this.change(REPLACE, key, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return true;
+      if ((await this.changeOnce(REPLACE, key, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return true;
     }
   }
 }

@@ -1,0 +1,92 @@
+/** The channels of one connection that only listens. It has each for as long as somebody listens: a channel for each user must not pile up on the server. */
+import type { IoredisSubscriber, RedisSubscriber } from '../subscriber.ts';
+
+export type Hear = (message: string) => void;
+
+interface Listener {
+  readonly hear: Hear;
+  readonly failed: (error: Error) => void;
+}
+
+type Tell = (message: unknown) => void;
+
+/** Several may have been given the same connection, and none may end what another listens to. */
+const known: WeakMap<RedisSubscriber, Subscriptions> = new WeakMap();
+
+export class Subscriptions {
+  readonly #subscriber: RedisSubscriber;
+  /** Invariant: none is empty. */
+  readonly #listeners: Map<string, Set<Listener>> = new Map();
+  /** What the server was asked for. */
+  readonly #subscribed: Map<string, Tell> = new Map();
+  /** Channels in which the two may differ. */
+  readonly #changed: Set<string> = new Set();
+  #isSettling = false;
+
+  private constructor(subscriber: RedisSubscriber) {
+    this.#subscriber = subscriber;
+    if (isIoredis(subscriber)) subscriber.on('message', (channel, text) => this.#subscribed.get(channel)?.(text));
+  }
+
+  static of(subscriber: RedisSubscriber): Subscriptions {
+    const found = known.get(subscriber) ?? new Subscriptions(subscriber);
+    known.set(subscriber, found);
+    return found;
+  }
+
+  /** A subscription that fails is told to `failed`. */
+  listen(channel: string, hear: Hear, failed: (error: Error) => void): Disposable {
+    const listener = { hear, failed };
+    const listeners = this.#listeners.get(channel) ?? new Set();
+    this.#listeners.set(channel, listeners.add(listener));
+    void this.#settle(channel);
+    return {
+      [Symbol.dispose]: () => {
+        if (!listeners.delete(listener) || listeners.size > 0) return;
+        this.#listeners.delete(channel);
+        void this.#settle(channel);
+      },
+    };
+  }
+
+  /** Never begins some while it ends others: a cluster client of `redis` closes its connection with the last channel. */
+  async #settle(channel: string): Promise<void> {
+    this.#changed.add(channel);
+    if (this.#isSettling) return;
+    this.#isSettling = true;
+    while (this.#changed.size > 0) {
+      const channels = [...this.#changed];
+      this.#changed.clear();
+      await Promise.allSettled(channels.map((each) => this.#begin(each)));
+      // What fails here is a connection that has ended, and its subscriptions with it.
+      await Promise.allSettled(channels.map((each) => this.#end(each)));
+    }
+    this.#isSettling = false;
+  }
+
+  async #begin(channel: string): Promise<void> {
+    if (!this.#listeners.has(channel) || this.#subscribed.has(channel)) return;
+    const subscriber = this.#subscriber;
+    const listeners = (): Listener[] => [...(this.#listeners.get(channel) ?? [])];
+    const tell: Tell = (message) => {
+      for (const { hear } of listeners()) hear(String(message));
+    };
+    this.#subscribed.set(channel, tell);
+    try {
+      await (isIoredis(subscriber) ? subscriber.subscribe(channel) : subscriber.subscribe(channel, tell));
+    } catch (error) {
+      this.#subscribed.delete(channel);
+      for (const { failed } of listeners()) failed(error as Error);
+    }
+  }
+
+  async #end(channel: string): Promise<void> {
+    const [subscriber, tell] = [this.#subscriber, this.#subscribed.get(channel)];
+    if (this.#listeners.has(channel) || tell === undefined || subscriber.unsubscribe === undefined) return;
+    this.#subscribed.delete(channel);
+    await (isIoredis(subscriber) ? subscriber.unsubscribe?.(channel) : subscriber.unsubscribe?.(channel, tell));
+  }
+}
+
+const isIoredis = (subscriber: RedisSubscriber): subscriber is IoredisSubscriber =>
+  typeof (subscriber as Partial<IoredisSubscriber>).call === 'function';

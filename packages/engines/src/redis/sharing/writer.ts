@@ -1,0 +1,44 @@
+/**
+ * ioredis sends a command again when the connection broke before the answer. So a change that must count once has a number, and the server keeps the numbers of those that
+ * their writer still waits for.
+ */
+
+/** Longer than a client tries to send something. */
+const KEPT_MS = 600_000;
+
+/** A change that is made unless it has been, and then gives 1. KEYS[3] the writer's numbers; the last two ARGV are those of `Writer.numbered`. */
+export const onceOnly = (change: string): string => `
+local number, oldest = ARGV[#ARGV - 1], ARGV[#ARGV]
+local floor = tonumber(redis.call('zscore', KEYS[3], 'floor') or 0)
+if tonumber(number) < floor or redis.call('zscore', KEYS[3], number) then return 1 end
+${change}
+redis.call('zadd', KEYS[3], number, number)
+if tonumber(oldest) > floor then
+  redis.call('zadd', KEYS[3], oldest, 'floor')
+  redis.call('zremrangebyscore', KEYS[3], '-inf', '(' .. oldest)
+end
+redis.call('pexpire', KEYS[3], ${KEPT_MS})`;
+
+/** One process, as it writes. */
+export class Writer {
+  /** Also in what remembers its writers. */
+  readonly actor: string;
+  /** The oldest first. */
+  readonly #waiting: Set<number> = new Set();
+  #last = 0;
+
+  constructor(actor: string) {
+    this.actor = actor;
+  }
+
+  /** `send` gets the number of this change, and that of the oldest which is not answered yet. */
+  async numbered<T>(send: (numbers: readonly string[]) => Promise<T>): Promise<T> {
+    const number = ++this.#last;
+    const [oldest] = this.#waiting.add(number);
+    try {
+      return await send([String(number), String(oldest)]);
+    } finally {
+      this.#waiting.delete(number);
+    }
+  }
+}
