@@ -1,6 +1,5 @@
 /** What a command needs to be permitted, while the cluster has users: for keys and channels alike the keys of the cluster that begin with `redis/`. */
-import { scanPattern } from './commands/scan.ts';
-import { keySpecOf, keysAmong } from './commands/specs.ts';
+import { keySpecOf, keysAmong, scanPattern } from './commands/specs.ts';
 import { nameOf } from './keyspace.ts';
 
 export interface Demand {

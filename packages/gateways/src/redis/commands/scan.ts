@@ -6,6 +6,7 @@ import { clampedOf } from '../numbers.ts';
 import { Refusal, type Reply } from '../reply.ts';
 import type { Value } from '../values.ts';
 import { syntaxError } from './command.ts';
+import { scanPattern } from './specs.ts';
 
 interface ScanOptions {
   readonly place: number;
@@ -13,14 +14,6 @@ interface ScanOptions {
   readonly matches: (name: string) => boolean;
   readonly type: string | undefined;
   readonly namesOnly: boolean;
-}
-
-/** The pattern that counts among the options: the last. Permissions are asked for this one. */
-export function scanPattern(options: readonly string[]): string {
-  let pattern = '*';
-  for (let at = 0; at < options.length; at += options[at]!.toUpperCase() === 'NOVALUES' ? 1 : 2)
-    if (options[at]!.toUpperCase() === 'MATCH') pattern = options[at + 1] ?? '*';
-  return pattern;
 }
 
 export function scanOptions(cursor: Uint8Array, options: readonly Uint8Array[]): ScanOptions {

@@ -67,4 +67,12 @@ export function keysAmong({ first, last, step, counted }: KeySpec, args: readonl
   return [...found, ...args.slice(counted, counted + Math.max(0, count))];
 }
 
+/** The pattern that counts among the options of a scan: the last. Permissions are asked for this one. */
+export function scanPattern(options: readonly string[]): string {
+  let pattern = '*';
+  for (let at = 0; at < options.length; at += options[at]!.toUpperCase() === 'NOVALUES' ? 1 : 2)
+    if (options[at]!.toUpperCase() === 'MATCH') pattern = options[at + 1] ?? '*';
+  return pattern;
+}
+
 const NOTHING: Uint8Array = new Uint8Array(0);
