@@ -110,9 +110,9 @@ export const storeMistakes: readonly StoreMistake[] = [
   },
   {
     name: 'a removal is forgotten when its key is put away',
-    file: 'cluster/dist/store/records.js',
-    find: 'removals.set(bucket, key, { fingerprint: entry.fingerprint, state: bytes });',
-    replace: '',
+    file: 'cluster/dist/store/namespace.js',
+    find: 'this.#buckets.get(bucket).set(key, packed);',
+    replace: 'this.#buckets.get(bucket).delete(key);',
     run: { ...byAll, faults: ['partition', 'pause'] },
     checks: [...lost, 'convergence'],
   },

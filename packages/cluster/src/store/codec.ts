@@ -1,8 +1,9 @@
 /** What replicas say to each other. */
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import { MERKLE_HASH_BYTES } from '@quorate/patterns/integrity';
+import type { RecordName } from './entry.ts';
 import { KIND_NAMES } from './kinds.ts';
-import type { Change, RecordName } from './records.ts';
+import type { Change } from './records.ts';
 
 /** By their number on the wire. A number is never reused. */
 export const Question = {

@@ -10,7 +10,8 @@ import {
   writeBuckets,
   writeChanges,
 } from './codec.ts';
-import { type Change, changeOf, type Entry, type RecordName, type Records } from './records.ts';
+import type { Entry, RecordName } from './entry.ts';
+import { type Change, changeOf, type Records } from './records.ts';
 
 /** States in one message, but one that is larger goes too. */
 const MESSAGE_BYTES = 1 << 20;

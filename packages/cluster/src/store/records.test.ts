@@ -1,7 +1,8 @@
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { expect, test } from 'vitest';
+import { stateOf } from './entry.ts';
 import { counterType, kinds, registerType, setType } from './kinds.ts';
-import { type Change, changeOf, Records, stateOf } from './records.ts';
+import { type Change, changeOf, Records } from './records.ts';
 
 const KEYS = ['ann', 'ben', 'cem'];
 const set = (records: Records, key: string, actor: string): Change => {
@@ -20,9 +21,9 @@ test('a write that a removal has seen does not bring the key back, however late 
   records.receive(written);
   records.receive(clear(records, 'ann'));
   void records.tree;
-  expect(records.receive(written)).toBe(false);
   const names = records.namespace('names', 'register');
-  expect([...names.entries.keys()]).toEqual([]);
+  expect([...names.open.keys()]).toEqual([]);
+  expect(records.receive(written)).toBe(false);
   expect(registerType.value(records.state(names, 'ann'))).toEqual([]);
 });
 
@@ -38,10 +39,10 @@ test('a key that was deleted can be used again, by the same writer', () => {
   expect(here.tree.hash(0, 0)).toEqual(there.tree.hash(0, 0));
 });
 
-test('what was deleted differs in nothing from what is kept whole, whenever it is put away', () => {
+test('what is packed differs in nothing from what stays open, whenever it is packed', () => {
   const random = new SeededStream(parseSeed(7n), 'changes');
   const kind = { register: registerType, counter: counterType, set: setType };
-  const [often, seldom] = [new Records(), new Records()];
+  const [often, seldom] = [new Records({ openMax: 2 }), new Records()];
   const late: Change[] = [];
   for (let step = 0; step < 1000; step++) {
     const name = random.pick(Object.keys(kind) as (keyof typeof kind)[]);
@@ -70,3 +71,43 @@ test('what was deleted differs in nothing from what is kept whole, whenever it i
 });
 
 const byName = (a: Change, b: Change): number => (a.namespace + a.key < b.namespace + b.key ? -1 : 1);
+
+test('trees differ when one has a key and the other its neighbour, with the same in both', () => {
+  const one = (key: string): Records => {
+    const records = new Records({ levels: 1 });
+    records.receive({ ...set(records, 'any', 'a'), key });
+    return records;
+  };
+  // More keys than buckets.
+  const roots = Array.from({ length: 17 }, (_, i) => one(`key ${i}`).tree.hash(0, 0).join());
+  expect(new Set(roots).size).toBe(17);
+});
+
+test('few keys are open, and all are there: but for those that are large or have several values', () => {
+  const records = new Records({ openMax: 4 });
+  const names = records.namespace('names', 'register');
+  const keys = Array.from({ length: 50 }, (_, i) => `key ${i}`);
+  records.receive(set(records, 'large', 'x'.repeat(2000)));
+  for (const change of [set(records, 'twice', 'a'), set(records, 'twice', 'b')]) records.receive(change);
+  for (const key of keys) records.receive(set(records, key, key));
+  expect([...names.open.keys()]).toEqual(['large', 'twice', ...keys.slice(-4)]);
+  expect(names.keys.sort()).toEqual(['large', 'twice', ...keys].sort());
+
+  records.receive(set(records, 'twice', 'a'));
+  void records.tree;
+  for (const key of keys) expect(registerType.value(records.state(names, key))).toEqual([{ atMs: 1, value: key }]);
+  expect([...names.open.keys()]).toEqual(['large', ...keys.slice(-4)]);
+  expect([names.held, names.size, records.withSiblings]).toEqual([52, 52, 0]);
+});
+
+test('a change counts although its key was packed while it was made', () => {
+  const records = new Records({ openMax: 1 });
+  const names = records.namespace('names', 'register');
+  records.receive(set(records, 'ann', 'a'));
+  const before = records.state(names, 'ann');
+  const change = registerType.set(before, { atMs: 2, value: 'new' }, 'a');
+  records.receive(set(records, 'ben', 'a'));
+  records.replace(names, 'ann', { before, change, merged: registerType.merge(before, change) });
+  expect(registerType.value(records.state(names, 'ann'))).toEqual([{ atMs: 2, value: 'new' }]);
+  expect(names.held).toBe(2);
+});

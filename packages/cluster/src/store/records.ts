@@ -2,19 +2,24 @@
  * What this process holds of the data that needs no leader: a state for each key of each namespace, and a hash tree over all of them, by which two processes find out in
  * what they differ.
  *
- * The tree is brought up to date when it is asked for: a write marks its record, and costs no digest. Keys that hold nothing any more are put away in few bytes, many at a time.
+ * The tree is brought up to date when it is asked for: a write marks its record, and costs no digest. Keys are open while they are used, and packed when so many others have been
+ * opened since, or when they hold nothing any more.
  */
-import { BytesError, InvariantError } from '@quorate/patterns/base';
-import { decodeCrdt, encodeCrdt, listOf } from '@quorate/patterns/crdt';
-import { MERKLE_HASH_BYTES, MerkleTree, SHA256 } from '@quorate/patterns/integrity';
+import { listOf } from '@quorate/patterns/crdt';
+import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
+import { decoded, type Entry, fingerprintOf, type OpenEntry, pack, type RecordName, stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
-import { type Removal, Removals } from './removals.ts';
+import { Namespace } from './namespace.ts';
 
 /** 4,096 buckets. */
 const TREE_LEVELS = 3;
-/** Keys that hold nothing any more and are not put away yet: some are soon used again. */
-const EMPTIED_MAX = 1000;
+/** Some 20 MB. */
+const OPEN_MAX = 16_384;
+/** So much of the line is packed at a time. */
+const PACKED_SHARE = 1 / 64;
+/** A larger state stays open: each use of it would cost as much as all of it. */
+const PACKED_BYTES_MAX = 1024;
 
 /** Where presence is kept: entries last as long as the process that made them. */
 export const PRESENCE = 'quorate/presence';
@@ -22,48 +27,10 @@ export const PRESENCE = 'quorate/presence';
 export const PLACEMENTS = 'quorate/placements';
 export const KEEPERS = 'quorate/keepers';
 
-export interface RecordName {
-  readonly namespace: string;
-  readonly key: string;
-}
-
 /** A change on its way to others, or a whole state: merged in the same way. */
 export interface Change extends RecordName {
   readonly kind: KindName;
   readonly state: Uint8Array;
-}
-
-/** One key. */
-export class Entry<K extends KindName = KindName> implements RecordName {
-  readonly namespace: string;
-  readonly key: string;
-  readonly kind: K;
-  readonly bucket: number;
-  state: States[K];
-  /** As the tree has it; undefined while it has none. */
-  fingerprint: Uint8Array | undefined;
-  /** Of its state, when the fingerprint was taken. */
-  bytes = 0;
-  /** Whether it then had several values that were set at once. */
-  hasSiblings = false;
-
-  constructor(namespace: Namespace<K>, key: string, bucket: number) {
-    this.namespace = namespace.name;
-    this.kind = namespace.kind;
-    this.key = key;
-    this.bucket = bucket;
-    this.state = kinds[namespace.kind].crdt.empty as States[K];
-  }
-}
-
-export interface Namespace<K extends KindName = KindName> {
-  readonly name: string;
-  readonly kind: K;
-  readonly entries: Map<string, Entry<K>>;
-  /** How many of them hold something: the others have just been emptied. */
-  held: number;
-  /** Of all others that there were. */
-  readonly removals: Removals;
 }
 
 export interface Merged<S> {
@@ -77,22 +44,30 @@ export interface Merged<S> {
 /** Of one key: what it was, and what was merged into it. */
 export type ChangeListener<K extends KindName = KindName> = (key: string, before: States[K], change: States[K]) => void;
 
+export interface RecordsOptions {
+  /** Of the tree: 16^levels buckets. */
+  readonly levels?: number;
+  /** So many small keys are open at most. */
+  readonly openMax?: number;
+}
+
 export class Records {
   readonly #namespaces: Map<string, Namespace> = new Map();
   readonly #tree: MerkleTree;
   #bytes = 0;
   #withSiblings = 0;
-  readonly #buckets: Map<number, Set<Entry>> = new Map();
+  readonly #openMax: number;
   /** By namespace. Who comes or goes makes a new list: the one that is being told is not to change. */
   readonly #listeners: Map<string, readonly ChangeListener[]> = new Map();
   /** That the tree does not have as they are. */
-  readonly #stale: Set<Entry> = new Set();
-  #emptied: Entry[] = [];
+  readonly #stale: Set<OpenEntry> = new Set();
+  /** To be packed, the first ones first. */
+  readonly #line: OpenEntry[] = [];
   /** Hears every change that says something new, before anybody else does. */
   keep: ((change: Change) => void) | undefined;
 
-  /** `levels` of the tree: 16^levels buckets. */
-  constructor({ levels = TREE_LEVELS }: { readonly levels?: number } = {}) {
+  constructor({ levels = TREE_LEVELS, openMax = OPEN_MAX }: RecordsOptions = {}) {
+    this.#openMax = openMax;
     this.#tree = new MerkleTree({ levels, digest: SHA256 });
   }
 
@@ -100,7 +75,7 @@ export class Records {
   namespace<K extends KindName>(name: string, kind: K): Namespace<K> {
     const found = this.#namespaces.get(name);
     if (found === undefined) {
-      const made: Namespace<K> = { name, kind, entries: new Map(), held: 0, removals: new Removals() };
+      const made = new Namespace(name, kind);
       this.#namespaces.set(name, made as unknown as Namespace);
       return made;
     }
@@ -117,13 +92,7 @@ export class Records {
   }
 
   state<K extends KindName>(namespace: Namespace<K>, key: string): States[K] {
-    const entry = namespace.entries.get(key);
-    if (entry !== undefined) return entry.state;
-    const removal =
-      namespace.removals.size === 0 ? undefined : namespace.removals.get(this.#bucketOf(namespace, key), key);
-    return removal === undefined
-      ? (kinds[namespace.kind].crdt.empty as States[K])
-      : decoded(namespace.kind, removal.state);
+    return this.#opened(namespace, key)?.state ?? (kinds[namespace.kind].crdt.empty as States[K]);
   }
 
   /** Merges a change that was made from a state of that key. False when it says nothing new. `bytes`: the change as it travels, where that is known. */
@@ -141,14 +110,13 @@ export class Records {
   ): boolean {
     if (merged === before) return false;
     const { isNothing } = kinds[namespace.kind];
-    const found = namespace.entries.get(key);
-    // Who makes a change may have made another one within.
+    const found = this.#opened(namespace, key);
+    // Who makes a change may have made another one within, or opened so many others that this one was packed.
     if (found !== undefined && found.state !== before) return this.merge(namespace, key, change, bytes);
-    const entry = found ?? this.#add(namespace, key);
+    const entry = found ?? this.#putInLine(namespace.add(this.#bucketOf(namespace, key), key));
     entry.state = merged;
-    if (isNothing(merged as never)) this.#putAwayLater(entry as unknown as Entry);
     namespace.held += Number(isNothing(before as never)) - Number(isNothing(merged as never));
-    this.#stale.add(entry as unknown as Entry);
+    this.#stale.add(entry);
     const { name, kind } = namespace;
     this.keep?.({ namespace: name, kind, key, state: bytes ?? stateOf({ kind, state: change }) });
     for (const listener of this.#listeners.get(namespace.name) ?? []) listener(key, before, change);
@@ -170,9 +138,11 @@ export class Records {
 
   /** Up to date with all that was merged. */
   get tree(): MerkleTree {
-    for (const entry of this.#stale) this.#refresh(entry);
-    this.#stale.clear();
-    this.#putAway();
+    for (const entry of this.#stale) {
+      if (entry.isHeld) this.#refresh(entry, entry.encoded);
+      else this.#pack(entry);
+      if (this.#isOpen(entry) && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
+    }
     return this.#tree;
   }
 
@@ -190,99 +160,70 @@ export class Records {
     return this.#tree.buckets;
   }
 
-  /** What a bucket of the tree is made of: to be looked at, not to be changed. */
+  /** What a bucket of the tree is made of. */
   *bucket(number: number): Generator<Entry> {
-    yield* this.#buckets.get(number) ?? [];
-    for (const namespace of this.#namespaces.values())
-      for (const [key, removal] of namespace.removals.in(number)) yield removed(namespace, key, number, removal);
+    for (const namespace of this.#namespaces.values()) yield* namespace.in(number);
   }
 
-  /** To be looked at, not to be changed. */
   find({ namespace: name, key }: RecordName): Entry | undefined {
     const namespace = this.#namespaces.get(name);
-    const entry = namespace?.entries.get(key);
-    if (namespace === undefined || entry !== undefined) return entry;
-    const bucket = this.#bucketOf(namespace, key);
-    const removal = namespace.removals.get(bucket, key);
-    return removal && removed(namespace, key, bucket, removal);
+    return namespace?.open.get(key) ?? namespace?.find(this.#bucketOf(namespace, key), key);
   }
 
   #bucketOf({ name }: Pick<Namespace, 'name'>, key: string): number {
     return this.#tree.bucketOf(hashKey(key, hashKey(name)));
   }
 
-  #refresh(entry: Entry, state: Uint8Array = stateOf(entry)): void {
-    this.#bytes += state.length - entry.bytes;
-    entry.bytes = state.length;
+  /** Undefined when there has never been such a key. */
+  #opened<K extends KindName>(namespace: Namespace<K>, key: string): OpenEntry<K> | undefined {
+    const open = namespace.open.get(key);
+    if (open !== undefined || namespace.open.size === namespace.size) return open;
+    const unpacked = namespace.unpack(this.#bucketOf(namespace, key), key);
+    return unpacked && this.#putInLine(unpacked);
+  }
+
+  #isOpen(entry: OpenEntry): boolean {
+    return this.#namespaces.get(entry.namespace)!.open.get(entry.key) === entry;
+  }
+
+  /** Others make room for it: it stays open until the next one comes, at least. */
+  #putInLine<E extends OpenEntry>(entry: E): E {
+    if (this.#line.length >= this.#openMax)
+      for (const first of this.#line.splice(0, Math.ceil(this.#openMax * PACKED_SHARE))) {
+        first.isInLine = false;
+        if (this.#isOpen(first) && first.bytes <= PACKED_BYTES_MAX) this.#pack(first);
+      }
+    entry.isInLine = true;
+    this.#line.push(entry);
+    return entry;
+  }
+
+  /** Unless it turns out that it may not be. */
+  #pack(entry: OpenEntry): void {
+    const { encoded } = entry;
+    if (this.#stale.has(entry)) this.#refresh(entry, encoded);
+    if (mayBePacked(entry)) this.#namespaces.get(entry.namespace)!.pack(entry, pack(entry, encoded));
+  }
+
+  #refresh(entry: OpenEntry, encoded: Uint8Array): void {
+    this.#stale.delete(entry);
+    this.#bytes += encoded.length - entry.bytes;
+    entry.bytes = encoded.length;
     const hasSiblings = entry.kind === 'register' && listOf((entry.state as States['register']).store).length > 1;
     this.#withSiblings += Number(hasSiblings) - Number(entry.hasSiblings);
     entry.hasSiblings = hasSiblings;
-    const fingerprint = SHA256.of(state).subarray(0, MERKLE_HASH_BYTES);
     if (entry.fingerprint !== undefined) this.#tree.remove(entry.bucket, entry.fingerprint);
-    this.#tree.add(entry.bucket, fingerprint);
-    entry.fingerprint = fingerprint;
-  }
-
-  #putAwayLater(entry: Entry): void {
-    this.#emptied.push(entry);
-    if (this.#emptied.length > EMPTIED_MAX) this.#putAway();
-  }
-
-  #putAway(): void {
-    const emptied = this.#emptied;
-    this.#emptied = [];
-    for (const entry of emptied) {
-      const { namespace: name, key, bucket, kind, state } = entry;
-      const { entries, removals } = this.#namespaces.get(name)!;
-      if (entries.get(key) !== entry || !kinds[kind].isNothing(state as never)) continue;
-      const bytes = stateOf(entry);
-      if (this.#stale.delete(entry)) this.#refresh(entry, bytes);
-      removals.set(bucket, key, { fingerprint: entry.fingerprint!, state: bytes });
-      entries.delete(key);
-      const others = this.#buckets.get(bucket)!;
-      others.delete(entry);
-      if (others.size === 0) this.#buckets.delete(bucket);
-    }
-  }
-
-  #add<K extends KindName>(namespace: Namespace<K>, key: string): Entry<K> {
-    const bucket = this.#bucketOf(namespace, key);
-    const entry = new Entry(namespace, key, bucket);
-    const removal = namespace.removals.get(bucket, key);
-    entry.fingerprint = removal?.fingerprint;
-    entry.bytes = removal?.state.length ?? 0;
-    namespace.removals.delete(bucket, key);
-    namespace.entries.set(key, entry);
-    const entries = this.#buckets.get(bucket) ?? new Set();
-    this.#buckets.set(bucket, entries);
-    entries.add(entry as unknown as Entry);
-    return entry;
+    entry.fingerprint = fingerprintOf(entry, encoded);
+    this.#tree.add(entry.bucket, entry.fingerprint);
   }
 }
 
-/** A key that was deleted, as an entry. */
-function removed(namespace: Namespace, key: string, bucket: number, { fingerprint, state }: Removal): Entry {
-  const entry = new Entry(namespace, key, bucket);
-  entry.fingerprint = fingerprint;
-  entry.state = decoded(namespace.kind, state);
-  return entry;
-}
-
-export function stateOf<K extends KindName>({ kind, state }: Pick<Entry<K>, 'kind' | 'state'>): Uint8Array {
-  return encodeCrdt(kinds[kind].crdt as never, state as never);
+/** Those with several values stay open, so that an operator who asks for them need not wait until all others are unpacked. */
+function mayBePacked({ bytes, hasSiblings }: OpenEntry): boolean {
+  return bytes <= PACKED_BYTES_MAX && !hasSiblings;
 }
 
 /** All that is known of a key, as a change. */
-export function changeOf(entry: Entry): Change {
-  const { namespace, kind, key } = entry;
-  return { namespace, kind, key, state: stateOf(entry) };
-}
-
-function decoded<K extends KindName>(kind: K, state: Uint8Array): States[K] {
-  try {
-    return decodeCrdt(kinds[kind].crdt as never, state) as States[K];
-  } catch (error) {
-    if (!(error instanceof BytesError || error instanceof InvariantError || error instanceof TypeError)) throw error;
-    throw new TypeError(`what was received is no state of type ${kind}`, { cause: error });
-  }
+export function changeOf({ namespace, kind, key, encoded }: Entry): Change {
+  return { namespace, kind, key, state: encoded };
 }

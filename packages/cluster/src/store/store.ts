@@ -2,8 +2,10 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { deltaOf, type Edit } from './edits.ts';
+import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
-import { type ChangeListener, type Merged, type Namespace, stateOf } from './records.ts';
+import type { Namespace } from './namespace.ts';
+import type { ChangeListener, Merged } from './records.ts';
 import { expectCount, Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
@@ -66,8 +68,7 @@ export abstract class Store<K extends KindName> {
 
   /** The keys that hold something, of those that this process has. */
   protected get held(): string[] {
-    const { isNothing } = kinds[this.#namespace.kind];
-    return [...this.#namespace.entries].flatMap(([key, { state }]) => (isNothing(state as never) ? [] : [key]));
+    return this.#namespace.keys;
   }
 
   /** What this process has of a key. */

@@ -14,6 +14,8 @@ import type { Content, Write } from './content.ts';
 
 /** 256 buckets: a partition is a small part of all. */
 const TREE_LEVELS = 2;
+/** Of each of the 128 partitions. */
+const OPEN_MAX = 256;
 
 /** What stands on the disk, by number. A number is never reused. */
 const Item = {
@@ -99,7 +101,7 @@ export class Shares implements Content {
   hold(place: Place): Share {
     const found = this.#shares.get(keyOf(place));
     if (found !== undefined) return found;
-    const records = new Records({ levels: TREE_LEVELS });
+    const records = new Records({ levels: TREE_LEVELS, openMax: OPEN_MAX });
     records.keep = (change) => this.#keep((to) => writeChange(place, change, to));
     const share: Share = { place, records, level: 0 };
     this.#shares.set(keyOf(place), share);

@@ -4,10 +4,10 @@ import type { Members } from '../../membership/index.ts';
 import { findAddress } from '../../protocol/addresses.ts';
 import { ClientFrame } from '../../protocol/operations.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/index.ts';
-import { kinds } from '../kinds.ts';
+import type { Namespace } from '../namespace.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
 import type { RingView } from '../partitions/ring-view.ts';
-import { type Namespace, type Records, stateOf } from '../records.ts';
+import type { Records } from '../records.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Heat } from './heat.ts';
 import type {
@@ -191,11 +191,7 @@ export class Inspector {
 
   #keys({ store, prefix = '', after, limit = KEYS_AT_ONCE }: Question & { ask: 'keys' }): SeenKeys {
     const keys = this.#spaces(store)
-      .flatMap(({ kind, entries }) =>
-        [...entries].flatMap(([key, { state }]) =>
-          key.startsWith(prefix) && !kinds[kind].isNothing(state as never) ? [key] : [],
-        ),
-      )
+      .flatMap((namespace) => namespace.keys.filter((key) => key.startsWith(prefix)))
       .sort();
     const rest = after === undefined ? keys : keys.filter((key) => key > after);
     const count = Math.min(Math.max(1, limit), KEYS_AT_ONCE);
@@ -207,7 +203,7 @@ export class Inspector {
     for (const records of this.#records) {
       const entry = records.find({ namespace: store, key });
       if (entry === undefined) continue;
-      return { type: entry.kind, value: viewOf(entry.kind, entry.state), bytes: stateOf(entry).length };
+      return { type: entry.kind, value: viewOf(entry.kind, entry.state), bytes: entry.encoded.length };
     }
     throw new TypeError(`store "${store}" has never had a key "${key}" here`);
   }
@@ -220,6 +216,6 @@ export class Inspector {
   }
 }
 
-function seenStore({ name, kind, entries, held, removals }: Namespace): SeenStore {
-  return { name, type: kind, keys: held, removed: entries.size - held + removals.size };
+function seenStore({ name, kind, size, held }: Namespace): SeenStore {
+  return { name, type: kind, keys: held, removed: size - held };
 }

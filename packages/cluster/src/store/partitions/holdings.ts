@@ -4,9 +4,10 @@ import { answerMerkle, sameBytes } from '@quorate/patterns/integrity';
 import { difference, type Listed, readBuckets, readChanges, writeBuckets } from '../codec.ts';
 import { differenceFrom, Taken } from '../comparing.ts';
 import type { Shares } from '../disk/shares.ts';
+import { stateOf } from '../entry.ts';
 import { excerptOf, keysOf } from '../expiring-record.ts';
-import { KIND_NAMES, type KindName, kinds } from '../kinds.ts';
-import { type Change, stateOf } from '../records.ts';
+import { KIND_NAMES, type KindName } from '../kinds.ts';
+import type { Change } from '../records.ts';
 import { Holding } from './holding.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import type { News } from './news.ts';
@@ -98,7 +99,7 @@ export class Holdings {
     if (answers > 0 && !this.#mayAnswer(place, answers)) return undefined;
     const entry = this.at(place)?.records.find({ namespace, key });
     if (entry === undefined) return new Uint8Array(0);
-    return stateOf({ kind, state: within === undefined ? entry.state : excerptOf(entry.state as never, within) });
+    return within === undefined ? entry.encoded : stateOf({ kind, state: excerptOf(entry.state as never, within) });
   }
 
   /** Where the asker learns that this process has something, that is on the disk first. */
@@ -163,10 +164,10 @@ export class Holdings {
   #keys(holding: Holding, body: ByteReader): Uint8Array {
     const namespace = body.text();
     const kind = KIND_NAMES[body.u8()] ?? 'register';
-    const records = [...holding.records.namespace(namespace, kind).entries];
+    const records = [...holding.records.namespace(namespace, kind)];
     const nowMs = kind === 'cells' ? body.int() : 0;
-    const keys = records.flatMap(([key, { state }]): [string, boolean][] =>
-      kind === 'cells' ? keysOf(state as never, nowMs) : [[key, !kinds[kind].isNothing(state as never)]],
+    const keys = records.flatMap((entry): [string, boolean][] =>
+      kind === 'cells' ? keysOf(entry.state as never, nowMs) : [[entry.key, entry.isHeld]],
     );
     const writer = new ByteWriter(1024);
     writer.uint(keys.length);

@@ -1,8 +1,9 @@
 /** Small facts that all processes have, by name: registers, as those of a store, for what stores are made of. */
 import { type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { DataHost } from '../data-host.ts';
+import { stateOf } from '../entry.ts';
 import { kinds, registerType, type States } from '../kinds.ts';
-import { type Namespace, stateOf } from '../records.ts';
+import type { Namespace } from '../namespace.ts';
 
 export class Notes {
   readonly #host: DataHost;
@@ -14,8 +15,7 @@ export class Notes {
   }
 
   get names(): string[] {
-    const { isNothing } = kinds.register;
-    return [...this.#space.entries.values()].flatMap(({ key, state }) => (isNothing(state) ? [] : [key]));
+    return this.#space.keys;
   }
 
   /** All that were written by processes that did not know of each other's, the latest first. */

@@ -44,9 +44,9 @@ export class Sweep implements Disposable {
     const { ring, line, env } = this.#options;
     const owners = ring.at(holding.place)?.owners ?? [];
     if (owners.find((owner) => line.isUp(owner)) !== line.self) return;
-    for (const { name: namespace, kind, entries } of [...holding.records.namespaces]) {
-      if (kind !== 'cells') continue;
-      for (const { key, state } of [...entries.values()]) {
+    for (const entries of [...holding.records.namespaces]) {
+      if (entries.kind !== 'cells') continue;
+      for (const { namespace, kind, key, state } of [...entries].filter(({ isHeld }) => isHeld)) {
         const nowMs = Math.floor(env.clock.wall());
         const spent = spentIn(state as unknown as States['cells'], nowMs);
         if (spent.length === 0) continue;
