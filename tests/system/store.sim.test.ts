@@ -15,9 +15,10 @@ describe('processes that share data', () => {
     'keep what they promise: $run',
     async ({ run, seeds }) => {
       for (let seed = 1; seed <= seeds; seed++) {
-        const { violations, writes } = await new StoreRun({ ...run, seed: String(seed) }).run();
+        const { violations, writes, sessionReads } = await new StoreRun({ ...run, seed: String(seed) }).run();
         expect({ seed, violations }).toEqual({ seed, violations: [] });
         expect(writes).toBeGreaterThan(100);
+        expect(sessionReads).toBeGreaterThan(0);
       }
     },
     240_000,

@@ -49,6 +49,7 @@ export type { Ended } from './saga/worker.ts';
 export type {
   EndOptions,
   ListenedStore,
+  SessionOption,
   SharedChannel,
   SharedCounter,
   SharedExpiring,
@@ -56,6 +57,7 @@ export type {
   SharedPresence,
   SharedPresent,
   SharedRegister,
+  SharedSession,
   SharedSet,
   SharedStore,
   SharedTypes,

@@ -4,56 +4,67 @@
  */
 import type { Json } from '@quorate/patterns/crdt';
 
-export interface SharedStore {
+/** What one user has written and read. Where every read sees every write it has nothing to do, and its token is empty. */
+export interface SharedSession {
+  readonly token: string;
+}
+
+export interface SessionOption {
+  /** The call sees all that this session has written and read of the key. */
+  readonly session?: SharedSession | undefined;
+}
+
+/** `V`: what `get` gives. */
+export interface SharedStore<V = unknown> {
   readonly name: string;
+  get(key: string, options?: SessionOption): Promise<V>;
+  /** In the order of the keys. */
+  getMany(keys: Iterable<string>, options?: SessionOption): Promise<V[]>;
+  /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
+  scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]>;
   /** All keys that hold something, sorted; those that begin with `prefix`. */
   keys(prefix?: string): Promise<string[]>;
   /** Takes away all that a key holds. */
-  delete(key: string): Promise<unknown>;
+  delete(key: string, options?: SessionOption): Promise<unknown>;
+  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */
+  deleteMany(keys: Iterable<string>, options?: SessionOption): Promise<void>;
 }
 
-export interface ListenedStore extends SharedStore {
+export interface ListenedStore<V = unknown> extends SharedStore<V> {
   /** Keys as they change, by whichever process. */
   changes(): AsyncIterableIterator<{ readonly key: string }>;
 }
 
 /** One value for each key. */
-export interface SharedRegister<T = Json> extends ListenedStore {
-  get(key: string): Promise<T | undefined>;
+export interface SharedRegister<T = Json> extends ListenedStore<T | undefined> {
   /** All that were set at once, the latest first. */
-  getAll(key: string): Promise<T[]>;
-  set(key: string, value: T): Promise<void>;
+  getAll(key: string, options?: SessionOption): Promise<T[]>;
+  set(key: string, value: T, options?: SessionOption): Promise<void>;
+  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: SessionOption): Promise<void>;
 }
 
-/** One whole number for each key. */
-export interface SharedCounter extends ListenedStore {
-  /** 0 when it was never changed. */
-  get(key: string): Promise<number>;
+/** One whole number for each key; 0 when it was never changed. */
+export interface SharedCounter extends ListenedStore<number> {
   /** `by`: a whole number, below 0 to count down. Default 1. */
-  add(key: string, by?: number): Promise<void>;
+  add(key: string, by?: number, options?: SessionOption): Promise<void>;
 }
 
-/** Several texts for each key. */
-export interface SharedSet extends ListenedStore {
-  /** Sorted. */
-  get(key: string): Promise<string[]>;
-  has(key: string, item: string): Promise<boolean>;
-  add(key: string, item: string): Promise<void>;
-  remove(key: string, item: string): Promise<void>;
+/** Several texts for each key, which are read sorted. */
+export interface SharedSet extends ListenedStore<string[]> {
+  has(key: string, item: string, options?: SessionOption): Promise<boolean>;
+  add(key: string, item: string, options?: SessionOption): Promise<void>;
+  remove(key: string, item: string, options?: SessionOption): Promise<void>;
 }
 
-/** Values by name for each key. */
-export interface SharedMap<T = Json> extends ListenedStore {
-  /** All that the key holds, sorted by name. */
-  get(key: string): Promise<Record<string, T>>;
-  set(key: string, name: string, value: T): Promise<void>;
-  remove(key: string, name: string): Promise<void>;
+/** Values by name for each key, which are read sorted by name. */
+export interface SharedMap<T = Json> extends ListenedStore<Record<string, T>> {
+  set(key: string, name: string, value: T, options?: SessionOption): Promise<void>;
+  remove(key: string, name: string, options?: SessionOption): Promise<void>;
 }
 
 /** A text for each key that many may edit at once: what two write at the same place stands one behind the other. */
-export interface SharedTexts extends ListenedStore {
-  /** Empty when there is nothing. */
-  get(key: string): Promise<string>;
+export interface SharedTexts extends ListenedStore<string> {
   /** Before the character at `index`, counted as in strings; beyond the end counts as the end. */
   insert(key: string, index: number, inserted: string): Promise<void>;
   remove(key: string, index: number, count: number): Promise<void>;
@@ -65,19 +76,20 @@ export interface SharedTexts extends ListenedStore {
   merge(key: string, received: Uint8Array): Promise<void>;
 }
 
-export interface EndOptions {
+export interface EndOptions extends SessionOption {
   /** From now on. Default: it does not end. */
   readonly ttlMs?: number | undefined;
 }
 
 /** One value for each key, for as long as it was given. */
-export interface SharedExpiring<T = Json> extends SharedStore {
-  get(key: string): Promise<T | undefined>;
+export interface SharedExpiring<T = Json> extends SharedStore<T | undefined> {
   set(key: string, value: T, options?: EndOptions): Promise<void>;
+  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: EndOptions): Promise<void>;
   /** Gives what is there another end. False when nothing is. */
   touch(key: string, options: EndOptions): Promise<boolean>;
   /** False when there was nothing. */
-  delete(key: string): Promise<boolean>;
+  delete(key: string, options?: SessionOption): Promise<boolean>;
 }
 
 /** By the `type` of a store. */
@@ -123,6 +135,8 @@ export interface Sharing {
     name: string,
     options?: { readonly type?: K | undefined },
   ): SharedTypes<T>[K];
+  /** A new one, or one that goes on from a `token`. */
+  session(token?: string): SharedSession;
   presence<T = Json>(room: string): SharedPresence<T>;
   channel<T = Json>(name: string): SharedChannel<T>;
 }

@@ -1,5 +1,13 @@
 import type { ReadyOptions } from '@quorate/cluster/membership';
-import type { Channel, DataFigures, DataNode, Presence, StoreOptions, StoreTypes } from '@quorate/cluster/store';
+import type {
+  Channel,
+  DataFigures,
+  DataNode,
+  Presence,
+  Session,
+  StoreOptions,
+  StoreTypes,
+} from '@quorate/cluster/store';
 import type { Json } from '@quorate/patterns/crdt';
 
 /** What processes share that needs no leader. */
@@ -9,6 +17,8 @@ export interface Sharing {
     name: string,
     options?: StoreOptions & { readonly type?: K | undefined },
   ): StoreTypes<T>[K];
+  /** For calls of stores that are to see what those before them have written and read, in whichever process: a new one, or one that goes on from its `token`. */
+  session(token?: string): Session;
   /** Who is in a room, in whichever process. */
   presence<T = Json>(room: string): Presence<T>;
   /** Messages to all processes that listen. */
@@ -27,6 +37,7 @@ export interface Sharing {
 export function sharingOf(node: () => DataNode): Sharing {
   return {
     store: (name, options) => node().store(name, options),
+    session: (token) => node().session(token),
     presence: (room) => node().presence(room),
     channel: (name) => node().channel(name),
     ready: async (options) => node().ready(options),

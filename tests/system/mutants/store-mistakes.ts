@@ -174,6 +174,22 @@ export const storeMistakes: readonly StoreMistake[] = [
     checks: lost,
   },
   {
+    name: 'a token tells of writes, and not of removals',
+    file: 'cluster/dist/store/seen.js',
+    find: 'enableWinsFlag.merge(seen, this.wanted) !== seen',
+    replace: '!seen.context.includes(this.wanted.context)',
+    run: { ...byAll, faults: ['partition'] },
+    checks: ['token'],
+  },
+  {
+    name: 'the owner who makes a change does not tell the session of it',
+    file: 'cluster/dist/store/partitions/writes.js',
+    find: 'settings.sight?.saw(seenOf(kind, delta));',
+    replace: '',
+    run: { ...bySome, faults: ['partition'] },
+    checks: ['token'],
+  },
+  {
     name: 'the log is cut behind the snapshot, not before it',
     file: 'cluster/dist/store/disk/kept-content.js',
     find: 'this.#storage.log.release(this.#content.group, mark.index);',

@@ -22,9 +22,10 @@ import { Presence, Presences } from './presence.ts';
 import { Channel, Publications } from './publications.ts';
 import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
+import { Session } from './session.ts';
 import { expectCount } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
-import type { StoreOptions } from './store-options.ts';
+import { expectStoreOptions, type StoreOptions } from './store-options.ts';
 import { CounterStore, MapStore, RegisterStore, SetStore } from './stores.ts';
 import { TextStore } from './text-store.ts';
 import { within } from './within.ts';
@@ -180,11 +181,17 @@ export class DataNode implements AsyncDisposable {
     name: string,
     options: StoreOptions & { readonly type?: K | undefined } = {},
   ): StoreTypes<T>[K] {
+    expectStoreOptions(name, options);
     const { type = 'register', ...others } = options;
     const Made = STORES[type as keyof StoreTypes];
     if (Made === undefined)
       throw new TypeError(`store "${name}": type must be ${Object.keys(STORES).join(', ')}, not ${String(type)}`);
     return new Made(this.#host, name, others) as unknown as StoreTypes<T>[K];
+  }
+
+  /** For calls of stores that are to see what those before them have written and read: a new one, or one that goes on from a `token`. */
+  session(token?: string): Session {
+    return new Session(token);
   }
 
   /** Like `store`, for a gateway that makes its own values. */

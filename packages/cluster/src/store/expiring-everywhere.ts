@@ -7,10 +7,14 @@
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { CellStore, type Cells } from './cell-store.ts';
+import { catchUp } from './catch-up.ts';
+import { type CellEdit, CellStore, type Cells } from './cell-store.ts';
+import { excerptOf } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
+import type { States } from './kinds.ts';
+import { seenOf } from './seen.ts';
 import type { StoreHost } from './store-host.ts';
-import type { StoreOptions, WriteOptions } from './store-options.ts';
+import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
 
 /** Never changes: processes find a key by it. */
 const RECORDS = 1024;
@@ -26,11 +30,16 @@ const decoder: TextDecoder = new TextDecoder();
 /** Keys are counted by their own names. */
 class SharedRecords extends CellStore {
   protected override note(): void {}
+
+  /** What the record of a key says of that key. */
+  excerpt(key: string): States['cells'] {
+    return excerptOf(this.state(recordOf(key)), [key]);
+  }
 }
 
 export class ExpiringEverywhere implements ExpiringValues {
   readonly #host: StoreHost;
-  readonly #cells: CellStore;
+  readonly #cells: SharedRecords;
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     this.#host = host;
@@ -38,46 +47,46 @@ export class ExpiringEverywhere implements ExpiringValues {
     host.whileThere(name, () => new Sweep(host, this.#cells));
   }
 
-  async get(key: string): Promise<Json | undefined> {
-    const cells = this.#cells.read(recordOf(key));
-    const bytes = isOver(cells, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
-    return bytes && JSON.parse(decoder.decode(bytes));
+  get(key: string, options?: ReadOptions): Promise<Json | undefined> {
+    return this.#inSession(key, options, async () => {
+      const cells = this.#cells.read(recordOf(key));
+      const bytes = isOver(cells, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
+      return bytes && JSON.parse(decoder.decode(bytes));
+    });
   }
 
-  async set(key: string, value: Json, endMs: number, options?: WriteOptions): Promise<void> {
+  set(key: string, value: Json, endMs: number, options?: WriteOptions): Promise<void> {
     const bytes = encoder.encode(JSON.stringify(value));
-    await this.#cells.edit(
-      recordOf(key),
-      (edit) => {
-        edit.set(VALUE + key, bytes);
-        edit.set(END + key, endOf(endMs));
-      },
-      options,
-    );
+    const write = (edit: CellEdit): void => {
+      edit.set(VALUE + key, bytes);
+      edit.set(END + key, endOf(endMs));
+    };
+    return this.#inSession(key, options, () => this.#cells.edit(recordOf(key), write, options));
   }
 
-  async putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
-    const record = recordOf(key);
-    const cells = this.#cells.read(record);
-    if (isOver(cells, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
-    await this.#cells.edit(record, (edit) => edit.set(END + key, endOf(endMs)), options);
-    return true;
+  putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
+    return this.#inSession(key, options, async () => {
+      const record = recordOf(key);
+      const cells = this.#cells.read(record);
+      if (isOver(cells, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
+      await this.#cells.edit(record, (edit) => edit.set(END + key, endOf(endMs)), options);
+      return true;
+    });
   }
 
-  async delete(key: string, options?: WriteOptions): Promise<boolean> {
-    const record = recordOf(key);
-    const cells = this.#cells.read(record);
-    if (!cells.has(VALUE + key)) return false;
-    const wasThere = !isOver(cells, key, this.#host.wallMs());
-    await this.#cells.edit(
-      record,
-      (edit) => {
-        edit.remove(VALUE + key);
-        edit.remove(END + key);
-      },
-      options,
-    );
-    return wasThere;
+  delete(key: string, options?: WriteOptions): Promise<boolean> {
+    const remove = (edit: CellEdit): void => {
+      edit.remove(VALUE + key);
+      edit.remove(END + key);
+    };
+    return this.#inSession(key, options, async () => {
+      const record = recordOf(key);
+      const cells = this.#cells.read(record);
+      if (!cells.has(VALUE + key)) return false;
+      const wasThere = !isOver(cells, key, this.#host.wallMs());
+      await this.#cells.edit(record, remove, options);
+      return wasThere;
+    });
   }
 
   async keys(): Promise<string[]> {
@@ -89,6 +98,19 @@ export class ExpiringEverywhere implements ExpiringValues {
         if (name.startsWith(VALUE) && !isOver(cells, name.slice(1), nowMs)) found.push(name.slice(1));
     }
     return found;
+  }
+
+  /** `call` reads and changes the key before it first waits. */
+  async #inSession<T>(key: string, options: ReadOptions | undefined, call: () => Promise<T>): Promise<T> {
+    const { name: namespace } = this.#cells;
+    const sight = sightOf(options, namespace, key);
+    if (sight === undefined) return call();
+    const awaited = { namespace, key, record: recordOf(key), timeoutMs: options?.timeoutMs };
+    const behind = catchUp(this.#host, awaited, () => sight.accepts('cells', this.#cells.excerpt(key)));
+    if (behind !== undefined) await behind;
+    const done = call();
+    sight.saw(seenOf('cells', this.#cells.excerpt(key)));
+    return done;
   }
 }
 

@@ -5,22 +5,25 @@ import { valueOf } from './expiring-record.ts';
 import type { ExpiringValues } from './expiring-values.ts';
 import { Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
-import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
 
 const LIST_MS = 10_000;
 
 export class ExpiringSpread implements ExpiringValues {
   readonly #host: StoreHost;
+  readonly #name: string;
   readonly #spread: Spread<'cells'>;
 
   constructor(host: StoreHost, name: string, options: StoreOptions) {
     this.#host = host;
+    this.#name = name;
     this.#spread = Spread.of(host, wellFormedKey(name, 'the name of a store'), 'cells', options)!;
   }
 
-  async get(key: string, { answers, timeoutMs }: ReadOptions = {}): Promise<Json | undefined> {
+  async get(key: string, options?: ReadOptions): Promise<Json | undefined> {
     this.#host.expectOpen();
-    return valueOf(await this.#spread.read(key, answers, timeoutMs), key, this.#host.wallMs());
+    const state = await this.#spread.read(key, options, sightOf(options, this.#name, key));
+    return valueOf(state, key, this.#host.wallMs());
   }
 
   async set(key: string, value: Json, endMs: number, options?: WriteOptions): Promise<void> {
@@ -28,13 +31,13 @@ export class ExpiringSpread implements ExpiringValues {
   }
 
   async putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
-    const isThere = (await this.get(key, { timeoutMs: options?.timeoutMs })) !== undefined;
+    const isThere = (await this.get(key, options)) !== undefined;
     if (isThere) await this.#act('putOff', [key, endMs], options);
     return isThere;
   }
 
   async delete(key: string, options?: WriteOptions): Promise<boolean> {
-    const wasThere = (await this.get(key, { timeoutMs: options?.timeoutMs })) !== undefined;
+    const wasThere = (await this.get(key, options)) !== undefined;
     if (wasThere) await this.#act('delete', [key], options);
     return wasThere;
   }
@@ -47,6 +50,6 @@ export class ExpiringSpread implements ExpiringValues {
   async #act(name: string, args: [key: string, ...Json[]], options: WriteOptions = {}): Promise<void> {
     this.#host.expectOpen();
     const edit = { name, args, atMs: Math.floor(this.#host.wallMs()) };
-    await this.#spread.write(args[0], edit, options.copies, options.timeoutMs);
+    await this.#spread.write(args[0], edit, options, sightOf(options, this.#name, args[0]));
   }
 }

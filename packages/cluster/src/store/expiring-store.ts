@@ -1,11 +1,12 @@
 /** Values that end by themselves: sessions, answers that are kept for a while. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { deleteMany, getMany, scan, setMany } from './bulk/index.ts';
 import { ExpiringEverywhere } from './expiring-everywhere.ts';
 import { ExpiringSpread } from './expiring-spread.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 import type { StoreHost } from './store-host.ts';
-import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+import { CALLS, expectCallOptions, type ReadOptions, type StoreOptions, type WriteOptions } from './store-options.ts';
 
 export interface ExpiringOptions extends WriteOptions {
   /** From now on. Default: it does not end. */
@@ -28,12 +29,14 @@ export class ExpiringStore<T = Json> {
   }
 
   async get(key: string, options?: ReadOptions): Promise<T | undefined> {
+    expectCallOptions(this.name, options, CALLS.read);
     this.#host.heat.note('read', this.name, key);
     return (await this.#values.get(wellFormedKey(key, 'a key'), options)) as T | undefined;
   }
 
   /** `value` is anything that JSON can hold. */
   async set(key: string, value: T, options: ExpiringOptions = {}): Promise<void> {
+    expectCallOptions(this.name, options, CALLS.expiring);
     const endMs = this.#endMs(options.ttlMs);
     this.#host.heat.note('write', this.name, key);
     await this.#values.set(wellFormedKey(key, 'a key'), frozenJson(value, 'a value'), endMs, options);
@@ -41,6 +44,7 @@ export class ExpiringStore<T = Json> {
 
   /** Gives what is there another end. False when nothing is. */
   async touch(key: string, options: ExpiringOptions): Promise<boolean> {
+    expectCallOptions(this.name, options, CALLS.expiring);
     const endMs = this.#endMs(options.ttlMs);
     this.#host.heat.note('write', this.name, key);
     return this.#values.putOff(wellFormedKey(key, 'a key'), endMs, options);
@@ -48,12 +52,36 @@ export class ExpiringStore<T = Json> {
 
   /** False when there was nothing. */
   async delete(key: string, options?: WriteOptions): Promise<boolean> {
+    expectCallOptions(this.name, options, CALLS.write);
     return this.#values.delete(wellFormedKey(key, 'a key'), options);
   }
 
   /** All keys that hold something, sorted; those that begin with `prefix`. */
   async keys(prefix: string = ''): Promise<string[]> {
     return (await this.#values.keys()).filter((key) => key.startsWith(prefix)).sort();
+  }
+
+  /** In the order of the keys. */
+  getMany(keys: Iterable<string>, options?: ReadOptions): Promise<(T | undefined)[]> {
+    return getMany(keys, (key) => this.get(key, options));
+  }
+
+  /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
+  scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: T]> {
+    return scan(
+      () => this.keys(prefix),
+      (key) => this.get(key, options),
+    );
+  }
+
+  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiringOptions): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value, options));
+  }
+
+  /** The same. */
+  deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
+    return deleteMany(keys, (key) => this.delete(key, options));
   }
 
   #endMs(ttlMs: number | undefined): number {

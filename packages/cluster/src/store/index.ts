@@ -22,6 +22,7 @@ export type { Keeper } from './partitions/ring.ts';
 export type { HeldPartition, KeptPartition, RingView } from './partitions/ring-view.ts';
 export type { Presence, PresenceChange, Present } from './presence.ts';
 export type { Channel } from './publications.ts';
+export type { Session } from './session.ts';
 export type { Store, StoreChange } from './store.ts';
 export type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 export type {

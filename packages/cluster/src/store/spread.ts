@@ -4,8 +4,9 @@ import { type KindName, kinds, type States } from './kinds.ts';
 import type { Follower } from './partitions/following.ts';
 import { type Partitions, type QuorumCall, targetOf } from './partitions/partitions.ts';
 import { majority } from './partitions/placement.ts';
+import type { Sight } from './seen.ts';
 import type { StoreHost } from './store-host.ts';
-import type { StoreOptions } from './store-options.ts';
+import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 
 const REPLICAS_MAX = 100;
 
@@ -43,18 +44,18 @@ export class Spread<K extends KindName> {
     return new Spread(host, namespace, kind, replicas, options);
   }
 
-  read(key: string, answers: number | undefined, timeoutMs: number | undefined): Promise<States[K]> {
+  read(key: string, { answers, timeoutMs }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
     if (answers !== undefined) expectCount('answers', answers, this.#replicas);
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
-    return this.#partitions.read(target, this.#call({ answers, timeoutMs }));
+    return this.#partitions.read(target, { ...this.#call({ answers, timeoutMs }), sight });
   }
 
-  async write(key: string, edit: Edit, copies: number | undefined, timeoutMs: number | undefined): Promise<void> {
+  async write(key: string, edit: Edit, { copies, timeoutMs }: WriteOptions = {}, sight?: Sight): Promise<void> {
     if (copies !== undefined) expectCount('copies', copies, this.#replicas);
     // What is wrong with the values is told here, as for every other store, and not by another process.
     deltaOf(this.#kind, edit, kinds[this.#kind].crdt.empty as States[K], 'nobody');
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
-    await this.#partitions.write(target, edit, this.#call({ copies, timeoutMs }));
+    await this.#partitions.write(target, edit, { ...this.#call({ copies, timeoutMs }), sight });
   }
 
   keys(timeoutMs: number): Promise<string[]> {

@@ -1,8 +1,14 @@
+import { objectionToNames } from '@quorate/patterns/base';
+import type { Sight } from './seen.ts';
+import { Session } from './session.ts';
+
 export interface ReadOptions {
   /** For a store with `replicas`: how many of the processes that keep a key must answer. Default: what the store says. */
   readonly answers?: number | undefined;
   /** How long to wait for them. Default 2,000. */
   readonly timeoutMs?: number | undefined;
+  /** The call sees all that this session has written and read of the key, in whichever process, or waits until it can. */
+  readonly session?: Session | undefined;
 }
 
 export interface WriteOptions {
@@ -10,6 +16,8 @@ export interface WriteOptions {
   readonly copies?: number | undefined;
   /** How long to wait for them. Default 2,000. */
   readonly timeoutMs?: number | undefined;
+  /** The call sees all that this session has written and read of the key, in whichever process, or waits until it can. */
+  readonly session?: Session | undefined;
   /** Whether the call waits until this process has it on its disk, where it has a data directory. Default: what the store says. */
   readonly waitForDisk?: boolean | undefined;
 }
@@ -25,4 +33,42 @@ export interface StoreOptions {
   readonly sloppy?: boolean | undefined;
   /** For all its writes. Default true. Without it a write is acknowledged some milliseconds before it is on the disk. */
   readonly waitForDisk?: boolean | undefined;
+}
+
+export const TIMEOUT_MS: number = 2000;
+const TIMEOUT_MAX_MS = 86_400_000;
+const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk'];
+const READ = ['answers', 'timeoutMs', 'session'];
+const WRITE = ['copies', 'timeoutMs', 'waitForDisk', 'session'];
+export const CALLS: { readonly [call in 'read' | 'write' | 'expiring']: readonly string[] } = {
+  read: READ,
+  write: WRITE,
+  expiring: [...WRITE, 'ttlMs'],
+};
+
+/** Throws `TypeError` for an option that is misspelt. */
+export function expectStoreOptions(store: string, options: StoreOptions): void {
+  expectKnown(store, options, STORE);
+}
+
+/** The same for those of a call, and for a time or a session that is none. */
+export function expectCallOptions(store: string, options: ReadOptions | undefined, known: readonly string[]): void {
+  if (options === undefined) return;
+  expectKnown(store, options, known);
+  const { timeoutMs, session } = options;
+  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS))
+    throw new TypeError(`timeoutMs must be a number of milliseconds above 0, and at most a day, not ${timeoutMs}`);
+  if (session !== undefined && !(session instanceof Session))
+    throw new TypeError(`session must be what node.session(token) gives, not ${JSON.stringify(session)}`);
+}
+
+export function sightOf(options: ReadOptions | undefined, store: string, key: string): Sight | undefined {
+  return options?.session?.sight(store, key);
+}
+
+function expectKnown(store: string, options: object, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null)
+    throw new TypeError(`store "${store}": options must be an object, not ${String(options)}`);
+  const objection = objectionToNames(Object.keys(options), known);
+  if (objection !== undefined) throw new TypeError(`store "${store}": ${objection}`);
 }

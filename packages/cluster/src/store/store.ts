@@ -1,16 +1,25 @@
 /** Data that processes of an application share: what stores of all types have in common. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
-import { deltaOf, type Edit } from './edits.ts';
+import { catchUp } from './catch-up.ts';
+import { deltaOf, type Edit, isReplacing } from './edits.ts';
 import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
 import type { ChangeListener, Merged } from './records.ts';
+import { expectSeeable, type Sight, seenOf } from './seen.ts';
 import { expectCount, Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
-import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+import {
+  CALLS,
+  expectCallOptions,
+  type ReadOptions,
+  type StoreOptions,
+  sightOf,
+  TIMEOUT_MS,
+  type WriteOptions,
+} from './store-options.ts';
 
-const TIMEOUT_MS = 2000;
 const LIST_MS = 10_000;
 
 export interface StoreChange {
@@ -77,11 +86,19 @@ export abstract class Store<K extends KindName> {
   }
 
   /** What a key holds. */
-  protected async look(key: string, { answers, timeoutMs }: ReadOptions = {}): Promise<States[K]> {
+  protected async look(key: string, options?: ReadOptions): Promise<States[K]> {
+    const sight = this.#sight(key, options, CALLS.read);
     this.note('read', key);
-    if (this.#spread === undefined) return this.state(key);
-    this.#host.expectOpen();
-    return this.#spread.read(wellFormedKey(key, 'a key'), answers, timeoutMs);
+    if (this.#spread !== undefined) {
+      this.#host.expectOpen();
+      return this.#spread.read(wellFormedKey(key, 'a key'), options, sight);
+    }
+    if (sight === undefined) return this.state(key);
+    const { kind } = this.#namespace;
+    await this.#catchUp(key, options, () => sight.accepts(kind, this.state(key)));
+    const state = this.state(key);
+    sight.saw(seenOf(kind, state));
+    return state;
   }
 
   /** Counts what is done with a key: see `quorate store hot`. */
@@ -94,18 +111,25 @@ export abstract class Store<K extends KindName> {
   }
 
   /** Makes a change that has a name (see `edits.ts`), here or where the key is kept. */
-  protected act(key: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
+  protected async act(key: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
     const { kind } = this.#namespace;
+    const sight = this.#sight(key, options, CALLS.write);
     const edit: Edit = { name, args, atMs: this.wallMs };
-    if (this.#spread === undefined)
-      return this.change(key, options, (state, actor) => {
-        const change = deltaOf(kind, edit, state, actor);
-        return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K] };
-      });
-    this.#host.expectOpen();
-    this.note('write', key);
-    const { copies, timeoutMs } = options ?? {};
-    return this.#spread.write(wellFormedKey(key, 'a key'), edit, copies, timeoutMs);
+    if (this.#spread !== undefined) {
+      this.#host.expectOpen();
+      this.note('write', key);
+      return this.#spread.write(wellFormedKey(key, 'a key'), edit, options, sight);
+    }
+    if (sight !== undefined && isReplacing(kind, edit)) {
+      const behind = this.#catchUp(key, options, () => sight.accepts(kind, this.state(key)));
+      // Else in the order of the calls, like all others.
+      if (behind !== undefined) await behind;
+    }
+    return this.change(key, options, (state, actor) => {
+      const change = deltaOf(kind, edit, state, actor);
+      sight?.saw(seenOf(kind, change));
+      return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K] };
+    });
   }
 
   /** Makes a change from what is here, keeps it, and tells the others. */
@@ -126,6 +150,17 @@ export abstract class Store<K extends KindName> {
     const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, timeoutMs);
     const written = waitForDisk ? this.#host.written() : undefined;
     await (spread && written ? this.#both(spread, written) : (spread ?? written));
+  }
+
+  #sight(key: string, options: ReadOptions | undefined, known: readonly string[]): Sight | undefined {
+    expectCallOptions(this.name, options, known);
+    if (options?.session === undefined) return undefined;
+    expectSeeable(this.name, this.#namespace.kind);
+    return sightOf(options, this.name, wellFormedKey(key, 'a key'));
+  }
+
+  #catchUp(key: string, options: ReadOptions | undefined, isThere: () => boolean): Promise<void> | undefined {
+    return catchUp(this.#host, { namespace: this.name, key, timeoutMs: options?.timeoutMs }, isThere);
   }
 
   /** What is changed in one turn waits for the same two. */

@@ -1,18 +1,19 @@
 /** Data that processes of an application share, as its code sees it: a store for each type. */
 import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
+import { setMany } from './bulk/index.ts';
 import { counterType, mapType, registerType, setType } from './kinds.ts';
-import { Store } from './store.ts';
 import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+import { ValueStore } from './value-store.ts';
 
 /** One value for each key. */
-export class RegisterStore<T = Json> extends Store<'register'> {
+export class RegisterStore<T = Json> extends ValueStore<'register', T | undefined> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'register', options);
   }
 
   /** Of values that were set by processes that did not know of each other's, the one whose clock showed more. */
-  async get(key: string, options?: ReadOptions): Promise<T | undefined> {
+  override async get(key: string, options?: ReadOptions): Promise<T | undefined> {
     return (await this.getAll(key, options))[0];
   }
 
@@ -25,16 +26,21 @@ export class RegisterStore<T = Json> extends Store<'register'> {
   async set(key: string, value: T, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'set', value as Json);
   }
+
+  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: WriteOptions): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value, options));
+  }
 }
 
 /** One whole number for each key, that many may change at once. */
-export class CounterStore extends Store<'counter'> {
+export class CounterStore extends ValueStore<'counter', number> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'counter', options);
   }
 
   /** 0 when it was never changed. */
-  async get(key: string, options?: ReadOptions): Promise<number> {
+  override async get(key: string, options?: ReadOptions): Promise<number> {
     return pnCounter.value(counterType.inner(await this.look(key, options)));
   }
 
@@ -47,13 +53,13 @@ export class CounterStore extends Store<'counter'> {
 }
 
 /** Several texts for each key. One that is removed by some while others add it stays. */
-export class SetStore extends Store<'set'> {
+export class SetStore extends ValueStore<'set', string[]> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'set', options);
   }
 
   /** Sorted; none when there is nothing. */
-  async get(key: string, options?: ReadOptions): Promise<string[]> {
+  override async get(key: string, options?: ReadOptions): Promise<string[]> {
     return setType.value(await this.look(key, options)).sort();
   }
 
@@ -71,13 +77,13 @@ export class SetStore extends Store<'set'> {
 }
 
 /** Values by name for each key: those that are set under different names at once all stay. */
-export class MapStore<T = Json> extends Store<'map'> {
+export class MapStore<T = Json> extends ValueStore<'map', Record<string, T>> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'map', options);
   }
 
   /** All that the key holds, sorted by name; empty when there is nothing. */
-  async get(key: string, options?: ReadOptions): Promise<Record<string, T>> {
+  override async get(key: string, options?: ReadOptions): Promise<Record<string, T>> {
     const state = await this.look(key, options);
     const values = mapType
       .keys(state)

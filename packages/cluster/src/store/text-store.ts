@@ -1,20 +1,20 @@
 import { encodeCrdt, text } from '@quorate/patterns/crdt';
 import { textOfBytes } from './bytes-in-json.ts';
-import { Store } from './store.ts';
 import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+import { ValueStore } from './value-store.ts';
 
 /**
  * A text for each key that many may edit at once. What two write at the same place stands one behind the other, each in one piece. Indexes count as in strings; what is beyond the
  * end, since others have shortened the text meanwhile, counts as the end.
  */
-export class TextStore extends Store<'text'> {
+export class TextStore extends ValueStore<'text', string> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'text', options);
   }
 
   /** Empty when there is nothing. */
-  async get(key: string, options?: ReadOptions): Promise<string> {
+  override async get(key: string, options?: ReadOptions): Promise<string> {
     return text.value(await this.look(key, options));
   }
 

@@ -103,6 +103,37 @@ export const sharingConformance: readonly SharingCase[] = [
     }),
   },
   {
+    name: 'many keys are written, read, gone through and deleted in one call each',
+    run: between(async (env, here, there) => {
+      const entries = Array.from({ length: 300 }, (_, i): [string, number] => [`key ${1000 + i}`, i]);
+      for (const type of ['register', 'expiring'] as const) {
+        const [written, seen] = [here.store(type, { type }), there.store(type, { type })];
+        await written.setMany([...entries, ['other', -1]]);
+        await eventually(env, 'how many keys there are', 301, async () => (await seen.keys()).length);
+        expectEqual(await seen.getMany(['other', 'none', 'key 1007']), [-1, undefined, 7], 'some of them');
+        const scanned: unknown[] = [];
+        for await (const entry of seen.scan('key ')) scanned.push(entry);
+        expectEqual(scanned, entries, 'those that begin so');
+        await seen.deleteMany(entries.map(([key]) => key));
+        await eventually(env, 'what is left', ['other'], () => written.keys());
+      }
+    }),
+  },
+  {
+    name: 'who brings the token of his session to another process finds at once what he has written',
+    run: between(async (_env, here, there) => {
+      let token = '';
+      for (const [turn, shared] of [here, there, here, there].entries()) {
+        const session = shared.session(token);
+        const cart = shared.store('carts', { type: 'set' });
+        expectEqual(await cart.get('ann', { session }), turn === 0 ? [] : [`item ${turn - 1}`], 'the cart');
+        await cart.add('ann', `item ${turn}`, { session });
+        await cart.remove('ann', `item ${turn - 1}`, { session });
+        ({ token } = session);
+      }
+    }),
+  },
+  {
     name: 'what many count at once adds up',
     run: between(async (env, here, there) => {
       const counters = [here, there].map((shared) => shared.store('visits', { type: 'counter' }));

@@ -4,7 +4,7 @@ import { type CloseOptions, Coordinator } from '../coordinator.ts';
 import { invalid, shown } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
 import type { Engine, Guarantees, Leases, Logs, Meters, Records } from '../ports.ts';
-import type { SharedChannel, SharedPresence, SharedTypes, Sharing } from '../sharing.ts';
+import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../sharing.ts';
 import { Turns } from '../turns.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
@@ -121,6 +121,11 @@ export class RedisCoordinator extends Coordinator implements Sharing {
     options?: { readonly type?: K | undefined },
   ): SharedTypes<T>[K] {
     return this.#sharing.store(name, options);
+  }
+
+  /** One server sees all writes, so it has nothing to do: it is here for code that also runs on `startNode({ core: false })`. */
+  session(_token?: string): SharedSession {
+    return this.#sharing.session();
   }
 
   /** Who is in a room, in whichever process. */

@@ -47,3 +47,26 @@ test.each([
     ),
   ).toBe(true);
 });
+
+test.each([
+  ['', '', 0, 0, ''],
+  ['milk', 'milk', 4, 0, ''],
+  ['milk', 'silk', 0, 1, 's'],
+  ['milk', 'mild', 3, 1, 'd'],
+  ['aaa', 'aa', 2, 1, ''],
+  ['tea and milk', 'tea or milk', 4, 3, 'or'],
+  ['😀b', '😁b', 0, 2, '😁'],
+  // The same second half.
+  ['a\u{1f600}', 'a\u{1fa00}', 1, 2, '\u{1fa00}'],
+  ['\u{1f600}b', '\u{1fa00}b', 0, 2, '\u{1fa00}'],
+])('from "%s" to "%s" no more changes than must', (before, after, index, count, inserted) => {
+  expect(changedPart(before, after)).toEqual({ index, count, inserted });
+});
+
+test.each(['\ud7ff', '\u{10000}', '\u{103ff}', '\u{10fc00}', '\u{10ffff}', '\ue000'])(
+  'a character at the bounds of those with two halves is whole: %j',
+  (character) => {
+    expect(replaced(`${character}b`, character.length, 0, '!')).toBe(`${character}!b`);
+    expect(replaced(`${character}b`, 1, 0, '!')).toBe(character.length === 1 ? `${character}!b` : `!${character}b`);
+  },
+);

@@ -167,7 +167,7 @@ export class Participant {
 }
 
 /** Whoever cannot read, or is stopping, does not write what it would have made of it. */
-function whileAway(error: unknown): void {
+export function whileAway(error: unknown): void {
   const { code } = error as { readonly code?: string };
   if (code !== 'unavailable' && code !== 'stopped') throw error;
 }

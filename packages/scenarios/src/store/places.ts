@@ -35,8 +35,10 @@ const fields = ['light', 'heat'].map((field): ValuePlace => {
   };
 });
 
-const notes = (node: DataNode, options: StoreOptions) =>
-  node.store<'expiring', string>('notes', { ...options, type: 'expiring' });
+export function notes(node: DataNode, options: StoreOptions): StoreTypes<string>['expiring'] {
+  return node.store<'expiring', string>('notes', { ...options, type: 'expiring' });
+}
+
 const expiring: ValuePlace = {
   name: 'notes/ann',
   isAll: false,

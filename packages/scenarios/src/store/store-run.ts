@@ -13,11 +13,12 @@ import type { Keeping } from './keeping.ts';
 import { KeptByAll } from './kept-by-all.ts';
 import { KeptBySome } from './kept-by-some.ts';
 import { Ledger } from './ledger.ts';
-import { Participant } from './participant.ts';
+import { Participant, whileAway } from './participant.ts';
 import { valuePlaces } from './places.ts';
 import { Processes } from './processes.ts';
 import { Session } from './session.ts';
 import { Strikes } from './strikes.ts';
+import { Traveller } from './traveller.ts';
 
 export interface StoreSeedOptions {
   readonly seed: string;
@@ -42,6 +43,8 @@ export interface StoreSeedResult {
   readonly violations: readonly Violation[];
   readonly faults: ReadonlyMap<string, number>;
   readonly writes: number;
+  /** That were made with the token of a session, and answered. */
+  readonly sessionReads: number;
 }
 
 const LOOK_MS = 1000;
@@ -59,6 +62,7 @@ export class StoreRun {
   readonly #judge: Judge;
   readonly #keeping: Keeping;
   readonly #strikes: Strikes;
+  readonly #traveller: Traveller;
   readonly #participants: Map<string, Participant> = new Map();
   /** Nobody writes, so that all may get to have the same. */
   #isQuiet = false;
@@ -88,6 +92,8 @@ export class StoreRun {
     for (let i = 0; i < nodes; i++) processes.add();
     const shared = { processes, keeping: this.#keeping, ledger: this.#ledger, random: this.#random };
     this.#strikes = new Strikes({ ...shared, faults });
+    const random = processes.world.stream('traveller');
+    this.#traveller = new Traveller({ stores: this.#keeping.options, random, violations: this.#violations, nowMs });
   }
 
   async run(): Promise<StoreSeedResult> {
@@ -106,7 +112,8 @@ export class StoreRun {
     const { digest, nowMs, events } = world;
     const { found: violations } = this.#violations;
     const { written: writes } = this.#ledger;
-    return { seed, digest, simulatedMs: nowMs, events, violations, faults: this.#strikes.struck, writes };
+    const { reads: sessionReads } = this.#traveller;
+    return { seed, digest, simulatedMs: nowMs, events, violations, faults: this.#strikes.struck, writes, sessionReads };
   }
 
   /** What a process does from its start on. */
@@ -124,7 +131,10 @@ export class StoreRun {
     const later = (): void => {
       env.timers.at(Instant.add(env.clock.monotonic(), 5 + random.below(300)), () => {
         if (this.#isHealing || !this.#processes.names.has(name)) return;
-        if (!this.#isQuiet) participant.act();
+        if (!this.#isQuiet) {
+          participant.act();
+          this.#traveller.visit(name, node).catch(whileAway);
+        }
         later();
       });
     };

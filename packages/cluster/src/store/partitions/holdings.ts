@@ -190,6 +190,11 @@ export class Holdings {
   }
 }
 
+/** As whoever asked for it knows it. */
+export function nameOf({ key, within }: Target): string {
+  return `"${within?.[0] ?? key}"`;
+}
+
 export function writeTarget({ namespace, kind, key }: Target, writer: ByteWriter): void {
   writer.text(namespace);
   writer.u8(KIND_NAMES.indexOf(kind));

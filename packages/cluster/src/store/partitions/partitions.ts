@@ -10,6 +10,7 @@ import type { DataHost } from '../data-host.ts';
 import type { Edit } from '../edits.ts';
 import { recordOf } from '../expiring-record.ts';
 import type { KindName, States } from '../kinds.ts';
+import { TIMEOUT_MS } from '../store-options.ts';
 import { within } from '../within.ts';
 import { Comeback } from './comeback.ts';
 import { Exchange } from './exchange.ts';
@@ -28,7 +29,6 @@ import { Sweep } from './sweep.ts';
 import { type WriteSettings, Writes } from './writes.ts';
 
 const LOOK_MS = 200;
-const TIMEOUT_MS = 2000;
 /** In which processes that were started together find each other, and decide who keeps what. */
 const GATHERING_MS = 10_000;
 
@@ -124,7 +124,8 @@ export class Partitions implements Disposable {
   }
 
   read<K extends KindName>(target: Target<K>, call: QuorumCall): Promise<States[K]> {
-    const { answers, isSloppy, timeoutMs } = call;
+    const { answers, isSloppy, timeoutMs, sight } = call;
+    if (sight !== undefined) return this.#reads.read(target, this.#settings(call));
     const name = JSON.stringify([target, answers, isSloppy, timeoutMs]);
     return this.#shared.read(name, () => this.#reads.read(target, this.#settings(call)));
   }

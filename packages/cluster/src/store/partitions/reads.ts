@@ -10,7 +10,8 @@ import { writeChanges } from '../codec.ts';
 import { stateOf } from '../entry.ts';
 import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
-import { type Holdings, type Target, writeTarget, writeTexts } from './holdings.ts';
+import { BEHIND, type Sight } from '../seen.ts';
+import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
 import { majority, type Place, type Placement } from './placement.ts';
@@ -26,6 +27,8 @@ export interface ReadSettings {
   readonly answers: number;
   readonly isSloppy: boolean;
   readonly until: Instant;
+  /** Of a call that has a session. */
+  readonly sight?: Sight | undefined;
 }
 
 export interface QuorumOptions {
@@ -53,24 +56,36 @@ export class Reads {
   /** Rejects with `CoreError`, `unavailable`, when too few owners answer. */
   async read<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<States[K]> {
     const { env, ring, gatheringUntil } = this.#options;
+    let asked = settings;
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const placement = ring.at(target.place);
       const read: Read<States[K]> =
         placement === undefined
           ? { why: 'it is not known yet who keeps it', isLasting: false }
-          : await this.#once(target, placement, settings);
+          : await this.#once(target, placement, asked);
       if ('state' in read) return read.state;
+      // What the session has seen is with one that was not asked.
+      const isMore = read.why === BEHIND && asked.answers < this.#there(target.place, settings);
+      asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
-        throw new CoreError('unavailable', `"${target.key}" cannot be read: ${read.why}`, { retryable: true });
+        throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}`, { retryable: true });
       await pause(env, waitMs);
     }
+  }
+
+  /** How many can be asked. */
+  #there(place: Place, { isSloppy }: ReadSettings): number {
+    const { ring, line } = this.#options;
+    const placement = ring.at(place)!;
+    const keeping = isSloppy ? standingIn(placement, place, this.#options) : placement.owners;
+    return keeping.filter((member) => line.isUp(member)).length;
   }
 
   #once<K extends KindName>(
     target: Target<K>,
     placement: Placement,
-    { answers, isSloppy, until }: ReadSettings,
+    { answers, isSloppy, until, sight }: ReadSettings,
   ): Promise<Read<States[K]>> {
     const { env, line } = this.#options;
     const keeping = isSloppy
@@ -88,6 +103,11 @@ export class Reads {
     /** As any of those who keep it can take it. */
     const complete = (state: States[K]): States[K] =>
       target.within === undefined ? state : (correctionOf(state as never, answered as never) as unknown as States[K]);
+    const resultOf = (state: States[K] | undefined): Read<States[K]> => {
+      const empty = kinds[target.kind].crdt.empty as States[K];
+      if (sight?.accepts(target.kind, state ?? empty) === false) return { why: BEHIND, isLasting: false };
+      return { state: state === undefined ? empty : complete(state) };
+    };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
     const kernel = new ReadRepair<string, States[K]>({
       nodes,
@@ -113,10 +133,7 @@ export class Reads {
               void this.#mend(effect.to, target, placement, complete(effect.state), left).then(step);
               break;
             case 'done':
-              resolve({
-                state:
-                  effect.state === undefined ? (kinds[target.kind].crdt.empty as States[K]) : complete(effect.state),
-              });
+              resolve(resultOf(effect.state));
               break;
             case 'failed':
               resolve({ why: `${effect.answers} of ${answers} processes have answered`, isLasting: false });

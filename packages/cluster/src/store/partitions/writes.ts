@@ -4,6 +4,7 @@
  */
 import { ByteWriter, Instant, reasonOf } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
+import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
 import { Taken } from '../comparing.ts';
@@ -11,7 +12,8 @@ import { deltaOf, type Edit, isReplacing, keysIn } from '../edits.ts';
 import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
 import type { Change } from '../records.ts';
-import { readTarget, type Target, writeTarget } from './holdings.ts';
+import { Sight, seenOf } from '../seen.ts';
+import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import { byNearness, pause, type QuorumOptions, type ReadSettings, type Reads, standingIn } from './reads.ts';
 
@@ -51,15 +53,16 @@ export class Writes {
     const target = readTarget(place, body);
     const edit: Edit = { name: body.text(), args: JSON.parse(body.text()) as Json[], atMs: body.int() };
     const [copies, answers, isSloppy, leftMs] = [body.uint(), body.uint(), body.boolean(), body.uint()];
-    const settings: WriteSettings = {
-      copies,
-      answers,
-      isSloppy,
-      until: Instant.add(env.clock.monotonic(), leftMs),
-    };
+    let seen = body.remaining === 0 ? undefined : decodeCrdt(enableWinsFlag, body.rest());
+    const sight =
+      seen &&
+      new Sight(seen, (more) => {
+        seen = enableWinsFlag.merge(seen!, more);
+      });
+    const until = Instant.add(env.clock.monotonic(), leftMs);
     try {
-      await this.#make(target, edit, settings);
-      return new Uint8Array(0);
+      await this.#make(target, edit, { copies, answers, isSloppy, until, sight });
+      return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
     } catch (error) {
       const why = reasonOf(error);
       const isUnknown = error instanceof CoreError && error.outcome === 'unknown';
@@ -96,7 +99,10 @@ export class Writes {
       const leftMs = Math.ceil(settings.until - env.clock.monotonic());
       if (leftMs <= 0) break;
       const answer = await line.ask(owner, Asked.edit, target.place, asked(target, edit, settings, leftMs), leftMs);
-      if (answer.kind === 'done') return undefined;
+      if (answer.kind === 'done') {
+        settings.sight?.saw(decodeCrdt(enableWinsFlag, answer.body));
+        return undefined;
+      }
       if (answer.kind === 'moved') return 'it is moving';
       if (answer.kind === 'failed' && answer.outcome !== 'not-applied') throw uncertain(target, answer.why);
       why = answer.why;
@@ -125,6 +131,7 @@ export class Writes {
       news.note(place.replicas, change);
     }
     await this.#spread(target, change, settings);
+    settings.sight?.saw(seenOf(kind, delta));
   }
 
   /** Gives a change to all who must have it. Resolves when enough have taken it. */
@@ -192,14 +199,15 @@ function asked(target: Target, edit: Edit, settings: WriteSettings, leftMs: numb
   writer.uint(settings.answers);
   writer.boolean(settings.isSloppy);
   writer.uint(leftMs);
+  if (settings.sight !== undefined) writer.raw(encodeCrdt(enableWinsFlag, settings.sight.wanted));
   return writer.take();
 }
 
-function notWritten({ key }: Target, why: string): CoreError {
-  return new CoreError('unavailable', `"${key}" was not written: ${why}`, { retryable: true });
+function notWritten(target: Target, why: string): CoreError {
+  return new CoreError('unavailable', `${nameOf(target)} was not written: ${why}`, { retryable: true });
 }
 
-function uncertain({ key }: Target, why: string): CoreError {
-  const message = `"${key}" may be written or not: ${why}`;
+function uncertain(target: Target, why: string): CoreError {
+  const message = `${nameOf(target)} may be written or not: ${why}`;
   return new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' });
 }

@@ -2,7 +2,7 @@ import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { EngineError, invalid, shown } from '../../engine-error.ts';
-import type { SharedChannel, SharedPresence, SharedTypes, Sharing } from '../../sharing.ts';
+import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../sharing.ts';
 import { drawId, type EngineEnv } from '../../world.ts';
 import type { Run } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
@@ -56,6 +56,10 @@ export class RedisSharing implements Sharing {
     const checked = wellFormedKey(name, 'the name of a store');
     const places = new Places(this.#prefix, type, checked);
     return new Made(checked, this.#run, places, this.#ears, this.#writer) as unknown as SharedTypes<T>[K];
+  }
+
+  session(): SharedSession {
+    return { token: '' };
   }
 
   presence<T = Json>(room: string): SharedPresence<T> {

@@ -1,4 +1,5 @@
 /** Data that all processes find on one server: each key under one of Redis's own, and an index of those that there are. */
+import { deleteMany, getMany, scan, setMany } from '@quorate/cluster/store/bulk';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
@@ -71,7 +72,7 @@ return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
-export abstract class RedisStore implements ListenedStore {
+export abstract class RedisStore<V> implements ListenedStore<V> {
   readonly name: string;
   readonly #run: Run;
   readonly #places: Places;
@@ -84,6 +85,23 @@ export abstract class RedisStore implements ListenedStore {
     this.#places = places;
     this.#ears = ears;
     this.writer = writer;
+  }
+
+  abstract get(key: string): Promise<V>;
+
+  getMany(keys: Iterable<string>): Promise<V[]> {
+    return getMany(keys, (key) => this.get(key));
+  }
+
+  scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
+    return scan(
+      () => this.keys(prefix),
+      (key) => this.get(key) as Promise<Exclude<V, undefined>>,
+    );
+  }
+
+  deleteMany(keys: Iterable<string>): Promise<void> {
+    return deleteMany(keys, (key) => this.delete(key));
   }
 
   async keys(prefix: string = ''): Promise<string[]> {
@@ -134,8 +152,8 @@ const textOf = (value: unknown): string => JSON.stringify(frozenJson(value, 'a v
 const valueOf = <T>(text: unknown): T | undefined =>
   text === null || text === undefined ? undefined : (JSON.parse(String(text)) as T);
 
-export class RedisRegister<T = Json> extends RedisStore implements SharedRegister<T> {
-  async get(key: string): Promise<T | undefined> {
+export class RedisRegister<T = Json> extends RedisStore<T | undefined> implements SharedRegister<T> {
+  override async get(key: string): Promise<T | undefined> {
     return valueOf(await this.ask(GET, key));
   }
 
@@ -147,10 +165,14 @@ export class RedisRegister<T = Json> extends RedisStore implements SharedRegiste
   async set(key: string, value: T): Promise<void> {
     await this.change(SET, key, textOf(value));
   }
+
+  setMany(entries: Iterable<readonly [key: string, value: T]>): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value));
+  }
 }
 
-export class RedisCounter extends RedisStore implements SharedCounter {
-  async get(key: string): Promise<number> {
+export class RedisCounter extends RedisStore<number> implements SharedCounter {
+  override async get(key: string): Promise<number> {
     return Number((await this.ask(GET, key)) ?? 0);
   }
 
@@ -160,8 +182,8 @@ export class RedisCounter extends RedisStore implements SharedCounter {
   }
 }
 
-export class RedisSet extends RedisStore implements SharedSet {
-  async get(key: string): Promise<string[]> {
+export class RedisSet extends RedisStore<string[]> implements SharedSet {
+  override async get(key: string): Promise<string[]> {
     return ((await this.ask(SET_GET, key)) as unknown[]).map(String).sort(byText);
   }
 
@@ -178,8 +200,8 @@ export class RedisSet extends RedisStore implements SharedSet {
   }
 }
 
-export class RedisMap<T = Json> extends RedisStore implements SharedMap<T> {
-  async get(key: string): Promise<Record<string, T>> {
+export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements SharedMap<T> {
+  override async get(key: string): Promise<Record<string, T>> {
     const found = ((await this.ask(MAP_GET, key)) as unknown[]).map(String);
     const entries = Array.from({ length: found.length / 2 }, (_, i) => [found[2 * i]!, found[2 * i + 1]!] as const);
     return Object.fromEntries(entries.sort(([a], [b]) => byText(a, b)).map(([name, text]) => [name, JSON.parse(text)]));
@@ -194,13 +216,17 @@ export class RedisMap<T = Json> extends RedisStore implements SharedMap<T> {
   }
 }
 
-export class RedisExpiring<T = Json> extends RedisStore implements SharedExpiring<T> {
-  async get(key: string): Promise<T | undefined> {
+export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implements SharedExpiring<T> {
+  override async get(key: string): Promise<T | undefined> {
     return valueOf(await this.ask(GET, key));
   }
 
   async set(key: string, value: T, options?: EndOptions): Promise<void> {
     await this.change(SET_UNTIL, key, textOf(value), leftOf(options));
+  }
+
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: EndOptions): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value, options));
   }
 
   async touch(key: string, options: EndOptions): Promise<boolean> {

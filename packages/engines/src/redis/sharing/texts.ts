@@ -13,8 +13,8 @@ redis.call('set', KEYS[1], ARGV[4])
 if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`),
 );
 
-export class RedisTexts extends RedisStore implements SharedTexts {
-  async get(key: string): Promise<string> {
+export class RedisTexts extends RedisStore<string> implements SharedTexts {
+  override async get(key: string): Promise<string> {
     return text.value(readText(await this.ask(GET, key)));
   }
 

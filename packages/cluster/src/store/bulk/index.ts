@@ -1,0 +1,1 @@
+export { deleteMany, getMany, scan, setMany } from './many-keys.ts';

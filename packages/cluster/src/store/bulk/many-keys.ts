@@ -1,0 +1,64 @@
+/** Calls about many keys, made of those about one: so many are under way together that they share messages and syncs, and so few that none runs out of time while it waits for the others. */
+import { wellFormedKey } from '@quorate/patterns/base';
+import { frozenJson } from '@quorate/patterns/crdt';
+
+const AT_ONCE = 256;
+
+type Get<V> = (key: string) => Promise<V>;
+
+/** In the order of the keys. */
+export async function getMany<V>(keys: Iterable<string>, get: Get<V>): Promise<V[]> {
+  const values: V[] = [];
+  for (const part of partsOf(listOf(keys))) values.push(...(await Promise.all(part.map((key) => get(key)))));
+  return values;
+}
+
+/** Each key with what it holds when its turn comes; none that is `undefined` by then. */
+export async function* scan<V>(
+  keys: () => Promise<readonly string[]>,
+  get: Get<V | undefined>,
+): AsyncGenerator<[string, V]> {
+  for (const part of partsOf(await keys())) {
+    const values = await getMany(part, get);
+    for (const [at, value] of values.entries()) if (value !== undefined) yield [part[at]!, value];
+  }
+}
+
+/** Nothing is written unless all keys and values are good ones. Of a key that comes twice the last value counts. */
+export async function setMany<V>(
+  entries: Iterable<readonly [string, V]>,
+  set: (key: string, value: V) => Promise<unknown>,
+): Promise<void> {
+  const values = new Map<string, V>();
+  for (const [key, value] of entries)
+    values.set(wellFormedKey(key, 'a key'), frozenJson(value, `the value of "${key}"`) as V);
+  await writeMany([...values.keys()], (key) => set(key, values.get(key)!));
+}
+
+export async function deleteMany(keys: Iterable<string>, remove: (key: string) => Promise<unknown>): Promise<void> {
+  await writeMany(listOf(keys), remove);
+}
+
+/** Ends with the first part in which one fails, when all of that part have ended. */
+async function writeMany(keys: readonly string[], write: (key: string) => Promise<unknown>): Promise<void> {
+  let mayBeBegun = false;
+  for (const part of partsOf(keys)) {
+    const ends = await Promise.allSettled(part.map((key) => write(key)));
+    mayBeBegun ||= ends.some((end) => end.status === 'fulfilled' || end.reason?.outcome === 'unknown');
+    const failed = ends.find((end) => end.status === 'rejected');
+    if (failed === undefined) continue;
+    // What the error says of its own key is not true of the whole call.
+    if (mayBeBegun && failed.reason?.outcome === 'not-applied') failed.reason.outcome = 'unknown';
+    throw failed.reason;
+  }
+}
+
+function listOf(keys: Iterable<string>): string[] {
+  if (typeof keys === 'string')
+    throw new TypeError(`keys must be a list, such as [${JSON.stringify(keys)}], not one text`);
+  return Array.from(keys, (key) => wellFormedKey(key, 'a key'));
+}
+
+function* partsOf<T>(items: readonly T[]): Generator<T[]> {
+  for (let at = 0; at < items.length; at += AT_ONCE) yield items.slice(at, at + AT_ONCE);
+}

@@ -1,0 +1,47 @@
+/**
+ * How much of a key somebody has seen: its state without the values. That is the writes that have happened, and those of them that still count; so it is a flag, and merges as
+ * one. The first alone, a version vector, would not do: a removal is no write, and adds nothing to it.
+ */
+import { type CausalType, dotsOf, type EnableWinsFlag, enableWinsFlag } from '@quorate/patterns/crdt';
+import type { Dot } from '@quorate/patterns/time';
+import { type KindName, kinds, type States } from './kinds.ts';
+
+export type Seen = EnableWinsFlag;
+
+/** A text is no store of dots. */
+export function expectSeeable(store: string, kind: KindName): void {
+  if (kind === 'text')
+    throw new TypeError(`store "${store}": a session does not follow texts; hand on what \`save\` gives, to \`merge\``);
+}
+
+/** Of a state or a change. O(what it holds). */
+export function seenOf<K extends KindName>(kind: K, state: States[K]): Seen {
+  const { store, context } = state as States['set'];
+  const dots: (Dot & { readonly value: true })[] = [];
+  (kinds[kind].crdt as unknown as CausalType<typeof store>).store.forEachDot(store, ({ actor, counter }) => {
+    dots.push({ actor, counter, value: true });
+  });
+  dots.sort((a, b) => (a.actor === b.actor ? a.counter - b.counter : a.actor < b.actor ? -1 : 1));
+  return { store: dotsOf(dots), context };
+}
+
+/** One call of a session about one key: what it must not fall behind, and who hears what it comes to see. */
+export class Sight {
+  readonly wanted: Seen;
+  readonly saw: (seen: Seen) => void;
+
+  constructor(wanted: Seen, saw: (seen: Seen) => void) {
+    this.wanted = wanted;
+    this.saw = saw;
+  }
+
+  /** Whether that state has all that is wanted; then it counts as seen. */
+  accepts<K extends KindName>(kind: K, state: States[K]): boolean {
+    const seen = seenOf(kind, state);
+    if (enableWinsFlag.merge(seen, this.wanted) !== seen) return false;
+    this.saw(seen);
+    return true;
+  }
+}
+
+export const BEHIND = 'its session has seen more of it than those have who can be reached';

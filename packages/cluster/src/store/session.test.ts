@@ -1,0 +1,83 @@
+import { describe, expect, test } from 'vitest';
+import { SimApps } from './apps.fixture.ts';
+import type { DataNode } from './data-node.ts';
+import { Session } from './session.ts';
+import type { StoreOptions } from './store-options.ts';
+
+const KINDS: readonly StoreOptions[] = [{}, { replicas: 3, copies: 1, answers: 1 }];
+
+async function gathered(options: StoreOptions): Promise<SimApps> {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  for (const name of apps.names) apps.begin(name, async (node) => node.store('names', options));
+  await apps.world.run({ forMs: 20_000 });
+  return apps;
+}
+
+describe.each(KINDS)('with %j', (options) => {
+  const carts = (node: DataNode) => node.store('carts', { ...options, type: 'set' });
+  const logins = (node: DataNode) => node.store('logins', { ...options, type: 'expiring' });
+
+  test('who was served beyond a cut is refused on this side until it is over, and never shown the past', async () => {
+    const apps = await gathered(options);
+    await apps.within('a', (node) => Promise.all([carts(node).add('ann', 'tea'), logins(node).set('ann', true)]));
+    await apps.world.run({ forMs: 100 });
+    const cut = apps.world.net.partition(['a'], ['b', 'c']);
+    await apps.world.run({ forMs: 4000 });
+    const session = new Session();
+    await apps.within('a', (node) => carts(node).remove('ann', 'tea', { session }));
+    await apps.within('a', (node) => logins(node).delete('ann', { session }));
+
+    const inB = <T>(read: (node: DataNode, session?: Session) => Promise<T>, token?: string): Promise<T> =>
+      apps.within('b', (node) => read(node, node.session(token)));
+    const cart = (node: DataNode, session?: Session) => carts(node).get('ann', { session });
+    const login = (node: DataNode, session?: Session) => logins(node).get('ann', { session });
+    expect([await inB(cart), await inB(login)]).toEqual([['tea'], true]);
+    const refusal = { code: 'unavailable', retryable: true, outcome: 'not-applied' };
+    await expect(inB(cart, session.token)).rejects.toMatchObject(refusal);
+    await expect(inB(login, session.token)).rejects.toThrow('"ann" cannot be read: its session has seen more');
+
+    cut[Symbol.dispose]();
+    const patiently = (node: DataNode, session?: Session) => carts(node).get('ann', { session, timeoutMs: 60_000 });
+    expect(await inB(patiently, session.token)).toEqual([]);
+    await apps.world.run({ forMs: 10_000 });
+    expect(await inB(login, session.token)).toBeUndefined();
+  });
+
+  test('what a session sets replaces what it has set elsewhere a moment before', async () => {
+    const apps = await gathered(options);
+    let token = '';
+    for (const name of 'abcabc')
+      await apps.within(name, async (node) => {
+        const session = node.session(token);
+        await node.store('names', options).set('ann', name, { session });
+        ({ token } = session);
+      });
+    await apps.world.run({ forMs: 100 });
+    expect(await apps.within('a', (node) => node.store('names', options).getAll('ann'))).toEqual(['c']);
+  });
+});
+
+test('a token fits into a cookie, however many keys were used, and shows neither keys nor values', async () => {
+  const apps = await gathered({});
+  const session = new Session();
+  for (let i = 0; i < 200; i++)
+    await apps.within('abc'[i % 3]!, (node) => node.store('names').set(`secret ${i % 50}`, 'secret', { session }));
+  expect(session.token).toMatch(/^[\w-]{100,1500}$/);
+  expect(atob(session.token.replaceAll('-', '+').replaceAll('_', '/'))).not.toContain('secret');
+  expect(new Session(session.token).token).toBe(session.token);
+});
+
+test.each(['?', 'AA', 'AQ1', 'AQAAAAAAAAAAAw', 7 as unknown as string])('%j is no token', (token) => {
+  expect(() => new Session(token)).toThrow('this is not the token of a session: begin a new one');
+});
+
+test('options that are misspelt or make no sense are refused by name', async () => {
+  const node = (await gathered({})).node('a');
+  expect(() => node.store('a', { replica: 3 } as never)).toThrow('unknown "replica" (did you mean "replicas"?)');
+  await expect(node.store('a').set('k', 1, { ttlMs: 5 } as never)).rejects.toThrow('unknown "ttlMs"');
+  await expect(node.store('a').get('k', { timeoutMs: Number.NaN })).rejects.toThrow('timeoutMs must be a number');
+  await expect(node.store('a').get('k', { session: 'AQ' as never })).rejects.toThrow('node.session(token)');
+  await expect(node.store('b', { type: 'expiring' }).set('k', 1, { ttl: 5 } as never)).rejects.toThrow('"ttlMs"?');
+  await expect(node.store('c', { type: 'text' }).get('k', { session: new Session() })).rejects.toThrow('texts');
+});

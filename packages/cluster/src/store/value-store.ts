@@ -1,0 +1,27 @@
+import { deleteMany, getMany, scan } from './bulk/index.ts';
+import type { KindName } from './kinds.ts';
+import { Store } from './store.ts';
+import type { ReadOptions, WriteOptions } from './store-options.ts';
+
+/** A store whose keys an application reads as values of type `V`. */
+export abstract class ValueStore<K extends KindName, V> extends Store<K> {
+  abstract get(key: string, options?: ReadOptions): Promise<V>;
+
+  /** In the order of the keys. */
+  getMany(keys: Iterable<string>, options?: ReadOptions): Promise<V[]> {
+    return getMany(keys, (key) => this.get(key, options));
+  }
+
+  /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
+  scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
+    return scan(
+      () => this.keys(prefix),
+      (key) => this.get(key, options) as Promise<Exclude<V, undefined>>,
+    );
+  }
+
+  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */
+  deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
+    return deleteMany(keys, (key) => this.delete(key, options));
+  }
+}
