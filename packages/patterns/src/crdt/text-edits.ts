@@ -19,7 +19,7 @@ export function changedPart(before: string, after: string): ChangedPart {
   if (isFirstHalf(before, index - 1)) index -= 1;
   let end = 0;
   while (end < shorter - index && before[before.length - 1 - end] === after[after.length - 1 - end]) end += 1;
-  if (end > 0 && isFirstHalf(before, before.length - end - 1)) end -= 1;
+  if (isFirstHalf(before, before.length - end - 1)) end -= 1;
   return { index, count: before.length - end - index, inserted: after.slice(index, after.length - end) };
 }
 
@@ -35,14 +35,11 @@ export function replaceInText(state: TextState, { index, count, inserted }: Chan
   const from = whole(value, index);
   const gone = text.delete(state, from, whole(value, index + count) - from);
   if (inserted === '') return gone;
-  const left = text.merge(state, gone);
-  const added = text.insert(left, from, inserted, actor);
-  return left === state ? added : text.merge(gone, added);
+  return text.merge(gone, text.insert(text.merge(state, gone), from, inserted, actor));
 }
 
 function whole(value: string, index: number): number {
-  if (index >= value.length) return value.length;
-  return isFirstHalf(value, index - 1) ? index - 1 : index;
+  return Math.min(isFirstHalf(value, index - 1) ? index - 1 : index, value.length);
 }
 
 function isFirstHalf(value: string, at: number): boolean {
