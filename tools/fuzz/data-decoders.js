@@ -58,7 +58,7 @@ export const DATA = {
   },
   'differences of data': {
     errors: ['BytesError'],
-    samples: [codec.difference({ changes, wanted: [{ namespace: 'n', key: 'k' }] })],
+    samples: [codec.difference({ changes, wanted: [{ namespace: 'n', key: 'k' }], answered: 2 })],
     decode: codec.readDifference,
     encode: codec.difference,
   },

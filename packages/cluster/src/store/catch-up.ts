@@ -2,7 +2,8 @@ import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
 import type { DataHost } from './data-host.ts';
 import type { RecordName } from './entry.ts';
-import { BEHIND } from './seen.ts';
+import { GONE } from './records.ts';
+import { BEHIND, type Seen, type Sight } from './seen.ts';
 import { TIMEOUT_MS } from './store-options.ts';
 
 export interface AwaitedKey extends RecordName {
@@ -11,23 +12,35 @@ export interface AwaitedKey extends RecordName {
   readonly timeoutMs: number | undefined;
 }
 
-/** Of data that all processes have: resolves when `isThere` after a change of the key, which is on its way as a rule. Undefined when it is so already. */
+/** Of data that all processes have: resolves when what is `here` of a key is enough for a session. As a rule the rest is on its way. Undefined when it is enough already. */
 export function catchUp(
   host: DataHost,
   { namespace, key, record = key, timeoutMs = TIMEOUT_MS }: AwaitedKey,
-  isThere: () => boolean,
+  sight: Sight,
+  here: () => Seen,
 ): Promise<void> | undefined {
-  if (isThere()) return undefined;
+  const { records } = host;
+  const isEnough = (): boolean => {
+    const { store, context } = here();
+    return sight.accepts({ store, context: context.merge(records.gone.of(sight.wanted.context.actors)) });
+  };
+  if (isEnough()) return undefined;
   return new Promise((resolve, reject) => {
-    const listening = host.records.onChange(namespace, (changed) => {
-      if (changed !== record || !isThere()) return;
-      listening[Symbol.dispose]();
-      timer[Symbol.dispose]();
+    const end = (): void => {
+      for (const each of waiting) each[Symbol.dispose]();
+    };
+    const look = (): void => {
+      if (!isEnough()) return;
+      end();
       resolve();
-    });
-    const timer = host.timers.at(Instant.add(host.monotonic(), timeoutMs), () => {
-      listening[Symbol.dispose]();
-      reject(new CoreError('unavailable', `"${key}" cannot be read: ${BEHIND}`, { retryable: true }));
-    });
+    };
+    const waiting = [
+      records.onChange(namespace, (changed) => (changed === record ? look() : undefined)),
+      records.onChange(GONE, () => look()),
+      host.timers.at(Instant.add(host.monotonic(), timeoutMs), () => {
+        end();
+        reject(new CoreError('unavailable', `"${key}" cannot be read: ${BEHIND}`, { retryable: true }));
+      }),
+    ];
   });
 }

@@ -23,6 +23,8 @@ export interface Listed extends RecordName {
 export interface Difference {
   readonly changes: readonly Change[];
   readonly wanted: readonly RecordName[];
+  /** Of so many of the buckets, the first ones, all that differs is among the changes. */
+  readonly answered: number;
 }
 
 export function writeChanges(changes: readonly Change[], writer: ByteWriter): void {
@@ -65,8 +67,9 @@ export function readBuckets(reader: ByteReader): { readonly buckets: number[]; r
   return { buckets, listed };
 }
 
-export function difference({ changes, wanted }: Difference): Uint8Array {
+export function difference({ changes, wanted, answered }: Difference): Uint8Array {
   const writer = new ByteWriter(1024);
+  writer.uint(answered);
   writeChanges(changes, writer);
   writer.uint(wanted.length);
   for (const { namespace, key } of wanted) {
@@ -78,8 +81,9 @@ export function difference({ changes, wanted }: Difference): Uint8Array {
 
 export function readDifference(bytes: Uint8Array): Difference {
   const reader = new ByteReader(bytes);
+  const answered = reader.uint();
   const changes = readChanges(reader);
   const wanted = Array.from({ length: reader.count(2) }, () => ({ namespace: reader.text(), key: reader.text() }));
   reader.expectEnd();
-  return { changes, wanted };
+  return { changes, wanted, answered };
 }

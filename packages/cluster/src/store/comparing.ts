@@ -10,10 +10,10 @@ import {
   writeBuckets,
   writeChanges,
 } from './codec.ts';
-import type { Entry, RecordName } from './entry.ts';
+import { type Entry, nameOf, type RecordName } from './entry.ts';
 import { type Change, changeOf, type Records } from './records.ts';
 
-/** States in one message, but one that is larger goes too. */
+/** States in one message, but one that is larger goes too, and so does the rest of a bucket. */
 const MESSAGE_BYTES = 1 << 20;
 
 /** What comes of changes that were sent to somebody, as one byte. */
@@ -24,37 +24,46 @@ export interface Counterpart {
   ask(question: number, payload: Uint8Array): Promise<Uint8Array>;
 }
 
-export interface Settled {
-  /** Somebody has learned something. */
-  readonly isNew: boolean;
-  /** All that the other one had when this began is here now. */
-  readonly isWhole: boolean;
-}
-
-/** One comparison of at most `bucketsMax` buckets, and what follows from it. `take` merges what comes. */
+/**
+ * Goes through all buckets once, `bucketsMax` at a time; `take` merges what comes. Afterwards each has all that the other one had when this began. Resolves with whether somebody
+ * has learned something.
+ */
 export async function settle(
   records: Records,
   other: Counterpart,
   take: (changes: readonly Change[]) => number,
   bucketsMax: number,
-): Promise<Settled> {
-  const diff = new MerkleDiff(records.tree, { bucketsMax });
-  for (let question = diff.question; question !== undefined; question = diff.question) {
-    void records.tree;
-    diff.accept(await other.ask(Question.hashes, question));
+): Promise<boolean> {
+  let isNew = false;
+  for (let from: number | undefined = 0; from !== undefined; ) {
+    const diff: MerkleDiff = new MerkleDiff(records.tree, { bucketsMax, from });
+    for (let question = diff.question; question !== undefined; question = diff.question) {
+      const answer = await other.ask(Question.hashes, question);
+      void records.tree;
+      diff.accept(answer);
+    }
+    from = diff.next;
+    if (diff.buckets.length === 0) continue;
+    const writer = new ByteWriter(1024);
+    writeBuckets(diff.buckets, listedIn(records, diff.buckets), writer);
+    const { changes, wanted, answered } = readDifference(await other.ask(Question.buckets, writer.take()));
+    if (take(changes) === Taken.new) isNew = true;
+    if (await give(records, wanted, other)) isNew = true;
+    from = diff.buckets[Math.max(1, answered)] ?? from;
   }
-  if (diff.buckets.length === 0) return { isNew: false, isWhole: true };
-  const writer = new ByteWriter(1024);
-  writeBuckets(diff.buckets, listedIn(records, diff.buckets), writer);
-  const { changes, wanted } = readDifference(await other.ask(Question.buckets, writer.take()));
-  let isNew = take(changes) === Taken.new;
+  return isNew;
+}
+
+/** Whether any was new there. */
+async function give(records: Records, wanted: readonly RecordName[], other: Counterpart): Promise<boolean> {
+  let isNew = false;
   for (const part of partsOf(wanted.flatMap((name) => records.find(name) ?? []))) {
     const given = new ByteWriter(1024);
     writeChanges(part, given);
     const [taken] = await other.ask(Question.changes, given.take());
     isNew ||= taken === Taken.new;
   }
-  return { isNew, isWhole: !diff.capped && !isFull(changes) };
+  return isNew;
 }
 
 /** The answer to `Question.buckets`. */
@@ -63,21 +72,22 @@ export function differenceFrom(records: Records, reader: ByteReader): Difference
   void records.tree;
   const theirs = new Map(listed.map((each) => [nameOf(each), each]));
   const changes: Change[] = [];
-  let bytes = 0;
-  for (const bucket of buckets)
+  let [bytes, answered] = [0, 0];
+  for (const bucket of buckets) {
+    const hasRoom = bytes <= MESSAGE_BYTES;
     for (const entry of records.bucket(bucket)) {
       const there = theirs.get(nameOf(entry));
-      if (there !== undefined && sameBytes(there.fingerprint, entry.fingerprint!)) {
-        theirs.delete(nameOf(entry));
-        continue;
+      if (there !== undefined && sameBytes(there.fingerprint, entry.fingerprint!)) theirs.delete(nameOf(entry));
+      else if (hasRoom) {
+        const change = changeOf(entry);
+        bytes += change.state.length;
+        changes.push(change);
       }
-      if (bytes > MESSAGE_BYTES) continue;
-      const change = changeOf(entry);
-      bytes += change.state.length;
-      changes.push(change);
     }
+    if (hasRoom) answered += 1;
+  }
   const wanted = [...theirs.values()].map(({ namespace, key }) => ({ namespace, key }));
-  return { changes, wanted };
+  return { changes, wanted, answered };
 }
 
 /** States in messages of a size that does not hold up others. */
@@ -108,10 +118,3 @@ function listedIn(records: Records, buckets: readonly number[]): Listed[] {
     })),
   );
 }
-
-/** Whether the other one may have held something back. */
-function isFull(changes: readonly Change[]): boolean {
-  return changes.reduce((sum, { state }) => sum + state.length, 0) > MESSAGE_BYTES;
-}
-
-export const nameOf = ({ namespace, key }: RecordName): string => `${namespace.length}:${namespace}${key}`;

@@ -1,6 +1,7 @@
 import type { Timers } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import type { Shares } from './disk/shares.ts';
+import type { Writers } from './gone.ts';
 import type { Records } from './records.ts';
 import type { Replicator } from './replicator.ts';
 
@@ -14,6 +15,8 @@ export interface DataHost {
   readonly shares: Shares;
   /** Who writes here: another one for each run of a process. */
   readonly actor: string;
+  /** The same for keys that are to leave nothing behind. */
+  readonly writers: Writers;
   readonly timers: Timers;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   written(): Promise<void> | undefined;

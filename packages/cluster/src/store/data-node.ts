@@ -13,6 +13,7 @@ import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { ExpiringStore } from './expiring-store.ts';
 import { Feed } from './feed.ts';
+import { Writers } from './gone.ts';
 import { Heat } from './inspection/heat.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { Answers, DataFigures, Question } from './inspection/questions.ts';
@@ -275,6 +276,7 @@ class Host implements StoreHost {
   readonly heat: Heat;
   readonly shares: Shares;
   readonly actor: string;
+  readonly writers: Writers;
   readonly #env: Env;
   readonly #disk: StoreDisk | undefined;
   readonly #feeds: Set<{ end(): void }> = new Set();
@@ -297,6 +299,7 @@ class Host implements StoreHost {
     this.shares = disk?.shares ?? new Shares(this.records);
     const random = env.random.stream('store/actor');
     this.actor = random.uint32().toString(36) + random.uint32().toString(36);
+    this.writers = new Writers(this.actor);
     this.replicator = new Replicator({
       env,
       transport,

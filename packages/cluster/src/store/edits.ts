@@ -69,6 +69,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
     },
     merge: { replaces: false, make: (_state, _actor, _atMs, bytes) => receivedText(bytes as string) },
   },
+  marks: {},
   // Of values that end by themselves; the first argument is the key.
   cells: {
     set: {

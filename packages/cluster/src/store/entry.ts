@@ -9,6 +9,8 @@ export interface RecordName {
   readonly key: string;
 }
 
+export const nameOf = ({ namespace, key }: RecordName): string => `${namespace.length}:${namespace}${key}`;
+
 /** A key in either form: to be looked at, not to be changed. */
 export interface Entry<K extends KindName = KindName> extends RecordName {
   readonly kind: K;

@@ -12,7 +12,7 @@ import { type CellEdit, CellStore, type Cells } from './cell-store.ts';
 import { excerptOf } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 import type { States } from './kinds.ts';
-import { seenOf } from './seen.ts';
+import { type Seen, seenOf } from './seen.ts';
 import type { StoreHost } from './store-host.ts';
 import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
 
@@ -106,10 +106,11 @@ export class ExpiringEverywhere implements ExpiringValues {
     const sight = sightOf(options, namespace, key);
     if (sight === undefined) return call();
     const awaited = { namespace, key, record: recordOf(key), timeoutMs: options?.timeoutMs };
-    const behind = catchUp(this.#host, awaited, () => sight.accepts('cells', this.#cells.excerpt(key)));
+    const seen = (): Seen => seenOf('cells', this.#cells.excerpt(key));
+    const behind = catchUp(this.#host, awaited, sight, seen);
     if (behind !== undefined) await behind;
     const done = call();
-    sight.saw(seenOf('cells', this.#cells.excerpt(key)));
+    sight.saw(seen());
     return done;
   }
 }

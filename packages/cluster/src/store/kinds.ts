@@ -23,6 +23,7 @@ import {
   type TextState,
   text,
 } from '@quorate/patterns/crdt';
+import { type Marks, marksType } from './marks.ts';
 
 export type Written = Dated<Json>;
 /** Bytes that a gateway keeps under a name of its own. */
@@ -42,6 +43,7 @@ export interface States {
   readonly map: OrMap<Dots<Written>>;
   readonly cells: OrMap<Dots<Cell>>;
   readonly text: TextState;
+  readonly marks: Marks;
 }
 export type KindName = keyof States;
 
@@ -70,6 +72,7 @@ export const kinds: { readonly [K in KindName]: Kind<States[K]> } = {
     isNothing: (state) => text.length(state) === 0,
     clear: (state) => text.delete(state, 0, text.length(state)),
   },
+  marks: { crdt: marksType, isNothing: (state) => state.length === 0, clear: () => marksType.empty },
 };
 
 function cleared<S>(type: OrMapType<S>, state: OrMap<S>): OrMap<S> {
@@ -77,4 +80,7 @@ function cleared<S>(type: OrMapType<S>, state: OrMap<S>): OrMap<S> {
 }
 
 /** By their number on the wire. A number is never reused. */
-export const KIND_NAMES: readonly KindName[] = ['register', 'counter', 'set', 'map', 'cells', 'text'];
+export const KIND_NAMES: readonly KindName[] = ['register', 'counter', 'set', 'map', 'cells', 'text', 'marks'];
+
+/** Whether its states are dots under a context. */
+export const isCausal = (kind: KindName): boolean => kind !== 'text' && kind !== 'marks';

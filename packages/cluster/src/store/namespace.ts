@@ -1,7 +1,4 @@
-/**
- * The keys of one store, by their bucket of the tree. A key that was deleted stays: what a replica must remember of it is which writes it has seen, for one that comes late is not to
- * bring it back. That can only be forgotten when everybody has seen the removal who may ever come back, and nobody knows who that is.
- */
+/** The keys of one store, by their bucket of the tree. */
 import { type Entry, OpenEntry, type Packed, PackedEntry } from './entry.ts';
 import type { KindName } from './kinds.ts';
 
@@ -12,7 +9,7 @@ export class Namespace<K extends KindName = KindName> {
   readonly open: Map<string, OpenEntry<K>> = new Map();
   /** Keys that hold something. */
   held = 0;
-  /** Those, and the ones that were deleted. */
+  /** Those, and the ones of which only what was removed is left. */
   size = 0;
   /** One map for each bucket: a single one could not have more than 2^24 keys. */
   readonly #buckets: Map<number, Map<string, OpenEntry<K> | Packed>> = new Map();
@@ -58,6 +55,14 @@ export class Namespace<K extends KindName = KindName> {
   pack({ bucket, key }: OpenEntry<K>, packed: Packed): void {
     this.open.delete(key);
     this.#buckets.get(bucket)!.set(key, packed);
+  }
+
+  drop({ bucket, key }: OpenEntry<K>): void {
+    const others = this.#buckets.get(bucket)!;
+    this.open.delete(key);
+    others.delete(key);
+    if (others.size === 0) this.#buckets.delete(bucket);
+    this.size -= 1;
   }
 
   #keep(entry: OpenEntry<K>): OpenEntry<K> {

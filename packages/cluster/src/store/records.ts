@@ -3,13 +3,16 @@
  * what they differ.
  *
  * The tree is brought up to date when it is asked for: a write marks its record, and costs no digest. Keys are open while they are used, and packed when so many others have been
- * opened since, or when they hold nothing any more.
+ * opened since. One that holds nothing any more is dropped where its writes can be marked as gone (`gone.ts`), and packed elsewhere.
  */
 import { listOf } from '@quorate/patterns/crdt';
 import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { decoded, type Entry, fingerprintOf, type OpenEntry, pack, type RecordName, stateOf } from './entry.ts';
-import { type KindName, kinds, type States } from './kinds.ts';
+import type { DotContext } from '@quorate/patterns/time';
+import { decoded, type Entry, fingerprintOf, nameOf, type OpenEntry, pack, type RecordName, stateOf } from './entry.ts';
+import { Gone, marksOf, mayBeMarked } from './gone.ts';
+import { isCausal, type KindName, kinds, type States } from './kinds.ts';
+import type { Marks } from './marks.ts';
 import { Namespace } from './namespace.ts';
 
 /** 4,096 buckets. */
@@ -20,7 +23,11 @@ const OPEN_MAX = 16_384;
 const PACKED_SHARE = 1 / 64;
 /** A larger state stays open: each use of it would cost as much as all of it. */
 const PACKED_BYTES_MAX = 1024;
+/** Keys that hold nothing any more and are not dropped yet: some are soon used again. */
+const EMPTIED_MAX = 1000;
 
+/** Pages of marks: see `gone.ts`. */
+export const GONE = 'quorate/gone';
 /** Where presence is kept: entries last as long as the process that made them. */
 export const PRESENCE = 'quorate/presence';
 /** Who keeps which partitions, and who takes part. */
@@ -63,6 +70,11 @@ export class Records {
   readonly #stale: Set<OpenEntry> = new Set();
   /** To be packed, the first ones first. */
   readonly #line: OpenEntry[] = [];
+  readonly #emptied: RecordName[] = [];
+  /** Of which another process has shown that it lacks them, by namespace and key. */
+  readonly #corrections: Map<string, Omit<Change, 'state'>> = new Map();
+  /** Writes that count no more, of keys that need not be there. */
+  readonly gone: Gone = new Gone((page) => this.#marks(page));
   /** Hears every change that says something new, before anybody else does. */
   keep: ((change: Change) => void) | undefined;
 
@@ -120,13 +132,35 @@ export class Records {
     const { name, kind } = namespace;
     this.keep?.({ namespace: name, kind, key, state: bytes ?? stateOf({ kind, state: change }) });
     for (const listener of this.#listeners.get(namespace.name) ?? []) listener(key, before, change);
+    if (isNothing(merged as never) && this.#emptied.push({ namespace: name, key }) > EMPTIED_MAX) this.#dropEmptied();
     return true;
   }
 
   /** Merges what another process sent. Throws `TypeError` for what is of another type here, or cannot be read. */
   receive({ namespace, kind, key, state }: Change): boolean {
     const found = this.namespace(namespace, kind);
-    return this.merge(found, key, decoded(kind, state), state);
+    const change = decoded(kind, state);
+    if (!isCausal(kind) || !this.#namespaces.has(GONE)) return this.merge(found, key, change, state);
+    const before = this.state(found, key);
+    const { lacked, ...outcome } = this.gone.merge(kind, before, change);
+    // It may have been packed for the pages that were opened.
+    const isNew =
+      outcome.merged !== before &&
+      this.replace(found, key, { before: this.state(found, key), ...outcome, bytes: state });
+    for (const page of lacked) this.#correct({ namespace: GONE, key: page }, 'marks');
+    if (lacked.length > 0) this.#correct({ namespace, key }, kind);
+    return isNew;
+  }
+
+  /** For those who have sent writes that are gone: all that is here of these keys, after the marks that say so. */
+  takeCorrections(): Change[] {
+    if (this.#corrections.size === 0) return [];
+    const corrections = [...this.#corrections.values()];
+    this.#corrections.clear();
+    return corrections.map(({ namespace, kind, key }) => {
+      const state = stateOf({ kind, state: this.state(this.namespace(namespace, kind), key) });
+      return { namespace, kind, key, state };
+    });
   }
 
   /** Calls `listener` with each key of a namespace that changes, by whomever. It must be one for the kind of the namespace. */
@@ -138,6 +172,7 @@ export class Records {
 
   /** Up to date with all that was merged. */
   get tree(): MerkleTree {
+    this.#dropEmptied();
     for (const entry of this.#stale) {
       if (entry.isHeld) this.#refresh(entry, entry.encoded);
       else this.#pack(entry);
@@ -168,6 +203,34 @@ export class Records {
   find({ namespace: name, key }: RecordName): Entry | undefined {
     const namespace = this.#namespaces.get(name);
     return namespace?.open.get(key) ?? namespace?.find(this.#bucketOf(namespace, key), key);
+  }
+
+  #correct(name: RecordName, kind: KindName): void {
+    this.#corrections.set(nameOf(name), { ...name, kind });
+  }
+
+  #marks(page: string): Marks {
+    const pages = this.#namespaces.get(GONE) as Namespace<'marks'> | undefined;
+    return pages === undefined ? [] : this.state(pages, page);
+  }
+
+  /** Many at a time: most are on the same few pages. */
+  #dropEmptied(): void {
+    const contexts: DotContext[] = [];
+    for (const { namespace: name, key } of this.#emptied.splice(0)) {
+      const namespace = this.#namespaces.get(name)!;
+      const entry = isCausal(namespace.kind) ? this.#opened(namespace, key) : undefined;
+      if (entry === undefined || entry.isHeld) continue;
+      const { context } = entry.state as States['set'];
+      if (!mayBeMarked(context)) continue;
+      contexts.push(context);
+      this.#stale.delete(entry);
+      this.#bytes -= entry.bytes;
+      this.#withSiblings -= Number(entry.hasSiblings);
+      if (entry.fingerprint !== undefined) this.#tree.remove(entry.bucket, entry.fingerprint);
+      namespace.drop(entry);
+    }
+    for (const [page, marks] of marksOf(contexts)) this.merge(this.namespace(GONE, 'marks'), page, marks);
   }
 
   #bucketOf({ name }: Pick<Namespace, 'name'>, key: string): number {

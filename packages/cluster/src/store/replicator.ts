@@ -12,7 +12,7 @@ import { difference, Question, readChanges, writeChanges } from './codec.ts';
 import { differenceFrom, settle, Taken } from './comparing.ts';
 import type { Change, Records } from './records.ts';
 
-/** Of one comparison: what is beyond waits for the next, which follows at once. */
+/** Of one round of a comparison. */
 const BUCKETS_AT_ONCE = 64;
 const ASK_MS = 5000;
 const RETRY_MS = 50;
@@ -158,6 +158,7 @@ export class Replicator implements Disposable {
         taken = Taken.refused;
         env.log.warn('a change cannot be taken', { key: change.key, reason: error.message });
       }
+    for (const correction of records.takeCorrections()) void this.spread(correction, 1, ASK_MS);
     return taken;
   }
 
@@ -201,7 +202,7 @@ export class Replicator implements Disposable {
     if (this.#comparing.has(peer)) return false;
     this.#comparing.add(peer);
     try {
-      while (!this.#closed && (await this.#settle(peer)));
+      await this.#settle(peer);
       return true;
     } catch (error) {
       this.#options.env.log.debug('data was not compared', { peer, reason: reasonOf(error) });
@@ -211,18 +212,11 @@ export class Replicator implements Disposable {
     }
   }
 
-  /** Whether there is more that differs, and this time something was settled. What is written meanwhile does not count: it is on its way, and while many write there is always some. */
-  async #settle(peer: NodeId): Promise<boolean> {
+  async #settle(peer: NodeId): Promise<void> {
     const other = { ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload) };
-    const { isNew, isWhole } = await settle(
-      this.#options.records,
-      other,
-      (changes) => this.#take(changes),
-      BUCKETS_AT_ONCE,
-    );
+    const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
     this.counts.comparisons += 1;
     if (isNew) this.counts.differences += 1;
-    return isNew && !isWhole;
   }
 
   #ask(peer: NodeId, question: number, payload: Uint8Array): Promise<Uint8Array> {

@@ -4,13 +4,13 @@
  */
 import { type CausalType, dotsOf, type EnableWinsFlag, enableWinsFlag } from '@quorate/patterns/crdt';
 import type { Dot } from '@quorate/patterns/time';
-import { type KindName, kinds, type States } from './kinds.ts';
+import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 
 export type Seen = EnableWinsFlag;
 
 /** A text is no store of dots. */
 export function expectSeeable(store: string, kind: KindName): void {
-  if (kind === 'text')
+  if (!isCausal(kind))
     throw new TypeError(`store "${store}": a session does not follow texts; hand on what \`save\` gives, to \`merge\``);
 }
 
@@ -35,9 +35,8 @@ export class Sight {
     this.saw = saw;
   }
 
-  /** Whether that state has all that is wanted; then it counts as seen. */
-  accepts<K extends KindName>(kind: K, state: States[K]): boolean {
-    const seen = seenOf(kind, state);
+  /** Whether that has all that is wanted; then it counts as seen. */
+  accepts(seen: Seen): boolean {
     if (enableWinsFlag.merge(seen, this.wanted) !== seen) return false;
     this.saw(seen);
     return true;

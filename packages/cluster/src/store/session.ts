@@ -6,13 +6,13 @@ import { fingerprintOf } from './entry.ts';
 import { type Seen, Sight } from './seen.ts';
 
 /** Of the keys that were used last. */
-const KEYS_MAX = 32;
+const KEYS_MAX = 16;
 const TOKEN_VERSION = 1;
 /** Of a digest, which stands for the name of a key: the token shows no names. */
 const NAME_BYTES = 8;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Calls that are given the same session, or one that was made of its token, see all that those before them have written and read, of the last 32 keys. */
+/** Calls that are given the same session, or one that was made of its token, see all that those before them have written and read, of the last 16 keys. */
 export class Session {
   /** The one that was used last is the last. */
   readonly #seen: Map<string, Seen> = new Map();

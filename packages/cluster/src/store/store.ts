@@ -94,11 +94,11 @@ export abstract class Store<K extends KindName> {
       return this.#spread.read(wellFormedKey(key, 'a key'), options, sight);
     }
     if (sight === undefined) return this.state(key);
-    const { kind } = this.#namespace;
-    await this.#catchUp(key, options, () => sight.accepts(kind, this.state(key)));
-    const state = this.state(key);
-    sight.saw(seenOf(kind, state));
-    return state;
+    const behind = this.#catchUp(key, options, sight);
+    if (behind === undefined) return this.state(key);
+    await behind;
+    // It may have changed once more.
+    return this.look(key, options);
   }
 
   /** Counts what is done with a key: see `quorate store hot`. */
@@ -121,7 +121,7 @@ export abstract class Store<K extends KindName> {
       return this.#spread.write(wellFormedKey(key, 'a key'), edit, options, sight);
     }
     if (sight !== undefined && isReplacing(kind, edit)) {
-      const behind = this.#catchUp(key, options, () => sight.accepts(kind, this.state(key)));
+      const behind = this.#catchUp(key, options, sight);
       // Else in the order of the calls, like all others.
       if (behind !== undefined) await behind;
     }
@@ -143,8 +143,8 @@ export abstract class Store<K extends KindName> {
     this.#host.expectOpen();
     this.note('write', key);
     const before = this.state(key);
-    const { change, merged } = make(before, this.#host.actor);
     const { kind, name: namespace } = this.#namespace;
+    const { change, merged } = make(before, this.#host.writers.of(kind, before));
     const bytes = stateOf({ kind, state: change });
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
     const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, timeoutMs);
@@ -159,8 +159,9 @@ export abstract class Store<K extends KindName> {
     return sightOf(options, this.name, wellFormedKey(key, 'a key'));
   }
 
-  #catchUp(key: string, options: ReadOptions | undefined, isThere: () => boolean): Promise<void> | undefined {
-    return catchUp(this.#host, { namespace: this.name, key, timeoutMs: options?.timeoutMs }, isThere);
+  #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {
+    const awaited = { namespace: this.name, key, timeoutMs: options?.timeoutMs };
+    return catchUp(this.#host, awaited, sight, () => seenOf(this.#namespace.kind, this.state(key)));
   }
 
   /** What is changed in one turn waits for the same two. */

@@ -22,11 +22,16 @@ export class MerkleDiff {
   #level = 0;
   /** The nodes above them that differ; at the last, the buckets. The root has none above it, and counts as its own. */
   #differing: readonly number[] = [0];
-  #capped = false;
+  readonly #from: number;
+  #next: number | undefined;
 
-  /** `bucketsMax` bounds what one comparison follows, and so its messages; what is beyond is left for the next one. Default 65,536. */
-  constructor(tree: MerkleTree, options: { readonly bucketsMax?: number } = {}) {
+  /**
+   * `bucketsMax` bounds what one comparison follows, and so its messages. Default 65,536. What is beyond is left for the next one, which goes on `from` the `next` of this:
+   * while trees change, some of the first buckets always differ, and who began anew each time would never come to the last.
+   */
+  constructor(tree: MerkleTree, options: { readonly bucketsMax?: number; readonly from?: number } = {}) {
     this.#tree = tree;
+    this.#from = options.from ?? 0;
     this.#bucketsMax = options.bucketsMax ?? 65_536;
     if (!(this.#bucketsMax >= 1)) throw new RangeError(`bucketsMax must be at least 1, not ${this.#bucketsMax}`);
   }
@@ -57,7 +62,12 @@ export class MerkleDiff {
 
   /** Whether there were more than `bucketsMax`. */
   get capped(): boolean {
-    return this.#capped;
+    return this.#next !== undefined;
+  }
+
+  /** The first bucket that was left out for that reason. */
+  get next(): number | undefined {
+    return this.#next;
   }
 
   /** Takes the answer to `question`. Throws `RangeError` when it has not the length that was asked for. What comes when nothing is asked any more changes nothing. */
@@ -69,11 +79,13 @@ export class MerkleDiff {
       throw new RangeError(`an answer of ${expected} bytes was expected, not ${answer.length}`);
     const hashes = new DataView(answer.buffer, answer.byteOffset, answer.length);
     const differing: number[] = [];
+    const bucketsEach = FANOUT ** (this.#tree.levels - this.#level);
+    const first = Math.floor(this.#from / bucketsEach);
     let at = 0;
     for (const parent of this.#differing)
       for (let node = parent * perParent; node < (parent + 1) * perParent; node++, at += MERKLE_HASH_BYTES)
-        if (!this.#tree.hasHash(this.#level, node, hashes, at)) differing.push(node);
-    this.#capped ||= differing.length > this.#bucketsMax;
+        if (node >= first && !this.#tree.hasHash(this.#level, node, hashes, at)) differing.push(node);
+    if (differing.length > this.#bucketsMax) this.#next = differing[Math.floor(this.#bucketsMax)]! * bucketsEach;
     this.#differing = differing.slice(0, this.#bucketsMax);
     this.#level += 1;
   }

@@ -35,6 +35,15 @@ test('merge, includes and equals are those of sets', () => {
   );
 });
 
+test('without some actors it has the dots of the others', () => {
+  fc.assert(
+    fc.property(dots, fc.subarray(['a', 'b', 'c']), (all, actors) => {
+      const left = DotContext.of(all.filter(({ actor }) => !actors.includes(actor)));
+      expect(String(DotContext.of(all).without(actors))).toBe(String(left));
+    }),
+  );
+});
+
 test('what has nothing yet takes all of the other, without a copy', () => {
   const context = DotContext.of([{ actor: 'a', counter: 1 }, { actor: 'b', counter: 2 }]); // biome-ignore format: two dots
   expect(DotContext.empty.merge(context)).toBe(context);

@@ -120,6 +120,12 @@ export class DotContext {
     return changed ? new DotContext(actors, runs) : this;
   }
 
+  /** All but the dots of these actors: for who knows of them in another way. O(actors). */
+  without(actors: readonly string[]): DotContext {
+    const isKept = (_: unknown, at: number): boolean => !actors.includes(this.actors[at]!);
+    return new DotContext(this.actors.filter(isKept), this.#runs.filter(isKept));
+  }
+
   /** Whether every dot of `other` is in this one. */
   includes(other: DotContext): boolean {
     return this.merge(other) === this;

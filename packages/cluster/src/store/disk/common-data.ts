@@ -18,6 +18,8 @@ export class CommonData implements Content {
 
   read(from: ByteReader): void {
     while (from.remaining > 0) for (const change of readChanges(from)) this.#records.receive(change);
+    // It is this process's own past that knew less.
+    this.#records.takeCorrections();
   }
 
   pieces(): Iterable<Write> {

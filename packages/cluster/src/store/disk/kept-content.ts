@@ -119,6 +119,8 @@ export class KeptContent {
     const writer = await this.#storage.snapshots.create(this.#content.group, mark);
     try {
       this.#snapshotBytes = await writeParts(this.#content, writer);
+      // A key that was dropped meanwhile may be missing in it, and so may its mark: that is in the log.
+      await this.#journal.written();
       await writer.commit();
     } finally {
       await writer.abort();

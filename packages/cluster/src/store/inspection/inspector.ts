@@ -124,7 +124,7 @@ export class Inspector {
   get figures(): DataFigures {
     const { members, records, replicator, heat } = this.#of;
     const there = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
-    const stores = [...records.namespaces].map(seenStore);
+    const stores = storesOf(records);
     const { keys: used } = heat.seen(HOT_KEYS);
     const partitions = this.#of.partitionFigures() ?? NO_PARTITIONS;
     return {
@@ -181,8 +181,8 @@ export class Inspector {
 
   #stores(): SeenStore[] {
     const stores = new Map<string, SeenStore>();
-    for (const { namespaces } of this.#records)
-      for (const each of [...namespaces].map(seenStore)) {
+    for (const records of this.#records)
+      for (const each of storesOf(records)) {
         const { keys, removed } = stores.get(each.name) ?? { keys: 0, removed: 0 };
         stores.set(each.name, { ...each, keys: keys + each.keys, removed: removed + each.removed });
       }
@@ -214,6 +214,10 @@ export class Inspector {
     if (found.length > 0) return found;
     throw new TypeError(`this process has no store "${store}": quorate store list shows those that there are`);
   }
+}
+
+function storesOf({ namespaces }: Records): SeenStore[] {
+  return [...namespaces].filter(({ kind }) => kind !== 'marks').map(seenStore);
 }
 
 function seenStore({ name, kind, size, held }: Namespace): SeenStore {

@@ -28,6 +28,7 @@ const views: { readonly [K in KindName]: (state: States[K]) => unknown } = {
       return values.length === 1 ? values[0] : { siblings: values };
     }),
   text: (state) => text.value(state),
+  marks: (state) => state,
 };
 
 export function viewOf<K extends KindName>(kind: K, state: States[K]): unknown {

@@ -206,13 +206,7 @@ export class Exchange implements Disposable {
     const { ring, holdings, line } = this.#options;
     const placement = ring.at(holding.place)!;
     const other = { ask: (asked: number, body: Uint8Array) => this.#ask(peer, asked, holding.place, body) };
-    for (let isWhole = false; !isWhole; )
-      ({ isWhole } = await settle(
-        holding.records,
-        other,
-        (changes) => holdings.take(holding, changes),
-        BUCKETS_AT_ONCE,
-      ));
+    await settle(holding.records, other, (changes) => holdings.take(holding, changes), BUCKETS_AT_ONCE);
     const [level] = await this.#ask(peer, Asked.level, holding.place, new Uint8Array(0));
     if ((await holdings.written()) === false) throw new Interrupted('the disk has failed');
     if (ring.at(holding.place) === placement && placement.writers.includes(line.self))

@@ -10,7 +10,7 @@ import { writeChanges } from '../codec.ts';
 import { stateOf } from '../entry.ts';
 import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
-import { BEHIND, type Sight } from '../seen.ts';
+import { BEHIND, type Sight, seenOf } from '../seen.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
@@ -105,7 +105,7 @@ export class Reads {
       target.within === undefined ? state : (correctionOf(state as never, answered as never) as unknown as States[K]);
     const resultOf = (state: States[K] | undefined): Read<States[K]> => {
       const empty = kinds[target.kind].crdt.empty as States[K];
-      if (sight?.accepts(target.kind, state ?? empty) === false) return { why: BEHIND, isLasting: false };
+      if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false) return { why: BEHIND, isLasting: false };
       return { state: state === undefined ? empty : complete(state) };
     };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
