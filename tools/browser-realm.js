@@ -13,6 +13,8 @@ export const WEB_GLOBALS = [
   'Symbol.dispose',
   'TextDecoder',
   'TextEncoder',
+  'atob',
+  'btoa',
   'console',
 ];
 

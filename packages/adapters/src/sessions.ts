@@ -14,6 +14,8 @@ interface WithCookie {
         readonly originalMaxAge?: number | null | undefined;
       }
     | undefined;
+  /** Of Fastify's sessions, which are saved after each request, and never touched. */
+  isModified?(): boolean;
 }
 
 const DAY_MS = 86_400_000;
@@ -25,6 +27,9 @@ const REQUEST_MS = 3_600_000;
  * save the session once more, and must not bring back who has logged out. Ids are never used again.
  */
 const endOf = (id: string): string => `destroyed:${id}`;
+
+/** The cookie of a session that was only read: it has a later end, and must not take the place of what another request has written meanwhile. */
+const cookieOf = (id: string): string => `cookie:${id}`;
 
 export class Sessions {
   readonly #values: ExpiringValues;
@@ -44,7 +49,9 @@ export class Sessions {
     // As it would be written: sessions have methods, and dates.
     const write = async (): Promise<unknown> => {
       if (ttlMs <= 0) return this.#values.delete(id);
-      const value = JSON.parse(JSON.stringify(session)) as Json;
+      const value = JSON.parse(JSON.stringify(session)) as { readonly cookie?: Json };
+      if (session.isModified?.() === false && (await this.#values.touch(id, { ttlMs })))
+        return this.#values.set(cookieOf(id), value.cookie ?? null, { ttlMs });
       if ((await this.#values.get(endOf(id))) === undefined) await this.#values.set(id, value, { ttlMs });
       return undefined;
     };
@@ -67,8 +74,11 @@ export class Sessions {
   }
 
   async #read(id: string): Promise<unknown> {
-    const [session, end] = await Promise.all([this.#values.get(id), this.#values.get(endOf(id))]);
-    return end === undefined ? session : undefined;
+    const keys = [id, endOf(id), cookieOf(id)];
+    const [session, end, cookie] = await Promise.all(keys.map((key) => this.#values.get(key)));
+    if (session === undefined || end !== undefined) return undefined;
+    const touched = { ...(session as WithCookie), cookie } as WithCookie;
+    return cookie && this.#leftOf(touched) > this.#leftOf(session as WithCookie) ? touched : session;
   }
 
   #leftOf({ cookie }: WithCookie): number {

@@ -55,6 +55,7 @@ export type {
   SharedExpiring,
   SharedMap,
   SharedPresence,
+  SharedPresenceChange,
   SharedPresent,
   SharedRegister,
   SharedSession,

@@ -107,6 +107,13 @@ export interface SharedPresent<T = Json> {
   readonly data: T | undefined;
 }
 
+export interface SharedPresenceChange<T = Json> {
+  readonly joined: readonly SharedPresent<T>[];
+  readonly left: readonly SharedPresent<T>[];
+  /** Who has stayed, with other data than before. */
+  readonly changed: readonly SharedPresent<T>[];
+}
+
 /** Those who are in one room, in whichever process. */
 export interface SharedPresence<T = Json> {
   readonly name: string;
@@ -116,11 +123,8 @@ export interface SharedPresence<T = Json> {
   leave(id: string): Promise<void>;
   /** Who is here now, sorted by id. */
   list(): Promise<SharedPresent<T>[]>;
-  /** First of all who is here already, then who comes and goes. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<{
-    readonly joined: readonly SharedPresent<T>[];
-    readonly left: readonly SharedPresent<T>[];
-  }>;
+  /** First of all who is here already, also when that is nobody; then who comes, goes, and has other data. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<SharedPresenceChange<T>>;
 }
 
 /** Messages from any process to all that listen at that time. */

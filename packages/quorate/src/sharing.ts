@@ -24,7 +24,7 @@ export interface Sharing {
   /** Messages to all processes that listen. */
   channel<T = Json>(name: string): Channel<T>;
   /**
-   * Resolves when so many processes are there, this one included, and get what is written here: for whoever starts several at once. Rejects with `timed-out` after `timeoutMs`
+   * Resolves when so many processes are there, this one included, it has all that they had, and they get what is written here: for whoever starts several at once. Rejects with `timed-out` after `timeoutMs`
    * (default 30,000), saying who is there.
    */
   ready(options: ReadyOptions): Promise<void>;

@@ -65,6 +65,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const ports = given.port === undefined ? Array.from({ length: PORTS }, (_, at) => FIRST_PORT + at) : [given.port];
   const seeds =
     given.seeds ?? ports.map((port) => formatAddress({ host: isLoopback(host) ? host : '127.0.0.1', port }));
+  if (!Array.isArray(seeds) || !seeds.every((seed) => typeof seed === 'string' && findAddress(seed) !== undefined))
+    throw new SettingsError(`seeds: expected a list such as ['10.0.0.6:7600'], got ${JSON.stringify(seeds)}`);
   const { env, seal } = await surroundings(given, host);
   let disk: StoreDisk | undefined;
   try {

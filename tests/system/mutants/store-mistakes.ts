@@ -46,7 +46,7 @@ const lost = ['counter', 'set', 'register', 'session'];
 export const storeMistakes: readonly StoreMistake[] = [
   {
     name: 'a process writes under the name that it had before it lost its memory',
-    file: 'cluster/dist/store/data-node.js',
+    file: 'cluster/dist/store/host.js',
     find: 'this.actor = random.uint32().toString(36) + random.uint32().toString(36);',
     replace: 'this.actor = String(transport.self);',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
@@ -54,7 +54,7 @@ export const storeMistakes: readonly StoreMistake[] = [
   },
   {
     name: 'a process goes on under the name that is on its disk, which may be an old one',
-    file: 'cluster/dist/store/data-node.js',
+    file: 'cluster/dist/store/host.js',
     find: 'this.actor = random.uint32().toString(36) + random.uint32().toString(36);',
     replace: 'this.actor = disk === undefined ? String(random.uint32()) : String(transport.self);',
     run: { ...byAll, onDisk: true },

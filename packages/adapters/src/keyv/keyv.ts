@@ -2,6 +2,9 @@ import { EventEmitter } from 'node:events';
 import type { Json } from '@quorate/patterns/crdt';
 import type { ExpiringValues } from '../expiring-values.ts';
 
+/** Before a key that came without its namespace. */
+const BARE = '\0';
+
 /** Where Keyv keeps its values: `new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) })`. */
 export class KeyvStore extends EventEmitter {
   /** Keyv offers its iterator for those that it knows only. */
@@ -16,20 +19,20 @@ export class KeyvStore extends EventEmitter {
   }
 
   async get<T>(key: string): Promise<T | undefined> {
-    return (await this.#values.get(key)) as T | undefined;
+    return (await this.#values.get(this.#stored(key))) as T | undefined;
   }
 
   /** `value`: what Keyv has made of one, which is text unless it was told otherwise. */
   async set(key: string, value: unknown, ttlMs?: number): Promise<void> {
-    await this.#values.set(key, value as Json, { ttlMs });
+    await this.#values.set(this.#stored(key), value as Json, { ttlMs });
   }
 
   async has(key: string): Promise<boolean> {
-    return (await this.#values.get(key)) !== undefined;
+    return (await this.#values.get(this.#stored(key))) !== undefined;
   }
 
   async delete(key: string): Promise<boolean> {
-    return this.#values.delete(key);
+    return this.#values.delete(this.#stored(key));
   }
 
   /** Of its namespace only. */
@@ -40,9 +43,16 @@ export class KeyvStore extends EventEmitter {
 
   async *iterator<T>(namespace?: string): AsyncGenerator<[key: string, value: T], void> {
     for (const key of await this.#keysOf(namespace)) {
-      const value = await this.get<T>(key);
-      if (value !== undefined) yield [key, value];
+      const value = (await this.#values.get(key)) as T | undefined;
+      const bare = `${namespace}:${BARE}`;
+      if (value !== undefined) yield [key.startsWith(bare) ? key.slice(bare.length) : key, value];
     }
+  }
+
+  /** With `useKeyPrefix: false` Keyv leaves it to its store to keep namespaces apart. */
+  #stored(key: string): string {
+    const { namespace } = this;
+    return !namespace || key.startsWith(`${namespace}:`) ? key : `${namespace}:${BARE}${key}`;
   }
 
   #keysOf(namespace: string | undefined): Promise<string[]> {

@@ -9,6 +9,7 @@ import { RarelyLog } from '../transport/rarely-log.ts';
 import { checkedPackets, type PacketSeal } from './packet-seal.ts';
 import { type PacketContext, packetsOf, readPacket } from './packets.ts';
 import { ReplayGuard } from './replay-guard.ts';
+import { SeedNames } from './seed-names.ts';
 
 export interface MembersOptions {
   readonly env: Env;
@@ -61,6 +62,7 @@ export class Members {
   readonly #guard: ReplayGuard | undefined;
   readonly #complaints: RarelyLog;
   readonly #socket: DatagramSocket;
+  readonly #names: SeedNames;
   readonly #listeners: Set<(change: MemberChange) => void> = new Set();
   readonly #renewed: Set<() => void> = new Set();
   readonly #there: Set<string> = new Set();
@@ -96,6 +98,7 @@ export class Members {
     }
     this.#context = { clusterId: options.clusterId, overheadBytes };
     this.#begin(Math.max(1, Math.floor(options.env.clock.wall())), options.seeds);
+    this.#names = new SeedNames(options.env, options.seeds, (addresses) => this.seek(addresses));
   }
 
   /** Binds the port, and asks the seeds. Rejects with `NetError`. */
@@ -104,8 +107,13 @@ export class Members {
     const socket = await options.env.net.bind(options.listen, (from, payload) => {
       if (members !== undefined) members.#receive(from, payload);
     });
-    members = new Members(options, socket);
-    return members;
+    try {
+      members = new Members(options, socket);
+      return members;
+    } catch (error) {
+      socket.close();
+      throw error;
+    }
   }
 
   /** Where it listens, with the port that the system chose when 0 was asked for. */
@@ -172,6 +180,7 @@ export class Members {
     this.#closed = true;
     this.#timer?.[Symbol.dispose]();
     this.#again?.[Symbol.dispose]();
+    this.#names[Symbol.dispose]();
     this.#socket.close();
   }
 

@@ -11,28 +11,40 @@ interface SimAppsOptions extends Partial<DataNodeConfig>, Partial<Pick<StoreDisk
 
 export class SimApps {
   readonly world: World;
-  readonly names: readonly string[];
+  readonly names: string[];
   readonly running: Map<string, DataNode> = new Map();
   /** Of those that have one. */
   readonly disks: Map<string, StoreDisk> = new Map();
+  readonly #options: SimAppsOptions;
 
-  constructor(names: string, seed: bigint = 1n, { onDisk, logBytes, ...config }: SimAppsOptions = {}) {
+  constructor(names: string, seed: bigint = 1n, options: SimAppsOptions = {}) {
     this.world = new World({ seed, trace: { last: 100 } });
     this.names = [...names];
-    for (const name of this.names)
-      this.world.node(name).start(async (env) => {
-        const disk =
-          onDisk === true
-            ? await StoreDisk.open(env, { cluster: 'test', directories: ['/data/1'], logBytes })
-            : undefined;
-        if (disk !== undefined) this.disks.set(name, disk);
-        const listen = { host: name, port: PORT };
-        const advertise = listen;
-        const seeds = this.names.map((each) => `${each}:${PORT}`);
-        const node = await DataNode.start(env, { cluster: 'test', listen, advertise, seeds, disk, ...config });
-        this.running.set(name, node);
-        return node;
-      });
+    this.#options = options;
+    for (const name of this.names) this.#start(name);
+  }
+
+  /** One more, which knows of all before it. Resolves when it has started. */
+  async add(name: string): Promise<void> {
+    this.names.push(name);
+    this.#start(name);
+    await this.world.run({ until: () => this.running.has(name), forMs: 20_000 });
+  }
+
+  #start(name: string): void {
+    const { onDisk, logBytes, ...config } = this.#options;
+    this.world.node(name).start(async (env) => {
+      const disk =
+        onDisk === true
+          ? await StoreDisk.open(env, { cluster: 'test', directories: ['/data/1'], logBytes })
+          : undefined;
+      if (disk !== undefined) this.disks.set(name, disk);
+      const listen = { host: name, port: PORT };
+      const seeds = this.names.map((each) => `${each}:${PORT}`);
+      const node = await DataNode.start(env, { cluster: 'test', listen, advertise: listen, seeds, disk, ...config });
+      this.running.set(name, node);
+      return node;
+    });
   }
 
   node(name: string): DataNode {

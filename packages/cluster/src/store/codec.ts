@@ -13,6 +13,8 @@ export const Question = {
   hashes: 1,
   /** What there is in some buckets here; answered by what differs there, and by what is wanted from here. */
   buckets: 2,
+  /** A comparison is over: each has all that the other one had. Said once for a connection. */
+  settled: 3,
 } as const;
 
 /** A key, and the fingerprint of its state. */

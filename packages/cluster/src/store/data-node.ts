@@ -1,47 +1,33 @@
 /** One process among those that share data: who is here, what they hold, and what they tell each other, on one port (TCP and UDP). */
-import { type Env, NetError, type Timers } from '@quorate/env';
-import { type Instant, wellFormedKey } from '@quorate/patterns/base';
+import { type Env, NetError } from '@quorate/env';
+import { wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
 import { Gathering, Members, type MembersOptions, type ReadyOptions } from '../membership/index.ts';
 import { parseAddress } from '../protocol/addresses.ts';
-import { CoreError } from '../protocol/errors.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
+import { arrive } from './arrival.ts';
 import { CellStore } from './cell-store.ts';
-import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { ExpiringStore } from './expiring-store.ts';
-import { Feed } from './feed.ts';
-import { Writers } from './gone.ts';
-import { Heat } from './inspection/heat.ts';
+import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { Answers, DataFigures, Question } from './inspection/questions.ts';
-import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import type { RingView } from './partitions/ring-view.ts';
 import { Presence, Presences } from './presence.ts';
 import { Channel, Publications } from './publications.ts';
-import { Records } from './records.ts';
-import { Replicator } from './replicator.ts';
 import { Session } from './session.ts';
 import { expectCount } from './spread.ts';
-import type { StoreHost } from './store-host.ts';
 import { expectStoreOptions, type StoreOptions } from './store-options.ts';
 import { CounterStore, MapStore, RegisterStore, SetStore } from './stores.ts';
 import { TextStore } from './text-store.ts';
-import { within } from './within.ts';
 
-export interface DataNodeConfig extends Pick<MembersOptions, 'listen' | 'advertise' | 'seeds' | 'seal' | 'swim'> {
+export interface DataNodeConfig
+  extends HostConfig,
+    Pick<MembersOptions, 'listen' | 'advertise' | 'seeds' | 'seal' | 'swim'> {
   /** Keeps applications apart that come by each other's addresses. */
   readonly cluster: string;
-  /** What this process has on its disk, opened by the caller and closed with the node. Default: everything is in memory only. */
-  readonly disk?: StoreDisk | undefined;
-  /** Between comparisons of all data with that of another process. */
-  readonly compareMs?: number | undefined;
-  /** For stores with `replicas`: where this process is. The copies of a key are spread over zones. */
-  readonly zone?: string | undefined;
-  /** For stores with `replicas`: how long a process must be away until others take its place. Default 60,000. */
-  readonly replaceMs?: number | undefined;
 }
 
 /** The store of each type. `register` holds one value for each key. */
@@ -65,13 +51,6 @@ const STORES = {
   text: TextStore,
   expiring: ExpiringStore,
 } as const;
-/** How long a process that stops waits for others to take what they lack. */
-const FLUSH_MS = 2000;
-/** Beyond that others are down too, and waiting helps nobody. */
-const REMEMBER_MS = 10_000;
-/** The same for a disk that was empty: it may be that of the first process of all. */
-const FIRST_LOOK_MS = 1000;
-
 export class DataNode implements AsyncDisposable {
   readonly #transport: NodeTransport;
   readonly #members: Members;
@@ -82,6 +61,8 @@ export class DataNode implements AsyncDisposable {
   readonly #disk: StoreDisk | undefined;
   readonly #inspector: Inspector;
   readonly #gathering: Gathering;
+  /** What the stores that were opened say. */
+  readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
 
   private constructor(env: Env, config: DataNodeConfig, clusterId: number, transport: NodeTransport, members: Members) {
@@ -102,10 +83,16 @@ export class DataNode implements AsyncDisposable {
       ring: () => this.ring,
       drain: () => this.drain(),
       parts: () => this.#host.parts,
+      wallMs: () => env.clock.wall(),
     });
-    this.#gathering = new Gathering(env, () => this.members.filter((member) => this.#isConnected(member)));
-    transport.onReachable(() => this.#gathering.look());
-    members.onChange(() => this.#connect());
+    const { replicator } = this.#host;
+    const isHeard = (member: string): boolean => member === members.self || replicator.heard.has(this.#idOf(member));
+    this.#gathering = new Gathering(env, () => this.members.filter(isHeard));
+    replicator.onHeard(() => this.#gathering.look());
+    members.onChange(() => {
+      this.#connect();
+      this.#gathering.look();
+    });
     this.#connect();
   }
 
@@ -125,7 +112,7 @@ export class DataNode implements AsyncDisposable {
           peerFrameBytesMax: STATE_BYTES_MAX,
         });
         node = new DataNode(env, config, clusterId, transport, members);
-        await node.#remember(env);
+        await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
         return node;
       } catch (error) {
         members.close();
@@ -151,7 +138,7 @@ export class DataNode implements AsyncDisposable {
     return [this.#members.self, ...this.#members.others].sort();
   }
 
-  /** Resolves when so many processes are there, this one included, and get what is written here. */
+  /** Resolves when so many processes are there, this one included: it has all that they had, and they get what is written here. */
   async ready(options: ReadyOptions): Promise<void> {
     expectCount('members', options?.members);
     await this.#gathering.until(options);
@@ -187,7 +174,14 @@ export class DataNode implements AsyncDisposable {
     const Made = STORES[type as keyof StoreTypes];
     if (Made === undefined)
       throw new TypeError(`store "${name}": type must be ${Object.keys(STORES).join(', ')}, not ${String(type)}`);
-    return new Made(this.#host, name, others) as unknown as StoreTypes<T>[K];
+    const [before, { replicas }] = [this.#replicas.get(name), others];
+    if (this.#replicas.has(name) && before !== replicas)
+      throw new TypeError(
+        `store "${name}" was opened with replicas: ${before}, not ${replicas}: say the same everywhere`,
+      );
+    const store = new Made(this.#host, name, others);
+    this.#replicas.set(name, replicas);
+    return store as unknown as StoreTypes<T>[K];
   }
 
   /** For calls of stores that are to see what those before them have written and read: a new one, or one that goes on from a `token`. */
@@ -248,14 +242,6 @@ export class DataNode implements AsyncDisposable {
     await this.#disk?.close();
   }
 
-  /** Who has lost something of its disk asks the others for it before it answers anybody; alone, it goes on with what is left. */
-  async #remember(env: Env): Promise<void> {
-    const disk = this.#disk;
-    if (disk === undefined || (disk.forgotten === undefined && !disk.isNew)) return;
-    const remembered = this.#host.replicator.catchUp().then((isWhole) => (isWhole ? disk.remembered() : undefined));
-    await within(env, disk.forgotten === undefined ? FIRST_LOOK_MS : REMEMBER_MS, remembered);
-  }
-
   #isConnected(member: string): boolean {
     return member === this.#members.self || this.#transport.isReachable(this.#idOf(member));
   }
@@ -267,111 +253,6 @@ export class DataNode implements AsyncDisposable {
 
   #idOf(member: string): NodeId {
     return nodeIdOf(this.#clusterId, member);
-  }
-}
-
-class Host implements StoreHost {
-  readonly records: Records;
-  readonly replicator: Replicator;
-  readonly heat: Heat;
-  readonly shares: Shares;
-  readonly actor: string;
-  readonly writers: Writers;
-  readonly #env: Env;
-  readonly #disk: StoreDisk | undefined;
-  readonly #feeds: Set<{ end(): void }> = new Set();
-  readonly #ongoing: Map<string, Disposable> = new Map();
-  readonly #makePartitions: () => Partitions;
-  #partitions: Partitions | undefined;
-  #isClosed = false;
-
-  constructor(
-    env: Env,
-    transport: NodeTransport,
-    members: Members,
-    idOf: (member: string) => NodeId,
-    { compareMs, disk, zone, replaceMs }: DataNodeConfig,
-  ) {
-    this.#env = env;
-    this.#disk = disk;
-    this.heat = new Heat(env);
-    this.records = disk?.records ?? new Records();
-    this.shares = disk?.shares ?? new Shares(this.records);
-    const random = env.random.stream('store/actor');
-    this.actor = random.uint32().toString(36) + random.uint32().toString(36);
-    this.writers = new Writers(this.actor);
-    this.replicator = new Replicator({
-      env,
-      transport,
-      records: this.records,
-      compareMs,
-      written: () => this.written(),
-    });
-    this.#makePartitions = () =>
-      new Partitions({ env, transport, host: this, members, idOf, zone, compareMs, replaceMs });
-    // Others may need what is on the disk, whether or not this process ever asks for it.
-    if (this.shares.run !== undefined) void this.partitions;
-  }
-
-  /** Whoever never uses them keeps none. */
-  get partitions(): Partitions {
-    this.#partitions ??= this.#makePartitions();
-    return this.#partitions;
-  }
-
-  /** What it has of them. */
-  get parts(): readonly Records[] {
-    return this.#partitions?.view.records ?? [];
-  }
-
-  get partitionFigures(): PartitionFigures | undefined {
-    return this.#partitions?.figures;
-  }
-
-  /** The others get what only this process has. */
-  async flush(): Promise<void> {
-    await this.#partitions?.flush(FLUSH_MS);
-  }
-
-  written(): Promise<void> | undefined {
-    return this.#disk?.written();
-  }
-
-  get timers(): Timers {
-    return this.#env.timers;
-  }
-
-  whileThere(store: string, begin: () => Disposable): void {
-    if (!this.#isClosed && !this.#ongoing.has(store)) this.#ongoing.set(store, begin());
-  }
-
-  wallMs(): number {
-    return this.#env.clock.wall();
-  }
-
-  monotonic(): Instant {
-    return this.#env.clock.monotonic();
-  }
-
-  expectOpen(): void {
-    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
-  }
-
-  feed<T>(what: string, ended: () => void): Feed<T> {
-    const feed: Feed<T> = new Feed(what, () => {
-      this.#feeds.delete(feed);
-      ended();
-    });
-    this.#feeds.add(feed);
-    return feed;
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.replicator[Symbol.dispose]();
-    for (const each of this.#ongoing.values()) each[Symbol.dispose]();
-    this.#partitions?.[Symbol.dispose]();
-    for (const feed of [...this.#feeds]) feed.end();
   }
 }
 

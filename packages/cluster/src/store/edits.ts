@@ -11,6 +11,7 @@ import {
 import { bytesOfText } from './bytes-in-json.ts';
 import { drop, put, putOff, spentIn } from './expiring-record.ts';
 import { counterType, type KindName, kinds, mapType, registerType, type States, setType } from './kinds.ts';
+import type { Scope } from './partitions/key-order.ts';
 
 export interface Edit {
   readonly name: string;
@@ -121,4 +122,12 @@ export function keysIn(kind: KindName, { name, args }: Edit): readonly string[] 
 
 export function isReplacing(kind: KindName, { name }: Edit): boolean {
   return name === CLEAR || EDITS[kind][name]?.replaces === true;
+}
+
+/** With which other edits of its key it may go together. `likeness`: the same for calls that ask for the same, but for the edit. */
+export function scopeOf(kind: KindName, edit: Edit, likeness: string | undefined): Scope {
+  const { name, args } = edit;
+  if (name === CLEAR || (name === 'set' && kind !== 'map')) return { kind: 'whole', likeness };
+  if (kind === 'set' || kind === 'map') return { kind: 'part', part: String(args[0]) };
+  return kind === 'counter' ? { kind: 'adding' } : { kind: 'whole' };
 }

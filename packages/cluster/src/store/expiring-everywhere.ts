@@ -154,7 +154,7 @@ class Sweep implements Disposable {
   }
 }
 
-const recordOf = (key: string): string => String(hashKey(wellFormedKey(key, 'a key')) % RECORDS);
+export const recordOf = (key: string): string => String(hashKey(wellFormedKey(key, 'a key')) % RECORDS);
 
 function isOver(cells: Cells, key: string, nowMs: number): boolean {
   const end = cells.get(END + key);

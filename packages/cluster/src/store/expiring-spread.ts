@@ -3,6 +3,7 @@ import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { valueOf } from './expiring-record.ts';
 import type { ExpiringValues } from './expiring-values.ts';
+import type { States } from './kinds.ts';
 import { Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
 import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
@@ -30,16 +31,12 @@ export class ExpiringSpread implements ExpiringValues {
     await this.#act('set', [key, value, endMs], options);
   }
 
-  async putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
-    const isThere = (await this.get(key, options)) !== undefined;
-    if (isThere) await this.#act('putOff', [key, endMs], options);
-    return isThere;
+  putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
+    return this.#act('putOff', [key, endMs], options);
   }
 
-  async delete(key: string, options?: WriteOptions): Promise<boolean> {
-    const wasThere = (await this.get(key, options)) !== undefined;
-    if (wasThere) await this.#act('delete', [key], options);
-    return wasThere;
+  delete(key: string, options?: WriteOptions): Promise<boolean> {
+    return this.#act('delete', [key], options);
   }
 
   keys(): Promise<string[]> {
@@ -47,9 +44,13 @@ export class ExpiringSpread implements ExpiringValues {
     return this.#spread.keys(LIST_MS);
   }
 
-  async #act(name: string, args: [key: string, ...Json[]], options: WriteOptions = {}): Promise<void> {
+  /** All but `set` are done only when something is there, and say whether it was. */
+  async #act(name: string, args: [key: string, ...Json[]], options?: WriteOptions): Promise<boolean> {
     this.#host.expectOpen();
+    const [key] = args;
     const edit = { name, args, atMs: Math.floor(this.#host.wallMs()) };
-    await this.#spread.write(args[0], edit, options, sightOf(options, this.#name, args[0]));
+    const write = { ...options, sight: sightOf(options, this.#name, key) };
+    const condition = (state: States['cells']): boolean => valueOf(state, key, this.#host.wallMs()) !== undefined;
+    return this.#spread.write(key, edit, name === 'set' ? write : { ...write, condition });
   }
 }

@@ -1,7 +1,7 @@
 /** Values that end by themselves: sessions, answers that are kept for a while. */
 import { wellFormedKey } from '@quorate/patterns/base';
+import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
-import { deleteMany, getMany, scan, setMany } from './bulk/index.ts';
 import { ExpiringEverywhere } from './expiring-everywhere.ts';
 import { ExpiringSpread } from './expiring-spread.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
@@ -67,10 +67,10 @@ export class ExpiringStore<T = Json> {
   }
 
   /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
-  scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: T]> {
+  scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<T, undefined>]> {
     return scan(
       () => this.keys(prefix),
-      (key) => this.get(key, options),
+      (key) => this.get(key, options) as Promise<Exclude<T, undefined> | undefined>,
     );
   }
 

@@ -1,3 +1,4 @@
+export type { PresenceChange, Present } from './attendance.ts';
 export { type CellChange, type CellEdit, type CellStore, Cells } from './cell-store.ts';
 export { DataNode, type DataNodeConfig, type StoreTypes } from './data-node.ts';
 export { StoreDisk, type StoreDiskOptions } from './disk/store-disk.ts';
@@ -20,7 +21,7 @@ export type {
 } from './inspection/questions.ts';
 export type { Keeper } from './partitions/ring.ts';
 export type { HeldPartition, KeptPartition, RingView } from './partitions/ring-view.ts';
-export type { Presence, PresenceChange, Present } from './presence.ts';
+export type { Presence } from './presence.ts';
 export type { Channel } from './publications.ts';
 export type { Session } from './session.ts';
 export type { Store, StoreChange } from './store.ts';

@@ -2,140 +2,162 @@
  * Who is here: entries that last as long as the process that made them. They are data like any other, so whoever hears of a process hears of its entries; whether they count
  * is decided by each process for itself, from what it knows of the others.
  */
-import { Instant } from '@quorate/patterns/base';
-import type { Json } from '@quorate/patterns/crdt';
+import { Instant, wellFormedKey } from '@quorate/patterns/base';
+import { frozenJson, type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { Members } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
-import type { Feed } from './feed.ts';
+import { Attendance, type Kept, type PresenceChange, type Present } from './attendance.ts';
+import { mapType, registerType, type States } from './kinds.ts';
 import { PRESENCE } from './records.ts';
 import type { StoreHost } from './store-host.ts';
 import { MapStore } from './stores.ts';
 
-export interface Present<T = Json> {
-  readonly id: string;
-  /** What came with `join`; where several processes have the same id, what came last. */
-  readonly data: T | undefined;
-}
-
-export interface PresenceChange<T = Json> {
-  readonly joined: readonly Present<T>[];
-  readonly left: readonly Present<T>[];
-}
-
-/** An entry: whose it is, and of which run of that process. */
-interface Kept {
-  readonly member: string;
-  readonly run: number;
-  readonly id: string;
-  readonly data: Json;
-  /** When it was said, by the clock of its process. Entries of earlier versions lack it. */
-  readonly atMs?: number;
-}
-
 /** Entries of a process that has been gone for so long are taken away. Should it come back, it makes them anew. */
 const FORGET_MS = 600_000;
+
+/** `names`: of the entries that may have changed; undefined when that can be any. */
+type Listener = (names: readonly string[] | undefined) => void;
+
+class Rooms extends MapStore {
+  names(room: string): string[] {
+    return mapType.keys(this.state(room));
+  }
+
+  entry(room: string, name: string): Kept | undefined {
+    const found = mapType.get(this.state(room), name);
+    return found && (latestFirst(registerType.value(found))[0] as unknown as Kept);
+  }
+}
 
 /** All rooms of one process. */
 export class Presences {
   readonly #host: StoreHost;
   readonly #members: Members;
-  readonly #store: MapStore;
-  /** What this process has said, by room, under the names that it has in the store. */
+  readonly #rooms: Rooms;
+  /** What this process has said, by room, then by id. */
   readonly #own: Map<string, Map<string, Kept>> = new Map();
   /** Since when processes have not been there. */
   readonly #gone: Map<string, Instant> = new Map();
-  readonly #listeners: Set<(room: string | undefined) => void> = new Set();
+  /** By room. */
+  readonly #listeners: Map<string, Set<Listener>> = new Map();
 
   constructor(host: StoreHost, members: Members) {
     this.#host = host;
     this.#members = members;
-    this.#store = new MapStore(host, PRESENCE, { waitForDisk: false });
-    host.records.onChange(PRESENCE, (room) => {
-      this.#repeat(room).catch(unlessStopped);
-      for (const listener of [...this.#listeners]) listener(room);
+    this.#rooms = new Rooms(host, PRESENCE, { waitForDisk: false });
+    host.records.onChange(PRESENCE, (room, _before, change) => {
+      const { part, entries } = (change as States['map']).store;
+      const names = part ? entries.keys() : undefined;
+      this.#repeat(room, names).catch(unlessStopped);
+      for (const listener of this.#listeners.get(room) ?? []) listener(names);
     });
     members.onRenewed(() => void this.#renew().catch(unlessStopped));
     members.onChange(({ member }) => {
       if (members.others.has(member)) this.#gone.delete(member);
       else this.#gone.set(member, this.#gone.get(member) ?? host.monotonic());
-      for (const listener of [...this.#listeners]) listener(undefined);
+      for (const listeners of this.#listeners.values()) for (const listener of listeners) listener(undefined);
     });
   }
 
   /** What was said under the epoch before counts no more. */
   async #renew(): Promise<void> {
-    for (const [room, own] of this.#own)
-      for (const { id, data } of [...own.values()]) {
-        await this.leave(room, id);
-        await this.join(room, id, data);
-      }
+    for (const [room, own] of [...this.#own])
+      for (const { id, data } of [...own.values()])
+        await Promise.all([this.leave(room, id), this.join(room, id, data)]);
   }
 
   async join(room: string, id: string, data: Json): Promise<void> {
-    const kept: Kept = {
-      member: this.#members.self,
-      run: this.#members.epoch,
-      id,
-      data,
-      atMs: Math.floor(this.#host.wallMs()),
-    };
-    const own = this.#own.get(room) ?? new Map<string, Kept>();
-    this.#own.set(room, own.set(nameOf(kept), kept));
-    await this.#store.set(room, nameOf(kept), kept as unknown as Json);
+    this.#host.expectOpen();
+    const { self: member, epoch: run } = this.#members;
+    const kept: Kept = { member, run, id, data, atMs: Math.floor(this.#host.wallMs()) };
+    this.#own.set(room, (this.#own.get(room) ?? new Map<string, Kept>()).set(id, kept));
+    await this.#say(room, kept);
   }
 
   async leave(room: string, id: string): Promise<void> {
     const own = this.#own.get(room);
-    for (const [name, kept] of [...(own ?? [])]) {
-      if (kept.id !== id) continue;
-      own?.delete(name);
-      await this.#store.remove(room, name);
-    }
+    const kept = own?.get(id);
+    if (own === undefined || kept === undefined) return;
+    own.delete(id);
+    if (own.size === 0) this.#own.delete(room);
+    await this.#rooms.remove(room, nameOf(kept));
   }
 
   /** Before the process leaves: others need not wait until they miss it. */
   async leaveAll(): Promise<void> {
-    for (const [room, own] of this.#own) for (const { id } of [...own.values()]) await this.leave(room, id);
+    await Promise.all([...this.#own].flatMap(([room, own]) => [...own.keys()].map((id) => this.leave(room, id))));
   }
 
-  /** By id; of what several processes say of one, what was said last. */
-  async view(room: string): Promise<Map<string, Json>> {
-    const found = new Map<string, Kept>();
-    for (const [name, kept] of await this.#entries(room)) {
-      if (this.#members.isThere(kept.member, kept.run)) {
-        if ((kept.atMs ?? 0) >= (found.get(kept.id)?.atMs ?? 0)) found.set(kept.id, kept);
-      } else if (this.#isForgotten(kept)) this.#store.remove(room, name).catch(unlessStopped);
+  /** Sorted by id. */
+  list(room: string): readonly Present[] {
+    const attendance = this.#attendance();
+    this.#look(room, attendance, this.#rooms.names(room));
+    return attendance.takeChange().joined;
+  }
+
+  /** All that changes in one turn is told at once. */
+  follow(room: string): AsyncIterableIterator<PresenceChange> {
+    this.#host.expectOpen();
+    const attendance = this.#attendance();
+    const listeners = this.#listeners.get(room) ?? new Set();
+    const feed = this.#host.feed<PresenceChange>(`presence "${room}"`, () => {
+      listeners.delete(hear);
+      if (listeners.size === 0) this.#listeners.delete(room);
+    });
+    const heard: (readonly string[] | undefined)[] = [];
+    const tell = (): void => {
+      const some = heard.splice(0);
+      const isAny = some.includes(undefined);
+      this.#look(
+        room,
+        attendance,
+        isAny ? [...attendance.names, ...this.#rooms.names(room)] : (some.flat() as string[]),
+      );
+      const change = attendance.takeChange();
+      if (change.joined.length + change.left.length + change.changed.length > 0) feed.push(change);
+    };
+    const hear: Listener = (names) => {
+      if (heard.push(names) === 1) void Promise.resolve().then(tell);
+    };
+    this.#listeners.set(room, listeners.add(hear));
+    this.#look(room, attendance, this.#rooms.names(room));
+    feed.push(attendance.takeChange());
+    return feed;
+  }
+
+  #attendance(): Attendance {
+    return new Attendance(({ member, run }) => this.#members.isThere(member, run));
+  }
+
+  #look(room: string, attendance: Attendance, names: readonly string[]): void {
+    for (const name of new Set(names)) {
+      const kept = this.#rooms.entry(room, name);
+      attendance.note(name, kept);
+      if (kept !== undefined && this.#isForgotten(kept)) this.#rooms.remove(room, name).catch(unlessStopped);
     }
-    return new Map([...found].map(([id, { data }]) => [id, data]));
-  }
-
-  /** `listener` hears the room in which something may have changed; undefined: it may be any. */
-  onChange(listener: (room: string | undefined) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
-  }
-
-  feed<T>(what: string, ended: () => void): Feed<T> {
-    return this.#host.feed(what, ended);
-  }
-
-  async #entries(room: string): Promise<[string, Kept][]> {
-    return Object.entries(await this.#store.get(room)) as unknown as [string, Kept][];
   }
 
   #isForgotten({ member, run }: Kept): boolean {
+    if (this.#members.isThere(member, run)) return false;
     // A later run has taken its place.
     if (this.#members.knows(member, run + 1)) return true;
     const since = this.#gone.get(member);
     return since !== undefined && this.#host.monotonic() >= Instant.add(since, FORGET_MS);
   }
 
+  #say(room: string, kept: Kept): Promise<void> {
+    return this.#rooms.set(room, nameOf(kept), kept as unknown as Json);
+  }
+
   /** Says again what somebody has taken away who could not reach this process. */
-  async #repeat(room: string): Promise<void> {
-    const own = this.#own.get(room);
-    if (own === undefined || own.size === 0) return;
-    const there = new Map(await this.#entries(room));
-    for (const [name, kept] of own) if (!there.has(name)) await this.#store.set(room, name, kept as unknown as Json);
+  async #repeat(room: string, names: readonly string[] | undefined): Promise<void> {
+    if (!this.#own.has(room)) return;
+    // Not within the change that is being told.
+    await undefined;
+    const own = this.#own.get(room) ?? new Map<string, Kept>();
+    const concerned = names === undefined ? [...own.values()] : names.flatMap((name) => own.get(idIn(name)) ?? []);
+    const missing = concerned.filter((kept) => this.#rooms.entry(room, nameOf(kept)) === undefined);
+    await Promise.all(missing.map((kept) => this.#say(room, kept)));
   }
 }
 
@@ -151,37 +173,22 @@ export class Presence<T = Json> {
 
   /** `id` is here, with some `data` that JSON can hold, until `leave`, or until this process ends. Again: with other data. */
   async join(id: string, data?: T): Promise<void> {
-    await this.#presences.join(this.name, id, (data ?? null) as Json);
+    await this.#presences.join(this.name, wellFormedKey(id, 'an id'), frozenJson(data ?? null, 'data'));
   }
 
   /** As far as this process is concerned: whoever has joined in another as well stays. */
   async leave(id: string): Promise<void> {
-    await this.#presences.leave(this.name, id);
+    await this.#presences.leave(this.name, wellFormedKey(id, 'an id'));
   }
 
   /** Who is here now, sorted by id. */
   async list(): Promise<Present<T>[]> {
-    const view = await this.#presences.view(this.name);
-    return [...view].map(([id, data]) => present<T>(id, data)).sort((a, b) => (a.id < b.id ? -1 : 1));
+    return [...this.#presences.list(this.name)] as Present<T>[];
   }
 
-  /** First of all who is here already, then who comes and goes. */
+  /** First of all who is here already, also when that is nobody; then who comes, goes, and has other data. */
   [Symbol.asyncIterator](): AsyncIterableIterator<PresenceChange<T>> {
-    let before: ReadonlyMap<string, Json> = new Map();
-    let looks = Promise.resolve();
-    const look = async (): Promise<void> => {
-      const now = await this.#presences.view(this.name);
-      const joined = [...now].filter(([id]) => !before.has(id)).map(([id, data]) => present<T>(id, data));
-      const left = [...before].filter(([id]) => !now.has(id)).map(([id, data]) => present<T>(id, data));
-      before = now;
-      if (joined.length + left.length > 0) feed.push({ joined, left });
-    };
-    const feed = this.#presences.feed<PresenceChange<T>>(`presence "${this.name}"`, () => listening[Symbol.dispose]());
-    const listening = this.#presences.onChange((room) => {
-      if (room === undefined || room === this.name) looks = looks.then(look);
-    });
-    looks = looks.then(look);
-    return feed;
+    return this.#presences.follow(this.name) as AsyncIterableIterator<PresenceChange<T>>;
   }
 }
 
@@ -190,10 +197,10 @@ function unlessStopped(error: unknown): void {
   if (!(error instanceof CoreError && error.code === 'stopped')) throw error;
 }
 
-function present<T>(id: string, data: Json): Present<T> {
-  return { id, data: data === null ? undefined : (data as T) };
-}
-
 function nameOf({ member, run, id }: Kept): string {
   return `${member} ${run} ${id}`;
+}
+
+function idIn(name: string): string {
+  return name.slice(name.indexOf(' ', name.indexOf(' ') + 1) + 1);
 }

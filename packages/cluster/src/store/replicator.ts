@@ -14,6 +14,7 @@ import type { Change, Records } from './records.ts';
 
 /** Of one round of a comparison. */
 const BUCKETS_AT_ONCE = 64;
+const NOTHING: Uint8Array = new Uint8Array(0);
 const ASK_MS = 5000;
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 5000;
@@ -41,7 +42,9 @@ export interface ReplicationCounts {
 export class Replicator implements Disposable {
   readonly #options: ReplicatorOptions;
   readonly #reachable: Set<NodeId> = new Set();
-  readonly #comparing: Set<NodeId> = new Set();
+  readonly #comparing: Map<NodeId, Promise<boolean>> = new Map();
+  readonly #heard: Set<NodeId> = new Set();
+  readonly #hearing: Set<() => void> = new Set();
   readonly #started: Disposable;
   readonly counts: ReplicationCounts = { changesSent: 0, changesReceived: 0, comparisons: 0, differences: 0 };
   #timer: Disposable | undefined;
@@ -57,6 +60,7 @@ export class Replicator implements Disposable {
     transport.receive(Channels.store, (_from, payload) => this.#receive(payload));
     transport.answer(Channels.store, (from, payload, reply) => this.#answer(from, payload, reply));
     this.#started = transport.onReachable((peer, isReachable) => {
+      this.#heard.delete(peer);
       if (!isReachable) return void this.#reachable.delete(peer);
       this.#reachable.add(peer);
       // One of the two is enough.
@@ -68,6 +72,16 @@ export class Replicator implements Disposable {
   /** The others that there is a connection with. */
   get reachable(): ReadonlySet<NodeId> {
     return this.#reachable;
+  }
+
+  /** Those of them whose data has come here since there is one. */
+  get heard(): ReadonlySet<NodeId> {
+    return this.#heard;
+  }
+
+  onHeard(listener: () => void): Disposable {
+    this.#hearing.add(listener);
+    return { [Symbol.dispose]: () => void this.#hearing.delete(listener) };
   }
 
   /**
@@ -99,9 +113,16 @@ export class Replicator implements Disposable {
     return false;
   }
 
-  /** Whether all that those had who can be reached is here now. */
+  /** Whether all that those had who can be reached is here now, and they have all that was here. */
   async compareWithAll(): Promise<boolean> {
-    const done = await Promise.all([...this.#reachable].map((peer) => this.#compare(peer)));
+    this.#send();
+    const done = await Promise.all(
+      [...this.#reachable].map(async (peer) => {
+        // One that is under way may have passed what was written since.
+        await this.#comparing.get(peer);
+        return this.#compare(peer);
+      }),
+    );
     return done.every(Boolean);
   }
 
@@ -172,6 +193,9 @@ export class Replicator implements Disposable {
           return reply(answerMerkle(this.#options.records.tree, reader.rest()));
         case Question.buckets:
           return reply(difference(differenceFrom(this.#options.records, reader)));
+        case Question.settled:
+          this.#hear(from);
+          return reply(NOTHING);
         default:
           throw new BytesError('a question that this version does not know', 0);
       }
@@ -191,32 +215,39 @@ export class Replicator implements Disposable {
     const random = env.random.stream('store/compare');
     const at = Instant.add(env.clock.monotonic(), compareMs * (0.5 + random.float()));
     this.#timer = env.timers.at(at, () => {
-      const peers = [...this.#reachable];
+      const unheard = [...this.#reachable].filter((peer) => !this.#heard.has(peer));
+      const peers = unheard.length > 0 ? unheard : [...this.#reachable];
       if (peers.length > 0) void this.#compare(peers[randomBelow(() => random.float(), peers.length)]!);
       this.#compareLater();
     });
   }
 
   /** Whether both have the same now, but for what was written meanwhile. */
-  async #compare(peer: NodeId): Promise<boolean> {
-    if (this.#comparing.has(peer)) return false;
-    this.#comparing.add(peer);
+  #compare(peer: NodeId): Promise<boolean> {
+    const compared = this.#comparing.get(peer) ?? this.#settle(peer).finally(() => this.#comparing.delete(peer));
+    this.#comparing.set(peer, compared);
+    return compared;
+  }
+
+  async #settle(peer: NodeId): Promise<boolean> {
+    const other = { ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload) };
     try {
-      await this.#settle(peer);
+      const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
+      this.counts.comparisons += 1;
+      if (isNew) this.counts.differences += 1;
+      if (!this.#heard.has(peer)) await other.ask(Question.settled, NOTHING);
+      this.#hear(peer);
       return true;
     } catch (error) {
       this.#options.env.log.debug('data was not compared', { peer, reason: reasonOf(error) });
       return false;
-    } finally {
-      this.#comparing.delete(peer);
     }
   }
 
-  async #settle(peer: NodeId): Promise<void> {
-    const other = { ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload) };
-    const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
-    this.counts.comparisons += 1;
-    if (isNew) this.counts.differences += 1;
+  #hear(peer: NodeId): void {
+    if (this.#heard.has(peer) || !this.#reachable.has(peer)) return;
+    this.#heard.add(peer);
+    for (const listener of [...this.#hearing]) listener();
   }
 
   #ask(peer: NodeId, question: number, payload: Uint8Array): Promise<Uint8Array> {

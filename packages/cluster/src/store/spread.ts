@@ -1,5 +1,7 @@
 /** A store whose keys are kept by some processes each. */
-import { deltaOf, type Edit } from './edits.ts';
+import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { deltaOf, type Edit, scopeOf } from './edits.ts';
+import { nameOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Follower } from './partitions/following.ts';
 import { type Partitions, type QuorumCall, targetOf } from './partitions/partitions.ts';
@@ -9,6 +11,12 @@ import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 
 const REPLICAS_MAX = 100;
+
+export interface SpreadWrite<S> extends WriteOptions {
+  readonly sight: Sight | undefined;
+  /** It is written only when this says so of what is there. */
+  readonly condition?: (state: S) => boolean;
+}
 
 export class Spread<K extends KindName> {
   readonly #partitions: Partitions;
@@ -44,18 +52,34 @@ export class Spread<K extends KindName> {
     return new Spread(host, namespace, kind, replicas, options);
   }
 
-  read(key: string, { answers, timeoutMs }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
+  async read(key: string, { answers, timeoutMs }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
     if (answers !== undefined) expectCount('answers', answers, this.#replicas);
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
+    const written = this.#partitions.order.written(this.#nameOf(key));
+    if (written !== undefined) await written;
     return this.#partitions.read(target, { ...this.#call({ answers, timeoutMs }), sight });
   }
 
-  async write(key: string, edit: Edit, { copies, timeoutMs }: WriteOptions = {}, sight?: Sight): Promise<void> {
+  /** False when its condition did not hold. */
+  async write(
+    key: string,
+    given: Edit,
+    { copies, timeoutMs, sight, condition }: SpreadWrite<States[K]>,
+  ): Promise<boolean> {
     if (copies !== undefined) expectCount('copies', copies, this.#replicas);
     // What is wrong with the values is told here, as for every other store, and not by another process.
-    deltaOf(this.#kind, edit, kinds[this.#kind].crdt.empty as States[K], 'nobody');
+    deltaOf(this.#kind, given, kinds[this.#kind].crdt.empty as States[K], 'nobody');
+    // Their owner may change them before it is their turn.
+    const edit = { ...given, args: frozenJson(given.args, 'a value') as readonly Json[] };
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
-    await this.#partitions.write(target, edit, { ...this.#call({ copies, timeoutMs }), sight });
+    const call = { ...this.#call({ copies, timeoutMs }), sight };
+    const settings = this.#partitions.settings(call);
+    const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
+    return this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), async () => {
+      if (condition !== undefined && !condition(await this.#partitions.read(target, call))) return false;
+      await this.#partitions.write(target, edit, settings);
+      return true;
+    });
   }
 
   keys(timeoutMs: number): Promise<string[]> {
@@ -64,6 +88,10 @@ export class Spread<K extends KindName> {
 
   follow(follower: Follower): Disposable {
     return this.#partitions.follow(this.#replicas, this.#namespace, follower);
+  }
+
+  #nameOf(key: string): string {
+    return nameOf({ namespace: this.#namespace, key });
   }
 
   /** Unless something else is said, a read hears as many as it takes to meet every write of this store. */

@@ -86,12 +86,13 @@ export abstract class Store<K extends KindName> {
   }
 
   /** What a key holds. */
-  protected async look(key: string, options?: ReadOptions): Promise<States[K]> {
+  protected async look(given: string, options?: ReadOptions): Promise<States[K]> {
+    const key = wellFormedKey(given, 'a key');
     const sight = this.#sight(key, options, CALLS.read);
     this.note('read', key);
     if (this.#spread !== undefined) {
       this.#host.expectOpen();
-      return this.#spread.read(wellFormedKey(key, 'a key'), options, sight);
+      return this.#spread.read(key, options, sight);
     }
     if (sight === undefined) return this.state(key);
     const behind = this.#catchUp(key, options, sight);
@@ -111,14 +112,15 @@ export abstract class Store<K extends KindName> {
   }
 
   /** Makes a change that has a name (see `edits.ts`), here or where the key is kept. */
-  protected async act(key: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
+  protected async act(given: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
     const { kind } = this.#namespace;
+    const key = wellFormedKey(given, 'a key');
     const sight = this.#sight(key, options, CALLS.write);
     const edit: Edit = { name, args, atMs: this.wallMs };
     if (this.#spread !== undefined) {
       this.#host.expectOpen();
       this.note('write', key);
-      return this.#spread.write(wellFormedKey(key, 'a key'), edit, options, sight);
+      return void (await this.#spread.write(key, edit, { ...options, sight }));
     }
     if (sight !== undefined && isReplacing(kind, edit)) {
       const behind = this.#catchUp(key, options, sight);
@@ -156,7 +158,7 @@ export abstract class Store<K extends KindName> {
     expectCallOptions(this.name, options, known);
     if (options?.session === undefined) return undefined;
     expectSeeable(this.name, this.#namespace.kind);
-    return sightOf(options, this.name, wellFormedKey(key, 'a key'));
+    return sightOf(options, this.name, key);
   }
 
   #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {

@@ -1,6 +1,7 @@
 /** Data that processes of an application share, as its code sees it: a store for each type. */
+
+import { setMany } from '@quorate/patterns/channels';
 import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
-import { setMany } from './bulk/index.ts';
 import { counterType, mapType, registerType, setType } from './kinds.ts';
 import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';

@@ -1,4 +1,4 @@
-import { deleteMany, getMany, scan } from './bulk/index.ts';
+import { deleteMany, getMany, scan } from '@quorate/patterns/channels';
 import type { KindName } from './kinds.ts';
 import { Store } from './store.ts';
 import type { ReadOptions, WriteOptions } from './store-options.ts';

@@ -255,6 +255,50 @@ export const sharingConformance: readonly SharingCase[] = [
     }),
   },
   {
+    name: 'numbers as keys and ids mean their digits',
+    run: between(async (_env, here) => {
+      const seven = 7 as unknown as string;
+      const [visits, room] = [here.store('visits', { type: 'counter' }), here.presence('room')];
+      for (const key of [seven, seven, '7']) await visits.add(key);
+      expectEqual([await visits.get(seven), await visits.keys()], [3, ['7']], 'the count, and its key');
+      await room.join(seven);
+      expectEqual((await room.list())[0]?.id, '7', 'who is there');
+      await room.leave('7');
+      expectEqual(await room.list(), [], 'who is left');
+    }),
+  },
+  {
+    name: 'whoever follows a room hears that it is empty, and of other data; nothing of a join that was refused',
+    run: between(async (env, here, there) => {
+      const room = here.presence<unknown>('room');
+      const heard = heardBy(there.presence('room'));
+      await eventually(env, 'the beginning', [{ joined: [], left: [], changed: [] }], async () => heard);
+      await expectRefused('a date', () => room.join('ben', new Date(0)));
+      await room.join('ann', 'here');
+      await eventually(env, 'who came', [{ id: 'ann', data: 'here' }], async () => heard[1]?.joined);
+      await room.join('ann', 'away');
+      await eventually(env, 'the other data', [{ id: 'ann', data: 'away' }], async () => heard[2]?.changed);
+    }),
+  },
+  {
+    name: 'calls about one key count in the order in which they were made, also when nobody waits between them',
+    run: between(async (_env, here) => {
+      const [names, tickets] = [here.store('names'), here.store('tickets', { type: 'expiring' })];
+      const cart = here.store('carts', { type: 'set' });
+      const value = { count: 3 };
+      const calls = [
+        ...[names.set('ann', 1), names.delete('ann'), names.set('ann', 2), names.set('ann', value)],
+        ...[tickets.set('a', 1), tickets.delete('a'), tickets.delete('b'), tickets.set('b', 2)],
+        ...[cart.add('ann', 'tea'), cart.delete('ann'), cart.add('ann', 'milk'), cart.add('ann', 'jam')],
+        cart.remove('ann', 'milk'),
+      ];
+      value.count = 4;
+      await Promise.all(calls);
+      const found = [await names.getAll('ann'), await tickets.keys(), await cart.get('ann')];
+      expectEqual(found, [[{ count: 3 }], ['b'], ['jam']], 'what is there');
+    }),
+  },
+  {
     name: 'who is present is seen by all, until it leaves or its process ends',
     async run(subject) {
       const clients = await Promise.all([subject.open(), subject.open(), subject.open()]);

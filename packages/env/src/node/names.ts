@@ -33,3 +33,14 @@ export function resolveName(host: string, [family, ...others]: readonly [Family,
     for (const each of all) each(error, address, found);
   });
 }
+
+/** Of IPv4, if it has any: a machine is not to count twice. Never rejects. */
+export function allAddresses(host: string): Promise<readonly string[]> {
+  return new Promise((resolve) =>
+    lookup(host, { all: true }, (error, found) => {
+      const all = error === null ? found : [];
+      const family = all.some((each) => each.family === 4) ? 4 : 6;
+      resolve([...new Set(all.flatMap((each) => (each.family === family ? [each.address] : [])))]);
+    }),
+  );
+}

@@ -4,7 +4,7 @@ import type { Credentials } from './credentials.ts';
 import { hasDescriptorFor } from './descriptors.ts';
 import { callerOf } from './entrance.ts';
 import { dialWithKey, KeyedPort } from './keyed-port.ts';
-import { plainAddress } from './names.ts';
+import { allAddresses, plainAddress } from './names.ts';
 import { native } from './native-timers.ts';
 import { netError } from './net-errors.ts';
 import { dialSecurely } from './secure-dial.ts';
@@ -80,13 +80,18 @@ export class NodeNet implements Net {
     });
     await new Promise<void>((bound, failed) => {
       server.once('error', (cause) => failed(netError(`listen on ${at.host}:${at.port}`, cause)));
-      server.listen({ host: at.host, port: at.port, backlog: BACKLOG }, () => bound());
+      // Else workers of `node:cluster` would share the port, and each pass for the other.
+      server.listen({ host: at.host, port: at.port, backlog: BACKLOG, exclusive: true }, () => bound());
     });
     return new TcpListener(server, secure);
   }
 
   bind(at: Address, receive: (from: Address, payload: Uint8Array) => void): Promise<DatagramSocket> {
     return bindDatagramSocket(at, receive);
+  }
+
+  addressesOf(host: string): Promise<readonly string[]> {
+    return allAddresses(host);
   }
 }
 

@@ -22,7 +22,8 @@ export async function bindDatagramSocket(
   try {
     await new Promise<void>((bound, failed) => {
       socket.once('error', (cause) => failed(netError(doing, cause)));
-      socket.bind(at.port, host, () => bound());
+      // Else workers of `node:cluster` would all be given the same socket.
+      socket.bind({ port: at.port, address: host, exclusive: true }, () => bound());
     });
   } catch (error) {
     socket.close();

@@ -1,5 +1,6 @@
 export { Feed, type FeedOptions } from './feed.ts';
 export { FrameError, FrameReader, FrameWriter } from './frames.ts';
+export { deleteMany, getMany, scan, setMany } from './many-keys.ts';
 export { RequestBatch, type RequestBatchOptions } from './request-batch.ts';
 export { type Outgoing, RequestPipeline, type RequestPipelineOptions } from './request-pipeline.ts';
 export {

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { wholeNumber } from './arguments.ts';
 import { columns } from './columns.ts';
 import { heatOfAll, hotText } from './data-heat.ts';
+import { keyOf, keysOf, storesOf } from './data-holdings.ts';
 import { print } from './with-client.ts';
 import { type DataFlags, dataCommand, fromAll, show, withData } from './with-data.ts';
 
@@ -12,7 +13,12 @@ const INNER = ['quorate/presence', 'quorate/placements', 'quorate/keepers'];
 const isOwn = ({ name }: Pick<SeenStore, 'name'>): boolean => !INNER.includes(name);
 
 function storesText(stores: readonly SeenStore[]): string {
-  const rows = stores.map(({ name, type, keys, removed }) => [name, type, String(keys), String(removed)]);
+  const rows = stores.map(({ name, type, keys, removed, isPart }) => [
+    name,
+    isPart ? `${type}, all copies` : type,
+    String(keys),
+    String(removed),
+  ]);
   return rows.length === 0 ? 'no store has been used yet\n' : columns([['STORE', 'TYPE', 'KEYS', 'REMOVED'], ...rows]);
 }
 
@@ -31,29 +37,22 @@ export function storeCommand(): Command {
   const list = dataCommand('list', 'show the stores that there are')
     .option('--all', 'also what presence and partitions are made of', false)
     .action(async (flags: DataFlags & { all: boolean }) => {
-      const stores = await withData(flags, (client) => client.ask({ ask: 'stores' }));
+      const stores = await storesOf(flags);
       show(flags, flags.all ? stores : stores.filter(isOwn), storesText);
     });
   const keys = dataCommand('keys', 'list keys, those that begin with a prefix')
     .argument('<store>')
     .argument('[prefix]')
     .action(async (store: string, prefix: string | undefined, flags: DataFlags) => {
-      const found: string[] = [];
-      await withData(flags, async (client) => {
-        for (let hasMore = true; hasMore; ) {
-          const page = await client.ask({ ask: 'keys', store, prefix, after: found.at(-1) });
-          found.push(...page.keys);
-          ({ hasMore } = page);
-          if (!flags.json) for (const key of page.keys) print(key);
-        }
-      });
+      const found = await keysOf(flags, store, prefix);
       if (flags.json) print(JSON.stringify(found, null, 2));
+      else for (const key of found) print(key);
     });
   const get = dataCommand('get', 'show what a key holds: all values, also those that were set at once')
     .argument('<store>')
     .argument('<key>')
     .action(async (store: string, key: string, flags: DataFlags) =>
-      show(flags, await withData(flags, (client) => client.ask({ ask: 'key', store, key })), keyText),
+      show(flags, await keyOf(flags, store, key), keyText),
     );
   const figures = dataCommand(
     'figures',

@@ -57,14 +57,22 @@ export function fromAll<Q extends Question>(
   flags: DataFlags,
   question: Q,
 ): Promise<ReadonlyMap<string, Answers[Q['ask']] | undefined>> {
+  return withAll(flags, (client) => client.ask(question));
+}
+
+/** The same for any work. */
+export function withAll<T>(
+  flags: DataFlags,
+  work: (client: DataClient) => Promise<T>,
+): Promise<ReadonlyMap<string, T | undefined>> {
   return withData(flags, async (client, connect) => {
     const members = await client.ask({ ask: 'members' });
     const there = members.filter(({ state }) => state === 'alive' || state === 'suspect');
     const asked = there.map(async ({ address, isSelf }) => {
-      if (isSelf) return [address, await client.ask(question)] as const;
+      if (isSelf) return [address, await work(client)] as const;
       try {
         using other = await connect(address);
-        return [address, await other.ask(question)] as const;
+        return [address, await work(other)] as const;
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
         return [address, undefined] as const;

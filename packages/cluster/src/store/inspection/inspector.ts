@@ -10,6 +10,7 @@ import type { RingView } from '../partitions/ring-view.ts';
 import type { Records } from '../records.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Heat } from './heat.ts';
+import { keysIn, namespacesOf, seenKey, seenStore } from './holdings-seen.ts';
 import type {
   Answers,
   DataFigures,
@@ -20,7 +21,6 @@ import type {
   SeenMember,
   SeenStore,
 } from './questions.ts';
-import { viewOf } from './show.ts';
 import { Siblings } from './siblings.ts';
 
 const KEYS_AT_ONCE = 1000;
@@ -50,6 +50,7 @@ export interface Inspected {
   drain(): Promise<void>;
   /** What it has of stores with `replicas`. */
   parts(): Iterable<Records>;
+  wallMs(): number;
 }
 
 export class Inspector {
@@ -124,7 +125,7 @@ export class Inspector {
   get figures(): DataFigures {
     const { members, records, replicator, heat } = this.#of;
     const there = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
-    const stores = storesOf(records);
+    const stores = namespacesOf(records);
     const { keys: used } = heat.seen(HOT_KEYS);
     const partitions = this.#of.partitionFigures() ?? NO_PARTITIONS;
     return {
@@ -137,8 +138,8 @@ export class Inspector {
       healthScore: members.healthScore,
       connected: replicator.reachable.size,
       ...replicator.counts,
-      keys: stores.reduce((sum, { keys }) => sum + keys, 0),
-      removedKeys: stores.reduce((sum, { removed }) => sum + removed, 0),
+      keys: stores.reduce((sum, { held }) => sum + held, 0),
+      removedKeys: stores.reduce((sum, { size, held }) => sum + size - held, 0),
       bytes: records.bytes,
       hotKeys: used.filter(({ isHot }) => isHot).length,
       hottestPerSecond: used.length === 0 ? 0 : used[0]!.readsPerSecond + used[0]!.writesPerSecond,
@@ -182,16 +183,18 @@ export class Inspector {
   #stores(): SeenStore[] {
     const stores = new Map<string, SeenStore>();
     for (const records of this.#records)
-      for (const each of storesOf(records)) {
-        const { keys, removed } = stores.get(each.name) ?? { keys: 0, removed: 0 };
-        stores.set(each.name, { ...each, keys: keys + each.keys, removed: removed + each.removed });
+      for (const namespace of namespacesOf(records)) {
+        const each = seenStore(namespace, this.#of.wallMs());
+        const known = stores.get(each.name) ?? { keys: 0, removed: 0 };
+        const sums = { keys: known.keys + each.keys, removed: known.removed + each.removed };
+        stores.set(each.name, { ...each, ...sums, ...(records === this.#of.records ? {} : { isPart: true }) });
       }
     return [...stores.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   #keys({ store, prefix = '', after, limit = KEYS_AT_ONCE }: Question & { ask: 'keys' }): SeenKeys {
     const keys = this.#spaces(store)
-      .flatMap((namespace) => namespace.keys.filter((key) => key.startsWith(prefix)))
+      .flatMap(([, namespace]) => keysIn(namespace, this.#of.wallMs()).filter((key) => key.startsWith(prefix)))
       .sort();
     const rest = after === undefined ? keys : keys.filter((key) => key > after);
     const count = Math.min(Math.max(1, limit), KEYS_AT_ONCE);
@@ -199,27 +202,19 @@ export class Inspector {
   }
 
   #key({ store, key }: Question & { ask: 'key' }): SeenKey {
-    this.#spaces(store);
-    for (const records of this.#records) {
-      const entry = records.find({ namespace: store, key });
-      if (entry === undefined) continue;
-      return { type: entry.kind, value: viewOf(entry.kind, entry.state), bytes: entry.encoded.length };
+    for (const [records, namespace] of this.#spaces(store)) {
+      const seen = seenKey(records, namespace, key, this.#of.wallMs());
+      if (seen !== undefined) return seen;
     }
-    throw new TypeError(`store "${store}" has never had a key "${key}" here`);
+    throw new TypeError(`store "${store}" has no key "${key}" here`);
   }
 
   /** One, or with `replicas` one for each partition that this process has something of. */
-  #spaces(store: string): Namespace[] {
-    const found = this.#records.flatMap(({ namespaces }) => [...namespaces].filter(({ name }) => name === store));
+  #spaces(store: string): (readonly [Records, Namespace])[] {
+    const found = this.#records.flatMap((records) =>
+      namespacesOf(records).flatMap((namespace) => (namespace.name === store ? [[records, namespace] as const] : [])),
+    );
     if (found.length > 0) return found;
     throw new TypeError(`this process has no store "${store}": quorate store list shows those that there are`);
   }
-}
-
-function storesOf({ namespaces }: Records): SeenStore[] {
-  return [...namespaces].filter(({ kind }) => kind !== 'marks').map(seenStore);
-}
-
-function seenStore({ name, kind, size, held }: Namespace): SeenStore {
-  return { name, type: kind, keys: held, removed: size - held };
 }

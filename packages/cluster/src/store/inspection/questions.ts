@@ -47,11 +47,13 @@ export interface SeenMember {
 
 export interface SeenStore {
   readonly name: string;
-  readonly type: KindName;
+  readonly type: KindName | 'expiring';
   /** Keys that hold something. Of a store with `replicas`: those that this process keeps. */
   readonly keys: number;
   /** Keys of which only the removal is known. */
   readonly removed: number;
+  /** It says `replicas`, and this process has a part of it. */
+  readonly isPart?: true;
 }
 
 export interface SeenKeys {
@@ -61,7 +63,7 @@ export interface SeenKeys {
 }
 
 export interface SeenKey {
-  readonly type: KindName;
+  readonly type: KindName | 'expiring';
   /** As JSON. Of a register all that were set by processes that did not know of each other's, the latest first. */
   readonly value: unknown;
   /** In memory and on the wire, with what is known of removals. */

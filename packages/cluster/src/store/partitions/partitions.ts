@@ -16,10 +16,11 @@ import { Comeback } from './comeback.ts';
 import { Exchange } from './exchange.ts';
 import { type Follower, Following } from './following.ts';
 import { Holdings, type Target } from './holdings.ts';
+import { KeyOrder } from './key-order.ts';
 import { Asked, Line } from './line.ts';
 import { Listing } from './listing.ts';
 import { type Followed, News } from './news.ts';
-import { sameNames } from './placement.ts';
+import { majority, sameNames } from './placement.ts';
 import { Planner } from './planner.ts';
 import { pause, Reads } from './reads.ts';
 import { PARTITIONS, Ring } from './ring.ts';
@@ -29,6 +30,9 @@ import { Sweep } from './sweep.ts';
 import { type WriteSettings, Writes } from './writes.ts';
 
 const LOOK_MS = 200;
+const HAND_OVER_MS = 7000;
+/** In which a process that has just started says that it takes part. */
+const NEWCOMER_MS = 1500;
 /** In which processes that were started together find each other, and decide who keeps what. */
 const GATHERING_MS = 10_000;
 
@@ -71,6 +75,7 @@ export interface PartitionFigures {
 
 export class Partitions implements Disposable {
   readonly view: RingView;
+  readonly order: KeyOrder = new KeyOrder();
   readonly #env: Env;
   readonly #shared: SharedReads;
   readonly #reads: Reads;
@@ -81,11 +86,13 @@ export class Partitions implements Disposable {
   readonly #follow: (followed: Followed, follower: Follower) => Following;
   readonly #sweep: Sweep;
   readonly #planner: Planner;
+  readonly #members: Members;
   readonly #gatheringUntil: Instant;
   #isClosed = false;
 
   constructor({ env, transport, host, members, idOf, zone, compareMs = 5000, replaceMs }: PartitionsOptions) {
     this.#env = env;
+    this.#members = members;
     this.#shared = new SharedReads(env);
     const { self } = members;
     const ring = new Ring(host, self);
@@ -125,18 +132,18 @@ export class Partitions implements Disposable {
 
   read<K extends KindName>(target: Target<K>, call: QuorumCall): Promise<States[K]> {
     const { answers, isSloppy, timeoutMs, sight } = call;
-    if (sight !== undefined) return this.#reads.read(target, this.#settings(call));
+    if (sight !== undefined) return this.#reads.read(target, this.settings(call));
     const name = JSON.stringify([target, answers, isSloppy, timeoutMs]);
-    return this.#shared.read(name, () => this.#reads.read(target, this.#settings(call)));
+    return this.#shared.read(name, () => this.#reads.read(target, this.settings(call)));
   }
 
-  write(target: Target, edit: Edit, call: QuorumCall): Promise<void> {
-    return this.#writes.write(target, edit, this.#settings(call));
+  write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
+    return this.#writes.write(target, edit, settings);
   }
 
   /** All keys that hold something, in no order that means anything. */
   keys(replicas: number, namespace: string, kind: KindName, call: QuorumCall): Promise<string[]> {
-    return this.#listing.keys(replicas, namespace, kind, this.#settings(call));
+    return this.#listing.keys(replicas, namespace, kind, this.settings(call));
   }
 
   /** Tells of each key that changes, from now on, by whomever. */
@@ -169,6 +176,29 @@ export class Partitions implements Disposable {
     }
   }
 
+  /**
+   * The same for a process that stops, and has no disk: what it keeps would be gone, and with the next one that a deployment replaces a second copy. For as long as enough others
+   * stay, and no longer than a process is commonly given to end.
+   */
+  async handOver(): Promise<void> {
+    const { clock } = this.#env;
+    const startedAt = clock.monotonic();
+    const needed = Math.max(0, ...this.view.partitions.map(({ replicas }) => majority(replicas)));
+    const keepers = (): Set<string> => new Set(this.view.keepers.map(({ name }) => name));
+    const before = keepers();
+    const isWorthIt = (): boolean => {
+      const [now, waitedMs] = [keepers(), clock.monotonic() - startedAt];
+      const mayTake = (name: string): boolean => now.has(name) || (!before.has(name) && waitedMs < NEWCOMER_MS);
+      return waitedMs < HAND_OVER_MS && [...this.#members.others].filter(mayTake).length >= needed;
+    };
+    if (needed === 0 || !isWorthIt()) return;
+    this.#planner.leave();
+    while (this.#exchange.isNeeded && isWorthIt()) {
+      await pause(this.#env, LOOK_MS);
+      this.#exchange.soon();
+    }
+  }
+
   /** Sees to it that the others have all that this process has, as far as that can be done within `timeoutMs`. */
   async flush(timeoutMs: number): Promise<void> {
     await within(this.#env, timeoutMs, this.#exchange.flush());
@@ -182,7 +212,8 @@ export class Partitions implements Disposable {
     this.#planner[Symbol.dispose]();
   }
 
-  #settings({ timeoutMs, ...call }: QuorumCall): WriteSettings {
+  /** Of a call that is made now. */
+  settings({ timeoutMs, ...call }: QuorumCall): WriteSettings {
     const until = Instant.add(this.#env.clock.monotonic(), timeoutMs ?? TIMEOUT_MS);
     return { ...call, until: timeoutMs === undefined && until < this.#gatheringUntil ? this.#gatheringUntil : until };
   }

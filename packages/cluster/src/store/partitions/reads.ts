@@ -61,7 +61,7 @@ export class Reads {
       const placement = ring.at(target.place);
       const read: Read<States[K]> =
         placement === undefined
-          ? { why: 'it is not known yet who keeps it', isLasting: false }
+          ? { why: unplaced(ring, target.place), isLasting: false }
           : await this.#once(target, placement, asked);
       if ('state' in read) return read.state;
       // What the session has seen is with one that was not asked.
@@ -216,6 +216,12 @@ export function standingIn(
   // For each partition others, and the same ones whoever else comes or goes.
   const ranked = others.length === 0 ? [] : Rendezvous.of(others).preferenceList(String(partition), owners.length);
   return sloppyQuorum([...owners, ...ranked], owners.length, isUp).targets.map(({ node }) => node);
+}
+
+/** Why nobody keeps a partition. */
+export function unplaced({ keepers }: Ring, { replicas }: Place): string {
+  const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
+  return `it is not known yet who keeps it${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
 }
 
 /** This process first, and those who cannot be reached last. */

@@ -15,7 +15,7 @@ import type { Change } from '../records.ts';
 import { Sight, seenOf } from '../seen.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
-import { byNearness, pause, type QuorumOptions, type ReadSettings, type Reads, standingIn } from './reads.ts';
+import { byNearness, pause, type QuorumOptions, type ReadSettings, type Reads, standingIn, unplaced } from './reads.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
@@ -39,6 +39,7 @@ export class Writes {
   /** Rejects with `CoreError`: `not-applied` when nobody was asked to do it, `unknown` when somebody was. */
   async write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
     const { env } = this.#options;
+    if (env.clock.monotonic() >= settings.until) throw notWritten(target, 'its time went by behind earlier writes');
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const failure = await this.#attempt(target, edit, settings);
       if (failure === undefined) return;
@@ -73,7 +74,7 @@ export class Writes {
   /** Undefined when it is done; else why nothing was, which may be otherwise shortly. Rejects when there is no use in waiting. */
   async #attempt(target: Target, edit: Edit, settings: WriteSettings): Promise<CoreError | undefined> {
     const { env, ring, gatheringUntil } = this.#options;
-    if (ring.at(target.place) === undefined) return notWritten(target, 'it is not known yet who keeps it');
+    if (ring.at(target.place) === undefined) return notWritten(target, unplaced(ring, target.place));
     try {
       const why = await this.#try(target, edit, settings);
       return why === undefined ? undefined : notWritten(target, why);

@@ -2,7 +2,7 @@
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { EngineError } from '../../engine-error.ts';
-import type { SharedPresence, SharedPresent } from '../../sharing.ts';
+import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../sharing.ts';
 import type { EngineEnv } from '../../world.ts';
 import { type Run, scriptOf } from '../client.ts';
 import type { Ears } from './ears.ts';
@@ -165,7 +165,7 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
   }
 
   async leave(id: string): Promise<void> {
-    await this.#presences.leave(this.name, id);
+    await this.#presences.leave(this.name, wellFormedKey(id, 'an id'));
   }
 
   async list(): Promise<SharedPresent<T>[]> {
@@ -173,19 +173,22 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
     return [...view].map(([id, data]) => present<T>(id, data)).sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  [Symbol.asyncIterator](): AsyncIterableIterator<{
-    readonly joined: readonly SharedPresent<T>[];
-    readonly left: readonly SharedPresent<T>[];
-  }> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<SharedPresenceChange<T>> {
     return this.#presences.ears.feed(`presence "${this.name}"`, (feed) => {
-      let before: ReadonlyMap<string, Json> = new Map();
+      let told: ReadonlyMap<string, Json> | undefined;
       let looks = Promise.resolve();
       const look = async (): Promise<void> => {
         const now = await this.#presences.view(this.name);
-        const joined = [...now].filter(([id]) => !before.has(id)).map(([id, data]) => present<T>(id, data));
-        const left = [...before].filter(([id]) => !now.has(id)).map(([id, data]) => present<T>(id, data));
-        before = now;
-        if (joined.length + left.length > 0) feed.push({ joined, left });
+        const before = told ?? new Map<string, Json>();
+        const of = (view: ReadonlyMap<string, Json>, isMeant: (id: string) => boolean): SharedPresent<T>[] =>
+          [...view].flatMap(([id, data]) => (isMeant(id) ? [present<T>(id, data)] : []));
+        const isOther = (id: string): boolean => JSON.stringify(before.get(id)) !== JSON.stringify(now.get(id));
+        const joined = of(now, (id) => !before.has(id));
+        const left = of(before, (id) => !now.has(id));
+        const changed = of(now, (id) => before.has(id) && isOther(id));
+        if (told === undefined || joined.length + left.length + changed.length > 0)
+          feed.push({ joined, left, changed });
+        told = now;
       };
       // A look that fails is made again a moment later.
       const again = (): void => {

@@ -1,6 +1,7 @@
 /** Data that all processes find on one server: each key under one of Redis's own, and an index of those that there are. */
-import { deleteMany, getMany, scan, setMany } from '@quorate/cluster/store/bulk';
+
 import { wellFormedKey } from '@quorate/patterns/base';
+import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { invalid, shown } from '../../engine-error.ts';

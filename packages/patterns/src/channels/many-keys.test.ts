@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { CoreError } from '../../protocol/errors.ts';
 import { deleteMany, getMany, scan, setMany } from './many-keys.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `key ${i}`);
@@ -46,7 +45,7 @@ test.each([
   const asked: string[] = [];
   const remove = async (key: string): Promise<void> => {
     asked.push(key);
-    if (isRefused(key)) throw new CoreError('unavailable', 'away');
+    if (isRefused(key)) throw Object.assign(new Error('away'), { code: 'unavailable', outcome: 'not-applied' });
   };
   await expect(deleteMany(KEYS, remove)).rejects.toMatchObject({ code: 'unavailable', outcome });
   expect(asked).not.toContain('key 999');

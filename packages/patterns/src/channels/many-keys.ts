@@ -1,6 +1,6 @@
 /** Calls about many keys, made of those about one: so many are under way together that they share messages and syncs, and so few that none runs out of time while it waits for the others. */
-import { wellFormedKey } from '@quorate/patterns/base';
-import { frozenJson } from '@quorate/patterns/crdt';
+import { wellFormedKey } from '../base/index.ts';
+import { frozenJson } from '../crdt/index.ts';
 
 const AT_ONCE = 256;
 

@@ -1,0 +1,52 @@
+/** Seeds whose names stand for many machines, as those of services in Kubernetes and Compose do: any of them may be the one that answers, and they change. */
+import type { Env } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
+import { formatAddress, parseAddress } from '../protocol/addresses.ts';
+
+/** Soon at first: those who start together get their names one after the other. */
+const AGAIN_MS = 1000;
+const AGAIN_MAX_MS = 30_000;
+
+export class SeedNames implements Disposable {
+  readonly #env: Pick<Env, 'clock' | 'timers' | 'net'>;
+  readonly #seeds: readonly string[];
+  readonly #found: (addresses: readonly string[]) => void;
+  #known: ReadonlySet<string> = new Set();
+  #timer: Disposable | undefined;
+  #isClosed = false;
+
+  /** `found` hears of addresses that are new. */
+  constructor(
+    env: Pick<Env, 'clock' | 'timers' | 'net'>,
+    seeds: readonly string[],
+    found: (addresses: readonly string[]) => void,
+  ) {
+    this.#env = env;
+    this.#seeds = seeds;
+    this.#found = found;
+    if (env.net.addressesOf !== undefined) void this.#look(AGAIN_MS);
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  async #look(againMs: number): Promise<void> {
+    const { clock, timers } = this.#env;
+    const addresses = (await Promise.all(this.#seeds.map((seed) => this.#addressesOf(seed)))).flat();
+    if (this.#isClosed) return;
+    const fresh = addresses.filter((address) => !this.#known.has(address));
+    this.#known = new Set(addresses);
+    if (fresh.length > 0) this.#found(fresh);
+    const at = Instant.add(clock.monotonic(), againMs);
+    this.#timer = timers.at(at, () => void this.#look(Math.min(2 * againMs, AGAIN_MAX_MS)));
+  }
+
+  /** None for a seed that stands for one machine: that is asked by its name. */
+  async #addressesOf(seed: string): Promise<string[]> {
+    const { host, port } = parseAddress(seed);
+    const hosts = await this.#env.net.addressesOf!(host);
+    return hosts.length < 2 ? [] : hosts.map((each) => formatAddress({ host: each, port }));
+  }
+}

@@ -1,1 +1,0 @@
-export { deleteMany, getMany, scan, setMany } from './many-keys.ts';

@@ -1,0 +1,141 @@
+/** The parts of a process that its stores, presences and channels have in common. */
+import type { Env, Timers } from '@quorate/env';
+import type { Instant } from '@quorate/patterns/base';
+import type { NodeId } from '@quorate/patterns/consensus/raft';
+import type { Members } from '../membership/index.ts';
+import { CoreError } from '../protocol/errors.ts';
+import type { NodeTransport } from '../transport/index.ts';
+import { Shares } from './disk/shares.ts';
+import type { StoreDisk } from './disk/store-disk.ts';
+import { Feed } from './feed.ts';
+import { Writers } from './gone.ts';
+import { Heat } from './inspection/heat.ts';
+import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
+import { Records } from './records.ts';
+import { Replicator } from './replicator.ts';
+import type { StoreHost } from './store-host.ts';
+import { within } from './within.ts';
+
+export interface HostConfig {
+  /** What this process has on its disk, opened by the caller and closed with the node. Default: everything is in memory only. */
+  readonly disk?: StoreDisk | undefined;
+  /** Between comparisons of all data with that of another process. */
+  readonly compareMs?: number | undefined;
+  /** For stores with `replicas`: where this process is. The copies of a key are spread over zones. */
+  readonly zone?: string | undefined;
+  /** For stores with `replicas`: how long a process must be away until others take its place. Default 60,000. */
+  readonly replaceMs?: number | undefined;
+}
+
+/** How long a process that stops waits for others to take what they lack. */
+const FLUSH_MS = 2000;
+
+export class Host implements StoreHost {
+  readonly records: Records;
+  readonly replicator: Replicator;
+  readonly heat: Heat;
+  readonly shares: Shares;
+  readonly actor: string;
+  readonly writers: Writers;
+  readonly #env: Env;
+  readonly #disk: StoreDisk | undefined;
+  readonly #feeds: Set<{ end(): void }> = new Set();
+  readonly #ongoing: Map<string, Disposable> = new Map();
+  readonly #makePartitions: () => Partitions;
+  #partitions: Partitions | undefined;
+  #isClosed = false;
+
+  constructor(
+    env: Env,
+    transport: NodeTransport,
+    members: Members,
+    idOf: (member: string) => NodeId,
+    { compareMs, disk, zone, replaceMs }: HostConfig,
+  ) {
+    this.#env = env;
+    this.#disk = disk;
+    this.heat = new Heat(env);
+    this.records = disk?.records ?? new Records();
+    this.shares = disk?.shares ?? new Shares(this.records);
+    const random = env.random.stream('store/actor');
+    this.actor = random.uint32().toString(36) + random.uint32().toString(36);
+    this.writers = new Writers(this.actor);
+    this.replicator = new Replicator({
+      env,
+      transport,
+      records: this.records,
+      compareMs,
+      written: () => this.written(),
+    });
+    this.#makePartitions = () =>
+      new Partitions({ env, transport, host: this, members, idOf, zone, compareMs, replaceMs });
+    // Others may need what is on the disk, whether or not this process ever asks for it.
+    if (this.shares.run !== undefined) void this.partitions;
+  }
+
+  /** Whoever never uses them keeps none. */
+  get partitions(): Partitions {
+    this.#partitions ??= this.#makePartitions();
+    return this.#partitions;
+  }
+
+  /** What it has of them. */
+  get parts(): readonly Records[] {
+    return this.#partitions?.view.records ?? [];
+  }
+
+  get partitionFigures(): PartitionFigures | undefined {
+    return this.#partitions?.figures;
+  }
+
+  /** Takes no more writes, and sees to it that the others have what only this process has. */
+  async flush(): Promise<void> {
+    if (this.#disk === undefined) await this.#partitions?.handOver();
+    this.#isClosed = true;
+    await Promise.all([
+      within(this.#env, FLUSH_MS, this.replicator.compareWithAll()),
+      this.#partitions?.flush(FLUSH_MS),
+    ]);
+  }
+
+  written(): Promise<void> | undefined {
+    return this.#disk?.written();
+  }
+
+  get timers(): Timers {
+    return this.#env.timers;
+  }
+
+  whileThere(store: string, begin: () => Disposable): void {
+    if (!this.#isClosed && !this.#ongoing.has(store)) this.#ongoing.set(store, begin());
+  }
+
+  wallMs(): number {
+    return this.#env.clock.wall();
+  }
+
+  monotonic(): Instant {
+    return this.#env.clock.monotonic();
+  }
+
+  expectOpen(): void {
+    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
+  }
+
+  feed<T>(what: string, ended: () => void): Feed<T> {
+    const feed: Feed<T> = new Feed(what, () => {
+      this.#feeds.delete(feed);
+      ended();
+    });
+    this.#feeds.add(feed);
+    return feed;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.replicator[Symbol.dispose]();
+    for (const each of this.#ongoing.values()) each[Symbol.dispose]();
+    this.#partitions?.[Symbol.dispose]();
+    for (const feed of [...this.#feeds]) feed.end();
+  }
+}

@@ -1,0 +1,44 @@
+/** What a process holds, as operators know it: by the stores and keys of their application. */
+
+import { recordOf as recordEverywhereOf } from '../expiring-everywhere.ts';
+import { keysOf, recordOf, valueOf } from '../expiring-record.ts';
+import type { States } from '../kinds.ts';
+import type { Namespace } from '../namespace.ts';
+import type { Records } from '../records.ts';
+import type { SeenKey, SeenStore } from './questions.ts';
+import { viewOf } from './show.ts';
+
+/** Many of its keys share a record. Cells of our own, under names like those of the other inner stores, are a gateway's. */
+const isExpiring = ({ name, kind }: Namespace): boolean => kind === 'cells' && !name.startsWith('quorate/');
+
+export function namespacesOf({ namespaces }: Records): Namespace[] {
+  return [...namespaces].filter(({ kind }) => kind !== 'marks');
+}
+
+export function seenStore(namespace: Namespace, nowMs: number): SeenStore {
+  const { name, kind, size, held } = namespace;
+  if (isExpiring(namespace)) return { name, type: 'expiring', keys: keysIn(namespace, nowMs).length, removed: 0 };
+  return { name, type: kind, keys: held, removed: size - held };
+}
+
+/** Those that hold something. */
+export function keysIn(namespace: Namespace, nowMs: number): string[] {
+  if (!isExpiring(namespace)) return namespace.keys;
+  const keys = [...namespace].flatMap(({ state }) => keysOf(state as States['cells'], nowMs));
+  return keys.flatMap(([key, isHeld]) => (isHeld ? [key] : []));
+}
+
+/** Undefined when nothing is known of it there. */
+export function seenKey(records: Records, namespace: Namespace, key: string, nowMs: number): SeenKey | undefined {
+  const find = (key: string) => records.find({ namespace: namespace.name, key });
+  if (!isExpiring(namespace)) {
+    const entry = find(key);
+    return entry && { type: entry.kind, value: viewOf(entry.kind, entry.state), bytes: entry.encoded.length };
+  }
+  const [value] = [recordEverywhereOf(key), recordOf(key)].flatMap((record) => {
+    const entry = find(record);
+    const found = entry && valueOf(entry.state as States['cells'], key, nowMs);
+    return found === undefined ? [] : [found];
+  });
+  return value === undefined ? undefined : { type: 'expiring', value, bytes: JSON.stringify(value).length };
+}

@@ -1,0 +1,84 @@
+/** Calls of one process about one key count in the order in which they were made, also when nobody waits between them. Those whose order makes no difference go together. */
+
+/** What a write is about. */
+export type Scope =
+  /** It takes nothing away: like it, any other may come first. */
+  | { readonly kind: 'adding' }
+  /** One element or name. */
+  | { readonly kind: 'part'; readonly part: string }
+  /** All of the key. Of two that have the same `likeness`, and wait one behind the other, the later makes the earlier needless. */
+  | { readonly kind: 'whole'; readonly likeness?: string | undefined };
+
+interface Whole {
+  readonly likeness: string | undefined;
+  readonly done: Promise<unknown>;
+  /** Undefined once it has begun. */
+  work: (() => Promise<unknown>) | undefined;
+}
+
+/** The writes to one key that have not ended. */
+class Line {
+  whole: Whole | undefined;
+  /** All that came after it, and the last for each part. */
+  readonly since: Set<Promise<unknown>> = new Set();
+  readonly parts: Map<string, Promise<unknown>> = new Map();
+
+  get all(): Promise<unknown>[] {
+    return [...(this.whole === undefined ? [] : [this.whole.done]), ...this.since];
+  }
+}
+
+export class KeyOrder {
+  readonly #lines: Map<string, Line> = new Map();
+
+  /** Resolves when the writes that were called before have ended, well or not; undefined when there are none. */
+  written(name: string): Promise<unknown> | undefined {
+    const line = this.#lines.get(name);
+    return line && Promise.allSettled(line.all);
+  }
+
+  write<T>(name: string, scope: Scope, work: () => Promise<T>): Promise<T> {
+    const line = this.#lines.get(name) ?? new Line();
+    this.#lines.set(name, line);
+    if (scope.kind === 'whole') return this.#whole(name, line, scope.likeness, work) as Promise<T>;
+    const part = scope.kind === 'part' ? scope.part : undefined;
+    const before = [line.whole?.done, part === undefined ? undefined : line.parts.get(part)];
+    const done = Promise.allSettled(before).then(work);
+    line.since.add(done);
+    if (part !== undefined) line.parts.set(part, done);
+    this.#afterwards(name, line, done, () => {
+      line.since.delete(done);
+      if (part !== undefined && line.parts.get(part) === done) line.parts.delete(part);
+    });
+    return done;
+  }
+
+  #whole(name: string, line: Line, likeness: string | undefined, work: () => Promise<unknown>): Promise<unknown> {
+    const last = line.whole;
+    if (last?.work !== undefined && line.since.size === 0 && likeness !== undefined && last.likeness === likeness) {
+      last.work = work;
+      return last.done;
+    }
+    const done = Promise.allSettled(line.all).then(() => {
+      const begin = whole.work!;
+      whole.work = undefined;
+      return begin();
+    });
+    const whole: Whole = { likeness, done, work };
+    line.whole = whole;
+    line.since.clear();
+    line.parts.clear();
+    this.#afterwards(name, line, done, () => {
+      if (line.whole === whole) line.whole = undefined;
+    });
+    return done;
+  }
+
+  #afterwards(name: string, line: Line, done: Promise<unknown>, forget: () => void): void {
+    const end = (): void => {
+      forget();
+      if (line.whole === undefined && line.since.size === 0) this.#lines.delete(name);
+    };
+    done.then(end, end);
+  }
+}
