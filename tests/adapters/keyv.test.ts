@@ -18,6 +18,24 @@ describe("Keyv's own suite", async () => {
   keyvIteratorTests(vitest as never, Keyv as never, store as never);
 });
 
+test('namespaces stay apart also when Keyv leaves that to its store', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const [users, posts] = ['users', 'posts'].map((namespace) => {
+    return new Keyv({
+      namespace,
+      useKeyPrefix: false,
+      store: new KeyvStore(node.store('cache', { type: 'expiring' })),
+    });
+  }) as [Keyv, Keyv];
+  await users.set('1', 'a user');
+  await posts.set('1', 'a post');
+  const all: unknown[] = [];
+  for await (const entry of users.iterator!(undefined)) all.push(entry);
+  expect(all).toEqual([['1', 'a user']]);
+  await users.clear();
+  expect([await users.get('1'), await posts.get('1')]).toEqual([undefined, 'a post']);
+});
+
 test('what one process puts into Keyv is there in all others, for its time, also once that process has died', async () => {
   await using processes = await AppProcesses.start('keyv.mjs');
   const [first, second, third] = processes.all;

@@ -1,3 +1,8 @@
+import cookie from '@fastify/cookie';
+import session from '@fastify/session';
+import fastify from 'fastify';
+import { startNode } from 'quorate';
+import { SessionStore } from 'quorate/adapters/fastify-session';
 import { expect, test } from 'vitest';
 import { AppProcesses } from './processes.fixture.ts';
 
@@ -21,3 +26,25 @@ test.each(['express', 'fastify'])(
     await expect.poll(() => nameAt(2), PATIENTLY).toBe(null);
   },
 );
+
+test('a request to Fastify that only reads its session puts its end off, and undoes nothing of another', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const store = new SessionStore(node.store('sessions', { type: 'expiring' }));
+  const app = fastify().register(cookie);
+  app.register(session, { store, secret: 's'.repeat(40), cookie: { secure: false, maxAge: 600_000 } });
+  let [id, meanwhile] = ['', async (): Promise<unknown> => undefined];
+  app.get<{ Params: { item: string } }>('/put/:item', async ({ session, params }) => {
+    id = Object.assign(session, { cart: params.item }).sessionId;
+    return '';
+  });
+  app.get('/read', async ({ session }) => {
+    await meanwhile();
+    session.cookie.expires = new Date('2999-01-01');
+    return '';
+  });
+  const headers = { cookie: String((await app.inject('/put/nothing')).headers['set-cookie']).split(';')[0]! };
+  meanwhile = () => app.inject({ url: '/put/tea', headers });
+  await app.inject({ url: '/read', headers });
+  const found = await new Promise((resolve) => store.get(id, (_error, found) => resolve(found)));
+  expect(found).toMatchObject({ cart: 'tea', cookie: { expires: '2999-01-01T00:00:00.000Z' } });
+});

@@ -27,7 +27,7 @@ export interface SharingNodeSettings
   readonly dataDir?: string | undefined;
   /** For TCP and UDP. Default: the first of 7600 to 7615 that is free. */
   readonly port?: number | undefined;
-  /** Some of the others, `host:port`; one that answers is enough. Default: those ports on this machine. */
+  /** Some of the others, `host:port`; one that answers is enough. Default: those ports on this machine; none when `port` is given. */
   readonly seeds?: readonly string[] | undefined;
   /** What others are told to call, when it is not `host`. */
   readonly advertise?: string | undefined;

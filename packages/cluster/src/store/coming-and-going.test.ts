@@ -74,6 +74,15 @@ describe('a store with replicas', () => {
     expect(stopped).toBe(3);
   });
 
+  test('goes on being kept by those who all want to give it away', async () => {
+    const apps = await filled();
+    const ends: string[] = [];
+    for (const name of apps.names) apps.begin(name, (node) => node.drain().catch(({ message }) => ends.push(message)));
+    await apps.world.run({ forMs: 20_000 });
+    expect(ends).toEqual(Array(3).fill(expect.stringMatching(/^it takes 2 processes that stay to keep what this/)));
+    expect(apps.node('a').ring.keepers).toHaveLength(3);
+  });
+
   test('takes a thousand values for one key at once, and keeps the last', async () => {
     const apps = await filled();
     const values = Array.from({ length: 1000 }, (_, i) => i);

@@ -9,6 +9,32 @@ test('what one process adds is there in all others', async () => {
   expect(await apps.within('c', (node) => node.store('carts', { type: 'set' }).get('ann'))).toEqual(['tea']);
 });
 
+test('who follows a store at once is not called slow, however much is written in one turn', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  let heard = 0;
+  apps.begin('b', async (node) => {
+    for await (const _ of node.store('items').changes()) heard += 1;
+  });
+  await apps.within('a', (node) => node.store('items').setMany(Array.from({ length: 12_000 }, (_, i) => [`${i}`, i])));
+  await apps.world.run({ forMs: 1000 });
+  expect(heard).toBe(12_000);
+});
+
+test('who publishes faster than a connection takes it waits, and nothing is dropped', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  let heard = 0;
+  apps.begin('b', async (node) => {
+    for await (const _ of node.channel('files')) heard += 1;
+  });
+  await apps.within('a', async (node) => {
+    for (let i = 0; i < 80; i++) await node.channel('files').publish('x'.repeat(1_000_000));
+  });
+  await apps.world.run({ until: () => heard === 80, forMs: 10_000 });
+  expect(heard).toBe(80);
+});
+
 test('what both sides of a cut add is there once it is over', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();

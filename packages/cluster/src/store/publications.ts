@@ -1,9 +1,15 @@
 /** What is published goes once to every process that can be reached, and is kept nowhere. */
-import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
+import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { CoreError } from '../protocol/errors.ts';
 import { Channels, type PeerTransport } from '../transport/index.ts';
 import type { Feed } from './feed.ts';
 import type { StoreHost } from './store-host.ts';
+
+/** Beyond the first a publisher waits; a connection would drop what is well beyond the second. */
+const QUEUED_BYTES = 4 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 48 * 1024 * 1024;
+const LOOK_MS = 2;
 
 export class Publications {
   readonly #host: StoreHost;
@@ -26,6 +32,25 @@ export class Publications {
     for (const peer of this.#host.replicator.reachable)
       this.#transport.send(peer, Channels.publications, 'bulk', payload);
     this.#tell(channel, message);
+  }
+
+  /** Like `publish`, for who can wait: resolves when the connections have room for more. Rejects, with nothing sent, when one has none. */
+  async publishInTurn(channel: string, message: Json): Promise<void> {
+    if (this.#queuedBytes > QUEUED_BYTES_MAX)
+      throw new CoreError('unavailable', `channel "${channel}": another process does not keep up; await each publish`, {
+        retryable: true,
+      });
+    this.publish(channel, message);
+    const { timers } = this.#host;
+    while (this.#queuedBytes > QUEUED_BYTES)
+      await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), resolve));
+  }
+
+  /** To the slowest. One that takes nothing is soon cut off. */
+  get #queuedBytes(): number {
+    let most = 0;
+    for (const peer of this.#host.replicator.reachable) most = Math.max(most, this.#transport.queuedBytes(peer));
+    return most;
   }
 
   subscribe(channel: string, listener: (message: Json) => void): Disposable {
@@ -78,7 +103,7 @@ export class Channel<T = Json> {
 
   /** To all who listen, here as well. `message` is anything that JSON can hold. */
   async publish(message: T): Promise<void> {
-    this.#publications.publish(this.name, frozenJson(message, 'a message'));
+    await this.#publications.publishInTurn(this.name, frozenJson(message, 'a message'));
   }
 
   /** What is published from now on. */

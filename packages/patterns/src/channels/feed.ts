@@ -11,7 +11,12 @@ export interface FeedOptions {
 /** What happens, for one reader's `for await`. It ends by `break`, by `return`, or when its source ends. */
 export class Feed<T> implements AsyncIterableIterator<T> {
   readonly #options: FeedOptions;
-  readonly #held: T[] = [];
+  /** The next one is the last: taking from the front of a long array costs all of it. */
+  #next: T[] = [];
+  /** Behind those, in their order. */
+  #later: T[] = [];
+  /** The reader was waiting, and has had no turn since: however much comes at once, he is not slow. */
+  #isWoken = false;
   readonly #readers: {
     resolve(result: IteratorResult<T, undefined>): void;
     reject(error: Error): void;
@@ -26,9 +31,15 @@ export class Feed<T> implements AsyncIterableIterator<T> {
   push(item: T): void {
     if (this.#isOver) return;
     const reader = this.#readers.shift();
-    if (reader !== undefined) return reader.resolve({ value: item, done: false });
-    if (this.#held.length < HELD_MAX) return void this.#held.push(item);
-    this.#held.length = 0;
+    if (reader !== undefined) {
+      this.#isWoken = true;
+      void Promise.resolve().then(() => {
+        this.#isWoken = false;
+      });
+      return reader.resolve({ value: item, done: false });
+    }
+    if (this.#isWoken || this.#next.length + this.#later.length < HELD_MAX) return void this.#later.push(item);
+    this.#forget();
     this.fail(this.#options.tooSlow(HELD_MAX));
   }
 
@@ -49,8 +60,8 @@ export class Feed<T> implements AsyncIterableIterator<T> {
   }
 
   async next(): Promise<IteratorResult<T, undefined>> {
-    const item = this.#held.shift();
-    if (item !== undefined) return { value: item, done: false };
+    if (this.#next.length === 0) [this.#next, this.#later] = [this.#later.reverse(), this.#next];
+    if (this.#next.length > 0) return { value: this.#next.pop()!, done: false };
     if (this.#failure !== undefined) {
       const failure = this.#failure;
       this.#failure = undefined;
@@ -61,12 +72,17 @@ export class Feed<T> implements AsyncIterableIterator<T> {
   }
 
   async return(): Promise<IteratorResult<T, undefined>> {
-    this.#held.length = 0;
+    this.#forget();
     this.end();
     return { value: undefined, done: true };
   }
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #forget(): void {
+    this.#next = [];
+    this.#later = [];
   }
 }

@@ -42,6 +42,28 @@ test('stores, keys and values of a running process are shown to who has its key'
   expect(await said(members(), [])).toContain(`${node.address}  there`);
 });
 
+test('values that expire are shown by their own keys, and of stores with replicas what all processes keep', async () => {
+  await using other = await startWithoutCore({ core: false, port: 0, seeds: [node.address], keyFile });
+  await node.ready({ members: 2 });
+  await node.store('logins', { type: 'expiring' }).set('ann', { name: 'Ann' }, { ttlMs: 600_000 });
+  const keys = Array.from({ length: 20 }, (_, i) => `key ${10 + i}`);
+  const [parts] = [node, other].map((each) => each.store('parts', { replicas: 1 }));
+  await parts!.setMany(
+    keys.map((key) => [key, 1]),
+    { timeoutMs: 60_000 },
+  );
+  await expect.poll(() => other.figures().partitions, { timeout: 60_000 }).toBe(64);
+  expect(await said(storeCommand(), ['list'])).toMatch(
+    /^logins +expiring +1 +0\nparts +register, all copies +\d+ +0$/m,
+  );
+  expect(await said(storeCommand(), ['keys', 'logins'])).toBe('ann\n');
+  expect(await said(storeCommand(), ['get', 'logins', 'ann'])).toContain('"name": "Ann"');
+  expect(await said(storeCommand(), ['keys', 'parts'])).toBe(`${keys.join('\n')}\n`);
+  for (const key of keys.slice(0, 5)) expect(await said(storeCommand(), ['get', 'parts', key])).toMatch(/^1\n/);
+  await expect(said(storeCommand(), ['get', 'parts', 'none'])).rejects.toThrow('store "parts" has no key "none"');
+  await expect(said(storeCommand(), ['keys', 'none'])).rejects.toThrow('there is no store "none"');
+});
+
 test('and to nobody else, who is told what is missing', async () => {
   const other = join(directory, 'other.key');
   writeFileSync(other, makeSharedKey());

@@ -30,6 +30,8 @@ import { Sweep } from './sweep.ts';
 import { type WriteSettings, Writes } from './writes.ts';
 
 const LOOK_MS = 200;
+/** So long a process that drains waits while there is nobody to take its part. */
+const NOBODY_MS = 15_000;
 const HAND_OVER_MS = 7000;
 /** In which a process that has just started says that it takes part. */
 const NEWCOMER_MS = 1500;
@@ -166,14 +168,19 @@ export class Partitions implements Disposable {
     };
   }
 
-  /** Gives all that this process keeps to others. Resolves when it keeps nothing. */
+  /** Gives all that this process keeps to others. Resolves when it keeps nothing. Rejects when too few stay who could take it: then it goes on keeping. */
   async leave(): Promise<void> {
-    this.#planner.leave();
-    while (this.#exchange.isNeeded) {
-      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it keeps');
-      await pause(this.#env, LOOK_MS);
-      this.#exchange.soon();
-    }
+    const { clock } = this.#env;
+    let possibleAt = clock.monotonic();
+    const isPossible = (): boolean => {
+      if (this.#takers.length >= this.#takersNeeded) possibleAt = clock.monotonic();
+      return !this.#isClosed && clock.monotonic() - possibleAt < NOBODY_MS;
+    };
+    if (await this.#giveAway(isPossible)) return;
+    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it keeps');
+    this.#planner.stay();
+    const message = `it takes ${this.#takersNeeded} processes that stay to keep what this one has, and there are ${this.#takers.length}`;
+    throw new CoreError('unavailable', message, { retryable: true });
   }
 
   /**
@@ -183,20 +190,34 @@ export class Partitions implements Disposable {
   async handOver(): Promise<void> {
     const { clock } = this.#env;
     const startedAt = clock.monotonic();
-    const needed = Math.max(0, ...this.view.partitions.map(({ replicas }) => majority(replicas)));
-    const keepers = (): Set<string> => new Set(this.view.keepers.map(({ name }) => name));
-    const before = keepers();
-    const isWorthIt = (): boolean => {
-      const [now, waitedMs] = [keepers(), clock.monotonic() - startedAt];
-      const mayTake = (name: string): boolean => now.has(name) || (!before.has(name) && waitedMs < NEWCOMER_MS);
-      return waitedMs < HAND_OVER_MS && [...this.#members.others].filter(mayTake).length >= needed;
+    const before = this.#takers;
+    const isPossible = (): boolean => {
+      const waitedMs = clock.monotonic() - startedAt;
+      const newcomers =
+        waitedMs < NEWCOMER_MS ? [...this.#members.others].filter((name) => !before.includes(name)) : [];
+      return waitedMs < HAND_OVER_MS && new Set([...this.#takers, ...newcomers]).size >= this.#takersNeeded;
     };
-    if (needed === 0 || !isWorthIt()) return;
+    if (this.#takersNeeded > 0 && isPossible()) await this.#giveAway(isPossible);
+  }
+
+  /** Whether all is given. */
+  async #giveAway(isPossible: () => boolean): Promise<boolean> {
     this.#planner.leave();
-    while (this.#exchange.isNeeded && isWorthIt()) {
+    while (this.#exchange.isNeeded) {
+      if (!isPossible()) return false;
       await pause(this.#env, LOOK_MS);
       this.#exchange.soon();
     }
+    return true;
+  }
+
+  /** Others that are there, and take part. */
+  get #takers(): string[] {
+    return this.view.keepers.flatMap(({ name }) => (this.#members.others.has(name) ? [name] : []));
+  }
+
+  get #takersNeeded(): number {
+    return Math.max(0, ...this.view.partitions.map(({ replicas }) => majority(replicas)));
   }
 
   /** Sees to it that the others have all that this process has, as far as that can be done within `timeoutMs`. */

@@ -74,6 +74,11 @@ export class Planner implements Disposable {
     ring.leave(members.self);
   }
 
+  /** Takes part again. */
+  stay(): void {
+    this.#isLeaving = false;
+  }
+
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
