@@ -41,7 +41,7 @@ export async function whatFinds(mistake: StoreMistake, seeds: number = SEEDS): P
 
 const byAll = { nodes: 3, seconds: 60 };
 const bySome = { nodes: 4, seconds: 40, replicas: 3, onDisk: false };
-const lost = ['counter', 'set', 'register', 'session'];
+const lost = ['counter', 'set', 'register', 'session', 'token'];
 
 export const storeMistakes: readonly StoreMistake[] = [
   {
@@ -122,7 +122,7 @@ export const storeMistakes: readonly StoreMistake[] = [
     find: '(this.#next++).toString(16)',
     replace: 'this.#next.toString(16)',
     run: { ...byAll, faults: [] },
-    checks: [...lost, 'token', 'convergence'],
+    checks: [...lost, 'convergence'],
   },
   {
     name: 'what is held for others is dropped before they have it',

@@ -18,7 +18,8 @@ export type RedisClient = IoredisClient | NodeRedisClient;
 
 export interface Script {
   readonly text: string;
-  readonly sha1: string;
+  /** Undefined: it is always sent as text. */
+  readonly sha1: string | undefined;
 }
 
 /** Everything is a script: one step on the server, and both kinds of client send it to the right node of a cluster. */
@@ -28,13 +29,18 @@ export function scriptOf(text: string): Script {
   return { text, sha1: createHash('sha1').update(text).digest('hex') };
 }
 
+/** One that keeps its place among the calls of its connection: a script that the server asks for again is overtaken by those that it knows. */
+export function orderedScriptOf(text: string): Script {
+  return { text, sha1: undefined };
+}
+
 export function runOf(client: RedisClient): Run {
   const sender = senderOf(client);
   const faults = Faults.of(client);
   const send: Send = (...command) => faults.during(() => sender(...command));
   return async (script, keys, args = []) => {
     try {
-      return await send('evalsha', script.sha1, keys, args);
+      if (script.sha1 !== undefined) return await send('evalsha', script.sha1, keys, args);
     } catch (error) {
       if (codeOf(error) !== 'NOSCRIPT') throw translated(error);
     }

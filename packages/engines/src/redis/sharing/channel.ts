@@ -1,12 +1,12 @@
 /** Messages to all who listen, by Redis's own channels. */
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedChannel } from '../../sharing.ts';
-import { type Run, scriptOf } from '../client.ts';
+import { orderedScriptOf, type Run } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { Places } from './places.ts';
 
 /** KEYS any: in a cluster, the node that tells the others. ARGV channel, message. */
-const PUBLISH = scriptOf(`return redis.call('publish', ARGV[1], ARGV[2])`);
+const PUBLISH = orderedScriptOf(`return redis.call('publish', ARGV[1], ARGV[2])`);
 
 export class RedisChannel<T = Json> implements SharedChannel<T> {
   readonly name: string;

@@ -4,7 +4,7 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { EngineError } from '../../engine-error.ts';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../sharing.ts';
 import type { EngineEnv } from '../../world.ts';
-import { type Run, scriptOf } from '../client.ts';
+import { orderedScriptOf, type Run } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { Places } from './places.ts';
 
@@ -19,7 +19,7 @@ local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)`;
 
 /** KEYS data by entry, ends of entries; ARGV channel, room, ttl, entry, data, and '1' when only its end is put off. */
-const JOIN = scriptOf(`${NOW}
+const JOIN = orderedScriptOf(`${NOW}
 for _, over in ipairs(redis.call('zrangebyscore', KEYS[2], '-inf', now)) do
   redis.call('zrem', KEYS[2], over)
   redis.call('hdel', KEYS[1], over)
@@ -33,13 +33,13 @@ for _, key in ipairs(KEYS) do redis.call('pexpire', key, ARGV[3]) end
 return 1`);
 
 /** KEYS as above; ARGV channel, room, entry. */
-const LEAVE = scriptOf(`
+const LEAVE = orderedScriptOf(`
 redis.call('zrem', KEYS[2], ARGV[3])
 if redis.call('hdel', KEYS[1], ARGV[3]) == 1 then redis.pcall('publish', ARGV[1], ARGV[2]) end
 return 1`);
 
 /** KEYS as above. Gives entry, time and data, … */
-const LIST = scriptOf(`${NOW}
+const LIST = orderedScriptOf(`${NOW}
 local found = {}
 for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf')) do
   found[#found + 1] = entry

@@ -6,14 +6,14 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { invalid, shown } from '../../engine-error.ts';
 import type { EndOptions, ListenedStore, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet } from '../../sharing.ts'; // biome-ignore format: one import
-import { type Run, type Script, scriptOf } from '../client.ts';
+import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { Places } from './places.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
 /** KEYS value, index; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
 export const changeOf = (change: string): Script =>
-  scriptOf(`
+  orderedScriptOf(`
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local function kept(ends)
@@ -62,12 +62,12 @@ else
 end`);
 
 /** KEYS value. */
-export const GET: Script = scriptOf(`return redis.call('get', KEYS[1])`);
-const SET_GET = scriptOf(`return redis.call('smembers', KEYS[1])`);
-const SET_HAS = scriptOf(`return redis.call('sismember', KEYS[1], ARGV[1])`);
-const MAP_GET = scriptOf(`return redis.call('hgetall', KEYS[1])`);
+export const GET: Script = orderedScriptOf(`return redis.call('get', KEYS[1])`);
+const SET_GET = orderedScriptOf(`return redis.call('smembers', KEYS[1])`);
+const SET_HAS = orderedScriptOf(`return redis.call('sismember', KEYS[1], ARGV[1])`);
+const MAP_GET = orderedScriptOf(`return redis.call('hgetall', KEYS[1])`);
 /** KEYS index. */
-const KEYS = scriptOf(`
+const KEYS = orderedScriptOf(`
 local time = redis.call('time')
 return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
 
