@@ -92,7 +92,7 @@ async function first() {
     await page.goto(url, { waitUntil: 'commit' });
     await page.waitForFunction(() => document.querySelector('.node-button') !== null);
     const ringMs = since();
-    await page.waitForFunction(() => document.querySelector('[data-role="leads"]') !== null);
+    await page.waitForFunction(() => document.querySelector('.node-button[aria-label*=": leads"]') !== null);
     const leaderMs = since();
     await page.close();
     return `from the command on, the link after ${linkMs} ms, the ring after ${ringMs} ms, a leader after ${leaderMs} ms`;
