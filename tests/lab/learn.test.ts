@@ -59,6 +59,14 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
     },
   );
 
+  test('the longest way to the next one fits on a small phone', async () => {
+    const viewport = { width: 320, height: 640 };
+    const page = await lab.open('learn.html#7', { viewport });
+    await page.locator('.ways a').last().waitFor();
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
+    await page.close();
+  });
+
   test('the code that ran can be read', async () => {
     const page = await lab.open('learn.html#4');
     await page.locator('.answers button').first().click();

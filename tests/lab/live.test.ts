@@ -57,8 +57,15 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     expect(await alert.getByRole('link', { name: other!.name }).getAttribute('href')).toBe(
       `http://127.0.0.1:${other!.httpPort}/`,
     );
+    await page.getByRole('link', { name: 'Leases' }).click();
+    await alert.locator(`a[href="http://127.0.0.1:${other!.httpPort}/#leases"]`).waitFor();
     cluster.spawn(own!);
-    await alert.waitFor({ state: 'detached' });
+    await alert.first().waitFor({ state: 'detached' });
+
+    // As a node answers that is cut off from the others.
+    const status = (await (await fetch(`http://127.0.0.1:${other!.httpPort}/cluster`)).json()) as object;
+    await page.route('**/cluster', (route) => route.fulfill({ json: { ...status, leaderId: null } }));
+    await page.getByText('This node knows of no leader').waitFor();
     await page.close();
   });
 
