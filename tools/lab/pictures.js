@@ -25,7 +25,7 @@ const BYTES_MAX = 150_000;
 const PICTURES = [
   {
     name: 'lab-simulation',
-    address: '#seed=2&nodes=5&do=kill.n5@2500&at=2720',
+    address: '#seed=2&nodes=5&do=kill.n5@2500&at=2650',
     ready: (page) => page.locator('[data-digest]:not([data-digest="…"])').waitFor(),
   },
   {
