@@ -1,6 +1,6 @@
 /** Keys that hold named bytes: what a gateway makes the values of its own protocol of. */
 import { dotsOf, latestFirst, listOf, type Page } from '@quorate/patterns/crdt';
-import { cellsType, cellType, type States } from './kinds.ts';
+import { cellsType, cellType, mergeAll, type States } from './kinds.ts';
 import { Store } from './store.ts';
 import type { StoreHost } from './store-host.ts';
 import type { StoreOptions, WriteOptions } from './store-options.ts';
@@ -61,8 +61,7 @@ export class CellEdit {
   readonly actor: string;
   readonly #atMs: number;
   #state: States['cells'];
-  /** Made of deltas alone: with a whole state among them, to merge it would take a look at every name. */
-  #delta: States['cells'] | undefined;
+  readonly #deltas: States['cells'][] = [];
 
   constructor(state: States['cells'], actor: string, atMs: number) {
     this.#state = state;
@@ -75,8 +74,9 @@ export class CellEdit {
     return new Cells(this.#state);
   }
 
+  /** Made of deltas alone: with a whole state among them, to merge it would take a look at every name. */
   get delta(): States['cells'] {
-    return this.#delta ?? cellsType.empty;
+    return mergeAll(cellsType, this.#deltas);
   }
 
   /** What was there, with the changes so far. */
@@ -106,7 +106,7 @@ export class CellEdit {
 
   #add(delta: States['cells']): void {
     this.#state = cellsType.merge(this.#state, delta);
-    this.#delta = this.#delta === undefined ? delta : cellsType.merge(this.#delta, delta);
+    this.#deltas.push(delta);
   }
 }
 

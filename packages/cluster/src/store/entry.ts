@@ -58,14 +58,16 @@ export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
 export type Packed = string;
 
 const STATE_AT = 1 + MERKLE_HASH_BYTES;
+/** For what is small, and used at once: an array of its own would cost more than all else. */
+const SMALL_BYTES = 1024;
+const writer: ByteWriter = new ByteWriter(SMALL_BYTES);
 
 /** `encoded`: that of the entry, of which its fingerprint was taken. */
 export function pack({ isHeld, fingerprint }: OpenEntry, encoded: Uint8Array): Packed {
-  const bytes = new Uint8Array(STATE_AT + encoded.length);
-  bytes[0] = Number(isHeld);
-  bytes.set(fingerprint!, 1);
-  bytes.set(encoded, STATE_AT);
-  return binaryFromBytes(bytes);
+  writer.boolean(isHeld);
+  writer.raw(fingerprint!);
+  writer.raw(encoded);
+  return binaryFromBytes(writer.lend());
 }
 
 export class PackedEntry<K extends KindName = KindName> implements Entry<K> {
@@ -106,11 +108,9 @@ export class PackedEntry<K extends KindName = KindName> implements Entry<K> {
   }
 }
 
-const writer: ByteWriter = new ByteWriter(1024);
-
 /** Of its name, too: many keys have the same state, and a bucket in which one has what the other lacks would look like one in which it is the other way round. */
 export function fingerprintOf({ namespace, key }: RecordName, encoded: Uint8Array): Uint8Array {
-  const to = encoded.length > 1024 ? new ByteWriter(encoded.length + 1024) : writer;
+  const to = encoded.length > SMALL_BYTES ? new ByteWriter(encoded.length + SMALL_BYTES) : writer;
   to.text(namespace);
   to.text(key);
   to.raw(encoded);

@@ -5,7 +5,7 @@
 import { type Json, latestFirst } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
 import { type Dot, DotContext } from '@quorate/patterns/time';
-import { cellsType, cellType, type States } from './kinds.ts';
+import { cellsType, cellType, mergeAll, type States } from './kinds.ts';
 
 type State = States['cells'];
 
@@ -49,9 +49,8 @@ export function putOff(state: State, actor: string, atMs: number, key: string, e
 
 /** Delta. */
 export function drop(state: State, keys: readonly string[]): State {
-  return keys
-    .flatMap((key) => [VALUE + key, END + key])
-    .reduce((gone, name) => cellsType.merge(gone, cellsType.remove(state, name)), NOTHING);
+  const removals = keys.flatMap((key) => [VALUE + key, END + key]).map((name) => cellsType.remove(state, name));
+  return mergeAll(cellsType, [NOTHING, ...removals]);
 }
 
 /** What a record says of these keys. Only to be merged with what others say of the same. */

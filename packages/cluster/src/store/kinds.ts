@@ -76,7 +76,15 @@ export const kinds: { readonly [K in KindName]: Kind<States[K]> } = {
 };
 
 function cleared<S>(type: OrMapType<S>, state: OrMap<S>): OrMap<S> {
-  return type.keys(state).reduce((gone, name) => type.merge(gone, type.remove(state, name)), type.empty);
+  const removals = type.keys(state).map((name) => type.remove(state, name));
+  return type.merge(type.empty, mergeAll(type, removals));
+}
+
+/** By halves: one after the other, each would cost as much as all before it, whose writes lie scattered. */
+export function mergeAll<S>(type: Crdt<S>, deltas: readonly S[]): S {
+  if (deltas.length <= 1) return deltas[0] ?? type.empty;
+  const half = deltas.length >> 1;
+  return type.merge(mergeAll(type, deltas.slice(0, half)), mergeAll(type, deltas.slice(half)));
 }
 
 /** By their number on the wire. A number is never reused. */
