@@ -22,8 +22,10 @@ export function subjectOf(certificate: X509Certificate): string {
   return commonNameOf(certificate) ?? certificate.subjectAltName ?? 'nobody';
 }
 
+/** As it is, not as `subject` escapes it. Of several the last one, as etcd takes it: that is the most particular. */
 export function commonNameOf(certificate: X509Certificate): string | undefined {
-  return /^CN=(.*)$/m.exec(certificate.subject ?? '')?.[1];
+  const names: string | readonly string[] | undefined = certificate.toLegacyObject().subject?.CN;
+  return typeof names === 'string' ? names : names?.at(-1);
 }
 
 const day = (text: string): string =>

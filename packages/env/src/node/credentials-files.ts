@@ -3,6 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CertificateError, faultOfTime, isFor, issuerOf, subjectOf } from './certificate-faults.ts';
+import { CERTIFICATE } from './trust-anchors.ts';
 
 /** PEM text, or the path of a file that holds it. */
 export type Pem = string | Uint8Array;
@@ -32,7 +33,6 @@ interface Found {
 const FILES = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
 /** A node is a client of the others, too. */
 export const USES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** `anyClient`: a server need not know whom to trust. */
 export async function readMaterial(

@@ -11,6 +11,7 @@ import {
   readMaterial,
 } from './credentials-files.ts';
 import { native } from './native-timers.ts';
+import { asTrustAnchors } from './trust-anchors.ts';
 
 export type TlsVersion = '1.2' | '1.3';
 
@@ -103,7 +104,7 @@ export class Credentials implements Disposable {
     return {
       minVersion: `TLSv${this.options.minVersion ?? '1.2'}`,
       ...(cert && key && { cert: cert.text, key: key.text }),
-      ...(ca && { ca: ca.text }),
+      ...(ca && { ca: asTrustAnchors(ca.text) }),
     };
   }
 

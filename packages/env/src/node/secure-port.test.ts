@@ -56,6 +56,19 @@ test('who shows a certificate of the authority is welcome, and as a node when it
   expect(await call({ ...node, names: ['other'] }, node)).toMatchObject(other);
 });
 
+test('an intermediate authority is trusted without its root, and nobody beside it', async () => {
+  const below = { ...certificate('below'), ca: pathOf('middle.crt') };
+  expect(await call(below, below)).toMatchObject({ objection: undefined, nodeObjection: undefined });
+  expect(await call(below, { ...node, ca: below.ca })).toMatchObject({
+    objection: expect.stringMatching(/not trusted/),
+  });
+});
+
+test('a caller is known by the last common name of his certificate, letter for letter', async () => {
+  const below = { ...certificate('below'), ca: pathOf('middle.crt') };
+  expect((await call(below, below))?.commonName).toBe('Doe, Zoë');
+});
+
 test('who shows none, or speaks plain text, is told from others', async () => {
   const trusting = { ca: pathOf('ca.crt') };
   expect(await call(node, trusting)).toMatchObject({ objection: expect.stringMatching(/none was shown/) });
