@@ -1,3 +1,15 @@
+/** An integer that may be too long for a number of JavaScript, or what looks like one within a string. */
+const LONG_INTEGER = /[:,[]\s*-?\d{16}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gs;
+
+/** Long integers come out as strings, as which 64 bits may be written too: ids of leases and members must not be rounded. */
+function parse(text: string): unknown {
+  if (!LONG_INTEGER.test(text)) return JSON.parse(text);
+  return JSON.parse(
+    text.replace(STRING_OR_NUMBER, (token) => (/^-?[1-9]\d{15,19}$/.test(token) ? `"${token}"` : token)),
+  );
+}
+
 /** Cuts a text that arrives in pieces into the JSON objects that it is a sequence of. */
 export class JsonSplitter {
   readonly #maxLength: number;
@@ -23,7 +35,7 @@ export class JsonSplitter {
     const out: unknown[] = [];
     for (; this.#at < this.#text.length; this.#at++) {
       if (!this.#closes(this.#text[this.#at]!)) continue;
-      out.push(JSON.parse(this.#text.slice(0, this.#at + 1)));
+      out.push(parse(this.#text.slice(0, this.#at + 1)));
       this.#text = this.#text.slice(this.#at + 1);
       this.#at = -1;
     }

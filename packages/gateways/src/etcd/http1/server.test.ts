@@ -351,3 +351,10 @@ test('headers that never end are not waited for, however often a few bytes of th
   port.close();
   server.closeAll();
 });
+
+test('integers of 64 bits keep all their digits, and nothing else changes', () => {
+  const text = '{"ID": 7587869753155676421,"ids":[-9223372036854775807,5],"a\\":1234567890123456":0.1234567890123456}';
+  expect(new JsonSplitter(200).push(text)).toEqual([
+    { ID: '7587869753155676421', ids: ['-9223372036854775807', 5], 'a":1234567890123456': 0.1234567890123456 },
+  ]);
+});
