@@ -3,6 +3,7 @@ import { loadSettings, misspeltVariables, type NodeSettings, type SettingSources
 import { SettingsError } from '../settings-error.ts';
 import { pagesFrom, type RunningNode, startNode } from '../start-node.ts';
 import { withRemedy } from './remedies.ts';
+import { tellSystemd } from './tell-systemd.ts';
 
 const REMOVED = 'removed';
 /** For what is still to be printed. */
@@ -64,6 +65,7 @@ async function serve({ name, start }: Runnable): Promise<number> {
     return 2;
   }
   process.send?.({ kind: 'ready' } satisfies ServeMessage);
+  void tellSystemd(process.env, (text) => process.stderr.write(`quorate: ${text}\n`));
   const end = await Promise.race([stopped.then(() => undefined), node.fatal, node.removed.then(() => REMOVED)]);
   if (end === REMOVED) {
     const why = 'it was removed from the cluster for good; to join again it needs an empty data directory';
