@@ -13,6 +13,8 @@ export interface Faces {
   readonly tls: TlsOptions | undefined;
   /** Where clients are told to connect. */
   readonly clientUrls: readonly string[];
+  /** How often a silent watch that has asked for it hears the revision. Default: ten minutes. */
+  readonly progressIntervalMs?: number | undefined;
   /** Health and metrics, without the pages that show what is stored. */
   readonly http: Place | undefined;
 }

@@ -157,6 +157,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
         host,
         port,
         etcdVersion,
+        ...(faces?.progressIntervalMs !== undefined && { progressIntervalMs: faces.progressIntervalMs }),
         credentials: ownOf(isSecure),
       });
       started.push(etcd);

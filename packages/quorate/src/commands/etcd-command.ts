@@ -7,7 +7,7 @@ import { ETCD_FLAGS } from '../etcd-flags/table.ts';
 import { translate } from '../etcd-flags/translate.ts';
 import { settingTable, variableName } from '../settings.ts';
 import { SettingsError } from '../settings-error.ts';
-import { startWith } from '../start-node.ts';
+import { type StartNodeSettings, startWith } from '../start-node.ts';
 import { version } from '../version.ts';
 import { endSoon, outliveHangUp, runNode } from './serve.ts';
 import { withExamples } from './with-client.ts';
@@ -21,7 +21,7 @@ export function etcdCommand(): Command {
       'quorate etcd --listen-client-urls http://10.0.0.1:2379,http://127.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379',
     ])
       .description("run one node as etcd is run: with etcd's own flags, ETCD_… variables and ports")
-      .argument('[flags...]', `those of etcd 3.4: ${taken().join(' ')}`)
+      .argument('[flags...]', `those of etcd 3.4 to 3.6: ${taken().join(' ')}`)
       .allowUnknownOption()
       // -h would be found in -heartbeat-interval.
       .helpOption('--help', 'display help for command')
@@ -30,7 +30,7 @@ export function etcdCommand(): Command {
       .action(async (words: string[], options: { version?: boolean; etcdVersion?: string }, command: Command) => {
         const etcdVersion = options.etcdVersion ?? process.env[VERSION_VARIABLE];
         if (words.includes('-h')) command.help();
-        if (options.version === true) {
+        if (options.version === true || words.includes('-version')) {
           const { ETCD_VERSION } = await import('@quorate/gateways/etcd');
           process.stdout.write(`etcd Version: ${etcdVersion ?? ETCD_VERSION}\nQuorate: ${version}\n`);
           return;
@@ -39,7 +39,7 @@ export function etcdCommand(): Command {
           const given = new Given(words, process.env);
           for (const note of given.notes) process.stderr.write(`quorate etcd: ${note}\n`);
           const { settings, faces } = translate(given);
-          expectNoEtcd(settings.dataDir);
+          expectNoEtcd(settings);
           const all = { ...ownSettings(process.env), ...settings, etcdVersion };
           outliveHangUp(all);
           return { name: settings.name, start: () => startWith(all, faces) };
@@ -50,11 +50,11 @@ export function etcdCommand(): Command {
 }
 
 /** A node would begin beside them with nothing, and look as if all were lost. */
-function expectNoEtcd(directory: string): void {
+function expectNoEtcd({ dataDir: directory, clusterToken }: StartNodeSettings): void {
   const data = join(directory, 'member/snap/db');
   if (!existsSync(data)) return;
   throw new SettingsError(
-    `${directory} holds the data of an etcd: give a new directory, and fill it first with "quorate snapshot restore ${data} --skip-hash-check"`,
+    `${directory} holds the data of an etcd: give a new directory, and fill it first with "quorate snapshot restore ${data} --skip-hash-check --cluster-token ${clusterToken}", and its --name, --data-dir and --initial-cluster`,
   );
 }
 

@@ -2,6 +2,11 @@ import { hintFor } from '@quorate/patterns/base';
 import { SettingsError } from '../settings-error.ts';
 import { ETCD_FLAGS, ETCD_SWITCHES } from './table.ts';
 
+/** As Go reads them. */
+const ON = /^(1|t|true)$/i;
+const OFF = /^(0|f|false)$/i;
+const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
+
 /** What was given, by flag or by variable, with the name it came under. */
 export class Given {
   readonly #values: ReadonlyMap<string, { readonly value: string; readonly origin: string }>;
@@ -19,7 +24,7 @@ export class Given {
         continue;
       }
       const { kind, why, unless } = ETCD_FLAGS[name]!;
-      if (unless.includes(value)) continue;
+      if (unless.includes(ETCD_SWITCHES.has(name) && OFF.test(value) ? 'false' : value)) continue;
       if (kind === 'refused') throw new SettingsError(`${origin}=${value} cannot be had: ${why}`);
       if (kind === 'left out') notes.push(`${origin} is not looked at: ${why}`);
     }
@@ -34,8 +39,8 @@ export class Given {
 
   isOn(name: string): boolean {
     const value = this.text(name) ?? 'false';
-    if (/^(1|t|true)$/i.test(value)) return true;
-    if (/^(0|f|false)$/i.test(value)) return false;
+    if (ON.test(value)) return true;
+    if (OFF.test(value)) return false;
     throw this.objection(name, 'true or false');
   }
 
@@ -44,6 +49,15 @@ export class Given {
     if (value === undefined) return undefined;
     if (!/^-?\d{1,15}$/.test(value)) throw this.objection(name, 'a whole number');
     return Number(value);
+  }
+
+  /** As Go writes them: `5s`, `1m30s`, `0`. */
+  durationMs(name: string): number | undefined {
+    const value = this.text(name);
+    if (value === undefined) return undefined;
+    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.objection(name, 'a time like 5s or 1m30s');
+    const parts = [...value.matchAll(/([\d.]+)(h|ms|m|s)/g)];
+    return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS_MS[unit!]!, 0);
   }
 
   objection(name: string, expected: string): SettingsError {
@@ -63,7 +77,9 @@ function flags(words: readonly string[]): Entry[] {
     if (name === undefined) throw new SettingsError(`${JSON.stringify(word)} is not a flag: expected --name value`);
     if (ETCD_FLAGS[name] === undefined && !name.startsWith('experimental-'))
       throw new SettingsError(`etcd has no flag --${name}${hintFor(name, Object.keys(ETCD_FLAGS))}`);
-    let value = inline ?? (ETCD_SWITCHES.has(name) ? 'true' : undefined);
+    // Of an experiment it is not known whether it takes a value.
+    const isBare = ETCD_FLAGS[name] === undefined && /^--?[a-z]/.test(words[at + 1] ?? '--end');
+    let value = inline ?? (ETCD_SWITCHES.has(name) || isBare ? 'true' : undefined);
     if (value === undefined) {
       at += 1;
       value = words[at];

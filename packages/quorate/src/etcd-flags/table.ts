@@ -1,4 +1,4 @@
-/** The flags of etcd 3.4, and what becomes of each. What it says here is said to whoever gives them. */
+/** The flags of etcd 3.4 to 3.6, and what becomes of each. What it says here is said to whoever gives them. */
 
 /** `unless`: values with which the flag asks for nothing. */
 interface Fate {
@@ -15,6 +15,16 @@ const refused = (why: string, ...unless: string[]): Fate => ({ kind: 'refused', 
 
 const DISCOVERY = refused('members are named by --initial-cluster', '');
 const PROXY = refused('there is no proxy: clients take the addresses of several members', 'off', '');
+/** Files of settings name them with their defaults; they ask for nothing without the flag that they belong to. */
+const OF_DISCOVERY = leftOut('there is no discovery');
+const OF_PROXY = leftOut('there is no proxy');
+const WARNINGS = leftOut('what is slow shows in the metrics');
+const LOG_FILES = leftOut('the log goes to standard output: rotate it from there', 'false');
+const SOCKETS = leftOut('sockets have the options of Node.js', 'false');
+const TRACING = leftOut('there are no traces', 'false');
+const CHECKS = leftOut('files have checksums, and "etcdctl endpoint hashkv" compares members');
+const COMPACTION = leftOut('compaction goes on in slices by itself');
+const ONE_CERTIFICATE = refused('a member shows one certificate, for servers and clients', '');
 const KEPT = leftOut('files are kept for as long as they are needed');
 const OWN_CERTIFICATES = refused('make certificates with "quorate certs", and name their files', 'false');
 const REVOKED = refused('revoked certificates are not looked up: take an authority of its own for this cluster', '');
@@ -49,10 +59,10 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'initial-cluster-token': taken,
   'advertise-client-urls': taken,
   discovery: DISCOVERY,
-  'discovery-fallback': DISCOVERY,
-  'discovery-proxy': DISCOVERY,
+  'discovery-fallback': OF_DISCOVERY,
+  'discovery-proxy': OF_DISCOVERY,
   'discovery-srv': DISCOVERY,
-  'discovery-srv-name': DISCOVERY,
+  'discovery-srv-name': OF_DISCOVERY,
   'strict-reconfig-check': leftOut('changes that could cost the majority are always refused', 'true'),
   'pre-vote': leftOut('members always ask before they stand for election', 'true'),
   'auto-compaction-retention': taken,
@@ -60,11 +70,11 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'enable-v2': refused('the API of etcd 2 is not served: leave the flag out if nobody uses it', 'false'),
   'experimental-enable-v2v3': refused('the API of etcd 2 is not served', ''),
   proxy: PROXY,
-  'proxy-failure-wait': PROXY,
-  'proxy-refresh-interval': PROXY,
-  'proxy-dial-timeout': PROXY,
-  'proxy-write-timeout': PROXY,
-  'proxy-read-timeout': PROXY,
+  'proxy-failure-wait': OF_PROXY,
+  'proxy-refresh-interval': OF_PROXY,
+  'proxy-dial-timeout': OF_PROXY,
+  'proxy-write-timeout': OF_PROXY,
+  'proxy-read-timeout': OF_PROXY,
   'cert-file': taken,
   'key-file': taken,
   'client-cert-auth': taken,
@@ -97,6 +107,45 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'force-new-cluster': refused('"quorate recover" begins a new cluster with what one member has', 'false'),
   'unsafe-no-fsync': leftOut('every write is on the disk before it is confirmed', 'false'),
   'config-file': refused('give its settings as flags, or as ETCD_… variables', ''),
+  'experimental-watch-progress-notify-interval': taken,
+  // From 3.5 on.
+  'watch-progress-notify-interval': taken,
+  'listen-client-http-urls': taken,
+  'tls-min-version': taken,
+  'tls-max-version': refused('TLS 1.3 is always offered', 'TLS1.3', ''),
+  'client-cert-file': ONE_CERTIFICATE,
+  'client-key-file': ONE_CERTIFICATE,
+  'peer-client-cert-file': ONE_CERTIFICATE,
+  'peer-client-key-file': ONE_CERTIFICATE,
+  'self-signed-cert-validity': leftOut('certificates come from files'),
+  'log-format': taken,
+  'enable-log-rotation': LOG_FILES,
+  'log-rotation-config-json': LOG_FILES,
+  'max-concurrent-streams': leftOut('a connection has at most 10,000'),
+  'socket-reuse-address': SOCKETS,
+  'socket-reuse-port': SOCKETS,
+  'raft-read-timeout': KEEPALIVE,
+  'raft-write-timeout': KEEPALIVE,
+  'v2-deprecation': leftOut('there are no data of etcd 2'),
+  'feature-gates': leftOut('they are experiments of etcd’s', ''),
+  'warning-apply-duration': WARNINGS,
+  'warning-unary-request-duration': WARNINGS,
+  'corrupt-check-time': CHECKS,
+  'compact-hash-check-time': CHECKS,
+  'compaction-batch-limit': COMPACTION,
+  'compaction-sleep-interval': COMPACTION,
+  'snapshot-catchup-entries': KEPT,
+  'bootstrap-defrag-threshold-megabytes': KEPT,
+  'downgrade-check-time': leftOut('members agree on their formats by themselves'),
+  'max-learners': leftOut('several may learn at once'),
+  'memory-mlock': leftOut('memory is not locked', 'false'),
+  'enable-distributed-tracing': TRACING,
+  'distributed-tracing-address': TRACING,
+  'distributed-tracing-service-name': TRACING,
+  'distributed-tracing-instance-id': TRACING,
+  'distributed-tracing-sampling-rate': TRACING,
+  'discovery-token': DISCOVERY,
+  'discovery-endpoints': DISCOVERY,
 };
 
 /** Those that need no value. */
@@ -114,4 +163,9 @@ export const ETCD_SWITCHES: ReadonlySet<string> = new Set([
   'enable-grpc-gateway',
   'force-new-cluster',
   'unsafe-no-fsync',
+  'enable-log-rotation',
+  'socket-reuse-address',
+  'socket-reuse-port',
+  'memory-mlock',
+  'enable-distributed-tracing',
 ]);

@@ -67,16 +67,47 @@ describe('etcd’s flags', () => {
 
   test('that change nothing that matters are named, and left out', () => {
     const { notes } = new Given(
-      '--max-wals 5 --experimental-watch-progress-notify-interval=1s --pre-vote --wal-dir='.split(' '),
+      '--max-wals 5 --experimental-corrupt-check-time=1s --pre-vote --wal-dir='.split(' '),
       {},
     );
-    expect(notes.map((note) => note.split(' ')[0])).toEqual([
-      '--max-wals',
-      '--experimental-watch-progress-notify-interval',
-    ]);
+    expect(notes.map((note) => note.split(' ')[0])).toEqual(['--max-wals', '--experimental-corrupt-check-time']);
+  });
+
+  test('as kubeadm gives them to etcd 3.5 and 3.6', () => {
+    const earlier = '--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s';
+    expect(of(earlier).faces.progressIntervalMs).toBe(5000);
+    const later = '--feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=1m0.5s';
+    expect(of(later).faces.progressIntervalMs).toBe(60_500);
+  });
+
+  test('of 3.5 about TLS, HTTP and the log', () => {
+    const peers = '--listen-peer-urls https://10.0.0.1:2380 --peer-cert-file c --peer-key-file k';
+    const clients = '--listen-client-http-urls https://10.0.0.1:2382 --cert-file c --key-file k';
+    const more = '--tls-min-version TLS1.3 --peer-cert-allowed-cn a,b --log-format json';
+    const { settings, faces } = of(`${peers} ${clients} ${more}`);
+    expect(settings).toMatchObject({ tlsMinVersion: '1.3', tlsNames: ['a', 'b'], logFormat: 'json' });
+    expect(faces).toMatchObject({ etcd: [{ port: 2379 }, { port: 2382 }], tls: { minVersion: '1.3' } });
+    expect(faces.clientUrls).toEqual(['http://127.0.0.1:2379']);
+  });
+
+  test('that only repeat etcd’s defaults keep no node from starting', () => {
+    const { settings } = of('--snapshot-count 0', {
+      ETCD_DISCOVERY_FALLBACK: 'proxy',
+      ETCD_PROXY: 'off',
+      ETCD_PROXY_FAILURE_WAIT: '5000',
+      ETCD_ENABLE_V2: 'False',
+      ETCD_AUTO_TLS: '0',
+    });
+    expect(settings).not.toHaveProperty('snapshotEntries');
+  });
+
+  test('of an experiment without a value do not take the next flag for it', () => {
+    expect(of('--experimental-initial-corrupt-check --name=a --experimental-memory-mlock').settings.name).toBe('a');
   });
 
   test.each([
+    ['--tls-max-version TLS1.2', /cannot be had/],
+    ['--watch-progress-notify-interval 5', /expected a time/],
     ['--nmae a', /no flag --nmae.*name/],
     ['--name', /--name needs a value/],
     ['start', /"start" is not a flag/],

@@ -17,6 +17,8 @@ const PEERS: ListenUrl = { host: '127.0.0.1', port: 2380, isSecure: false };
 const CLIENTS: ListenUrl = { ...PEERS, port: 2379 };
 /** As etcd's own defaults: more cannot be had. */
 const BOUNDS = { 'max-txn-ops': 128, 'max-request-bytes': 1.5 * 1024 * 1024 } as const;
+/** As etcd's. */
+const PROGRESS_MIN_MS = 100;
 const LOG_LEVELS: Readonly<Record<string, StartNodeSettings['logLevel']>> = {
   debug: 'debug',
   info: 'info',
@@ -39,7 +41,7 @@ export function translate(given: Given): Translated {
   const logLevel = given.isOn('debug') ? 'debug' : LOG_LEVELS[given.text('log-level') ?? 'info'];
   if (logLevel === undefined) throw given.objection('log-level', `one of ${Object.keys(LOG_LEVELS).join(', ')}`);
   const numbers = {
-    snapshotEntries: given.number('snapshot-count'),
+    snapshotEntries: given.number('snapshot-count') || undefined,
     heartbeatIntervalMs: given.number('heartbeat-interval'),
     electionTimeoutMs: given.number('election-timeout'),
     quotaBytes: quotaOf(given),
@@ -57,10 +59,28 @@ export function translate(given: Given): Translated {
       ...Object.fromEntries(Object.entries(numbers).filter(([, value]) => value !== undefined)),
       ...historyOf(given),
       logLevel,
-      logFormat: given.text('logger') === 'zap' ? 'json' : 'pretty',
+      logFormat: isLogJson(given) ? 'json' : 'pretty',
     },
     faces: facesOf(given),
   };
+}
+
+function isLogJson(given: Given): boolean {
+  const format = given.text('log-format');
+  return format === undefined ? given.text('logger') === 'zap' : format === 'json';
+}
+
+function minVersionOf(given: Given): '1.2' | '1.3' {
+  const version = given.text('tls-min-version') ?? 'TLS1.2';
+  if (version !== 'TLS1.2' && version !== 'TLS1.3') throw given.objection('tls-min-version', 'TLS1.2 or TLS1.3');
+  return version === 'TLS1.2' ? '1.2' : '1.3';
+}
+
+/** Kubernetes sets it: its watches of what seldom changes would otherwise fall behind the compactions. 0 is the default. */
+function progressIntervalMsOf(given: Given): number | undefined {
+  const name = 'watch-progress-notify-interval';
+  const intervalMs = given.durationMs(name) ?? given.durationMs(`experimental-${name}`);
+  return intervalMs ? Math.max(intervalMs, PROGRESS_MIN_MS) : undefined;
 }
 
 /** 0 is the default, less is no bound. */
@@ -100,9 +120,11 @@ function peerTlsOf(given: Given, { host, isSecure }: ListenUrl): Partial<StartNo
   };
   if (tls.tlsCert === undefined || tls.tlsKey === undefined)
     throw new SettingsError('--listen-peer-urls says https: give --peer-cert-file and --peer-key-file as well');
-  const names = ['peer-cert-allowed-cn', 'peer-cert-allowed-hostname'].flatMap((name) => given.text(name) ?? []);
+  const names = ['peer-cert-allowed-cn', 'peer-cert-allowed-hostname'].flatMap(
+    (name) => given.text(name)?.split(',') ?? [],
+  );
   const anyClient = tls.tlsCa === undefined && !given.isOn('peer-client-cert-auth');
-  return { ...tls, tlsNames: names, tlsAnyClient: anyClient };
+  return { ...tls, tlsNames: names, tlsAnyClient: anyClient, tlsMinVersion: minVersionOf(given) };
 }
 
 /** etcd keeps all of it unless it is told otherwise, and takes a bare number for hours. */
@@ -115,13 +137,15 @@ function historyOf(given: Given): Partial<StartNodeSettings> {
 }
 
 function facesOf(given: Given): Faces {
-  const clients = urlsOf(given, 'listen-client-urls') ?? [CLIENTS];
-  const advertised = urlsOf(given, 'advertise-client-urls') ?? clients;
+  const forGrpc = urlsOf(given, 'listen-client-urls') ?? [CLIENTS];
+  const clients = [...forGrpc, ...(urlsOf(given, 'listen-client-http-urls') ?? [])];
+  const advertised = urlsOf(given, 'advertise-client-urls') ?? forGrpc;
   const metrics = urlsOf(given, 'listen-metrics-urls')?.[0];
   return {
     etcd: clients.map(({ host, port, isSecure }) => ({ host, port, isSecure })),
     tls: [...clients, metrics].some((place) => place?.isSecure === true) ? clientTlsOf(given) : undefined,
     clientUrls: advertised.map(textOf),
+    progressIntervalMs: progressIntervalMsOf(given),
     http: metrics,
   };
 }
@@ -132,5 +156,5 @@ function clientTlsOf(given: Given): TlsOptions {
     throw new SettingsError('a URL for clients or metrics says https: give --cert-file and --key-file as well');
   if (ca === undefined && given.isOn('client-cert-auth'))
     throw new SettingsError('--client-cert-auth needs --trusted-ca-file, with the authority of those certificates');
-  return { cert, key, ca, anyClient: ca === undefined };
+  return { cert, key, ca, anyClient: ca === undefined, ...(minVersionOf(given) === '1.3' && { minVersion: '1.3' }) };
 }
