@@ -100,6 +100,11 @@ export interface CoreMeasurements {
 export interface CoreUsers {
   /** Requests need a name. */
   readonly enabled: boolean;
+  /**
+   * This node has been started again and has not yet come, in its log, to the users that it knew before: names count, whatever `enabled` says. What is kept
+   * outside of the core must not be given to anybody meanwhile.
+   */
+  readonly isBehind?: boolean;
   /** Counts the changes of users and roles, from 1. */
   readonly authRevision: number;
   /** Looks at a password. `from` tells the places apart whose wrong ones slow them down. Rejects with `users-off` while names do not count. */

@@ -42,6 +42,7 @@ import { MemberRegistration } from './member-registration.ts';
 import { MembersFile } from './members-file.ts';
 import { RemovalWatch } from './removal-watch.ts';
 import { logRoles } from './role-log.ts';
+import { UsersFile } from './users-file.ts';
 import { patiently, sayWhoIsMissing } from './waiting.ts';
 
 /** The consistent core's group; others follow. */
@@ -87,6 +88,13 @@ export async function startCoreNode(env: Env, config: CoreNodeConfig): Promise<C
   }
 }
 
+/** What a node knows before it can read on in its log. */
+interface BesideTheLog {
+  readonly membersFile: MembersFile;
+  readonly remembered: readonly MemberRecord[];
+  readonly areUsersBehind: () => boolean;
+}
+
 class RunningNode implements CoreNode {
   readonly fatal: Promise<Error>;
   readonly removed: Promise<void>;
@@ -127,6 +135,7 @@ class RunningNode implements CoreNode {
     this.#started.push(() => membersFile.close());
     const remembered = await membersFile.read();
     const machine = new ServedMachine(this.#env.tasks);
+    const areUsersBehind = await this.#followUsers(directory, machine);
     try {
       this.#transport = await this.#listen(machine);
     } catch (error) {
@@ -135,7 +144,7 @@ class RunningNode implements CoreNode {
       throw error;
     }
     const { host, group } = await this.#startRaft(directory, machine);
-    this.#service = this.#serve(group, machine, membersFile, remembered);
+    this.#service = this.#serve(group, machine, { membersFile, remembered, areUsersBehind });
     this.#started.push(async () => {
       this.#service.stop();
       await host.stop();
@@ -156,6 +165,15 @@ class RunningNode implements CoreNode {
     const directory = await openDataDirectory(this.#env, this.#config.dataDirectory, { clusterId, nodeId });
     this.#started.push(async () => directory[Symbol.asyncDispose]());
     return directory;
+  }
+
+  /** Resolves with what tells whether the machine has not yet come to the users that this node has known before. */
+  async #followUsers({ path }: DataDirectory, served: ServedMachine): Promise<() => boolean> {
+    const file = new UsersFile(this.#env, path, this.#identity.clusterId);
+    this.#started.push(() => file.close());
+    await file.read();
+    served.onApplied(() => file.follow(served.machine.users));
+    return () => file.isAheadOf(served.machine.users);
   }
 
   async #listen({ machine }: ServedMachine): Promise<NodeTransport> {
@@ -207,7 +225,8 @@ class RunningNode implements CoreNode {
   /** What a node without a log may have forgotten; undefined when it is new to a cluster that expects it so. */
   async #lossOf(directory: DataDirectory, snapshots: SnapshotStore): Promise<string | undefined> {
     const { initial, nodeId } = this.#identity;
-    if (!(await hasLostItsLog(this.#env.disk, directory))) return initial.voters.length > 0 ? NEW_DISK : undefined;
+    const isVoter = initial.voters.length > 0 || this.#identity.isGivenVoter === true;
+    if (!(await hasLostItsLog(this.#env.disk, directory))) return isVoter ? NEW_DISK : undefined;
     const gone = `${directory.logPath} is gone, and with it what this node had acknowledged`;
     const { voters } = snapshots.latest(CORE_GROUP)?.configuration ?? initial;
     if (voters.every((id) => id === nodeId) && voters.length > 0) {
@@ -221,8 +240,7 @@ class RunningNode implements CoreNode {
   #serve(
     group: RaftGroup,
     machine: ServedMachine,
-    membersFile: MembersFile,
-    remembered: readonly MemberRecord[],
+    { membersFile, remembered, areUsersBehind }: BesideTheLog,
   ): CoreService {
     const { clusterId, nodeId, known } = this.#identity;
     const { quotaBytes, history, version, pagesUrl, raft, passwords } = this.#config;
@@ -237,6 +255,7 @@ class RunningNode implements CoreNode {
       version: version ?? VERSION,
       measured: () => ({ logWrites: this.#logWrites, members: this.#transport.traffic }),
       passwords,
+      areUsersBehind,
       onMembers: (members) => membersFile.save(members),
       ...(pagesUrl === undefined ? {} : { pagesUrl }),
       ...(quotaBytes === undefined ? {} : { quotaBytes }),

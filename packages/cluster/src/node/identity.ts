@@ -23,6 +23,8 @@ export interface NodeIdentity {
   readonly initial: Configuration;
   /** It was added as a learner through etcd's interface, and is new there. */
   readonly isGivenLearner?: boolean;
+  /** It takes the place of a voter, of which nobody knows whether it has voted. */
+  readonly isGivenVoter?: boolean;
 }
 
 const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
@@ -96,6 +98,7 @@ async function askForPlace(
   await using client = await connect({ env, endpoints, timeoutMs: JOIN_TIMEOUT_MS, name: own.name, ...joinUser });
   const member = placeOf(own, await client.cluster.members());
   let id: number | undefined;
+  let isGivenVoter = false;
   if (member !== undefined) {
     const report = await leaderReport(client);
     if (report === undefined) {
@@ -103,11 +106,12 @@ async function askForPlace(
       throw new CoreError('no-leader', message, { retryable: true });
     }
     id = await placeFor(client, report, member);
+    isGivenVoter = id !== undefined && isVoter(report.configuration, NodeId.of(id));
   }
   id ??= (await client.cluster.addMember(own, { learner: true, signal })).id;
   const known = (await client.cluster.members()).map(({ isLearner: _, ...record }) => record);
   const isGivenLearner = member?.id === id && member.name === learnerNameAt(own.peerAddress);
-  return { clusterId: client.clusterId, nodeId: NodeId.of(id), known, initial: NOBODY, isGivenLearner };
+  return { clusterId: client.clusterId, nodeId: NodeId.of(id), known, initial: NOBODY, isGivenLearner, isGivenVoter };
 }
 
 /** By name; one that was added through etcd's interface has none before it has started, and is where it was said to be. */
@@ -121,6 +125,8 @@ function placeOf<M extends MemberRecord>({ name, peerAddress }: MemberRecord, me
  * A member that has taken part before and now comes with an empty disk has forgotten its votes: it must not come back under its old id. Whether a voter
  * has is not known when the present leader has heard nothing of it; so it is replaced. A learner that nobody has heard of is new: it cannot have
  * voted. And one that has a record but no place (its addition was cut short) is to be added again.
+ * Where there are users, only root replaces members. A place that he has made through etcd's interface, and at which nobody has said his name yet, is then taken as
+ * it is, like a founder's with a new disk.
  */
 async function placeFor(client: Client, report: LeaderReport, { id, name }: MemberRecord): Promise<number | undefined> {
   const { configuration, progress } = report;
@@ -130,6 +136,12 @@ async function placeFor(client: Client, report: LeaderReport, { id, name }: Memb
     throw new CoreError('member-exists', message);
   }
   if (!isVoter(configuration, NodeId.of(id))) return id;
-  await client.cluster.removeMember(id);
-  return undefined;
+  try {
+    await client.cluster.removeMember(id);
+    return undefined;
+  } catch (error) {
+    const isForRoot = error instanceof CoreError && ['user-empty', 'permission-denied'].includes(error.code);
+    if (isForRoot && name === '') return id;
+    throw error;
+  }
 }

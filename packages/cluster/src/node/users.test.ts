@@ -3,7 +3,7 @@ import type { Client } from '../client/index.ts';
 import type { Core } from '../core/core.ts';
 import { leaseIdOf } from '../protocol/lease-id.ts';
 import type { UserChange } from '../protocol/users.ts';
-import { type App, SimCluster } from './cluster.fixture.ts';
+import { type App, addressOf, SimCluster } from './cluster.fixture.ts';
 import { openPasswords } from './passwords.fixture.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -140,6 +140,28 @@ describe('a cluster with users', () => {
     expect(await code(other.put('b1', 'x'))).toBe('ok');
   });
 
+  scenario('has members that know after a restart, without a majority, that names count', async (app, cluster) => {
+    const users = () => cluster.running.get('a')?.core.users;
+    const start = (name: string): void => cluster.start(name, { initialCluster: cluster.founders });
+    const restart = async (): Promise<void> => {
+      await app.sleep(1000);
+      for (const name of cluster.names) cluster.world.node(name).kill();
+      cluster.running.clear();
+      start('a');
+      await app.until(() => users() !== undefined);
+    };
+    await restart();
+    expect(users()).toMatchObject({ enabled: false, isBehind: true });
+    const put = { kind: 'put', key: bytes('a1'), value: bytes('x') } as const;
+    const written = cluster.world.node('a').call(() => code(users()!.as('ann').write(put)));
+    for (const name of ['b', 'c']) start(name);
+    expect(await written).toBe('ok');
+    expect(users()).toMatchObject({ enabled: true, isBehind: false });
+    await (await app.connect(ROOT)).cluster.changeUsers({ action: 'disable' });
+    await restart();
+    expect(users()).toMatchObject({ enabled: false, isBehind: false });
+  });
+
   scenario('takes a token at every member, until its user has another password', async (app, cluster) => {
     const cores = cluster.names.map((node): Core => cluster.running.get(node)!.core);
     const on = <T>(node: number, work: (core: Core) => Promise<T>): Promise<T> =>
@@ -178,5 +200,24 @@ test('a name that nobody has is refused after as much work as a wrong password',
     };
     for (const name of ['ann', 'nobody', 'without a password'])
       expect(await refusal(name)).toEqual(['wrong-password', 1]);
+  });
+});
+
+test('a node without a name takes the place that root has made for it, and votes once it has caught up', async () => {
+  const said: string[] = [];
+  const cluster = new SimCluster({
+    config: { passwords: openPasswords },
+    onLog: ({ node, message }) => void (node === 'd' && said.push(message)),
+  });
+  await cluster.untilLeader();
+  await cluster.run(async (app) => {
+    const root = await app.connect(ROOT);
+    for (const change of CHANGES) await root.cluster.changeUsers(change);
+    const place = { name: '', peerAddress: addressOf('d'), clientUrls: [] };
+    const { id } = await root.cluster.addMember(place, { learner: false });
+    cluster.start('d', { join: cluster.names.map(addressOf) });
+    await app.until(() => said.some((message) => message.startsWith('this node has caught up')));
+    await app.sleep(2000);
+    expect(await root.cluster.members()).toContainEqual(expect.objectContaining({ id, name: 'd', isLearner: false }));
   });
 });

@@ -8,7 +8,8 @@ const CALLERS_MAX = 1000;
 
 /**
  * The same methods for every caller, each on the core as that caller may use it. While names do not count, all calls go to those for nobody in particular,
- * which ask no more of a request than whether that is still so.
+ * which ask no more of a request than whether that is still so. But a member that is catching up may hear that they count before it answers: so who has shown a
+ * certificate is known by it all along.
  */
 export class MethodsByCaller {
   readonly #make: (core: Core) => Methods;
@@ -28,7 +29,11 @@ export class MethodsByCaller {
   }
 
   #checked(path: string, method: Method): Method {
-    const of = (context: CallContext): Method => (this.#users!.enabled ? this.#methodsFor(context).get(path)! : method);
+    const users = this.#users!;
+    const of = (context: CallContext): Method =>
+      users.enabled || users.isBehind === true || context.caller?.certificate !== undefined
+        ? this.#methodsFor(context).get(path)!
+        : method;
     if (method.kind === 'unary') {
       return {
         ...method,

@@ -12,7 +12,7 @@ let gateway: EtcdGateway;
 let grpc: client.GrpcClient;
 
 /** Names count, and no token is good. */
-function guarded(): Core {
+function guarded(state: Partial<CoreUsers> = { enabled: true }): Core {
   const { core } = new FakeCore();
   const refuse = async (): Promise<never> => {
     throw invalid;
@@ -21,7 +21,7 @@ function guarded(): Core {
     throw invalid;
   };
   const users = {
-    enabled: true,
+    ...state,
     objectionToReading: () => invalid,
     objectionToAdministration: () => invalid,
     callerOf() {
@@ -40,6 +40,16 @@ beforeEach(async () => {
 afterEach(async () => {
   grpc.close();
   await gateway.close();
+});
+
+test('a member that has not yet come to its users again looks at who calls all the same', async () => {
+  const core = guarded({ enabled: false, isBehind: true });
+  const behind = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
+  const caller = await client.GrpcClient.connect(behind.address);
+  const range = caller.unary(client.RANGE, { ...client.RANGE.request.create(), key }, withToken);
+  await expect(range).rejects.toMatchObject({ message: 'etcdserver: invalid auth token' });
+  caller.close();
+  await behind.close();
 });
 
 describe('a caller whose token is not good', () => {

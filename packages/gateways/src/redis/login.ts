@@ -8,6 +8,9 @@ import { Refusal } from './reply.ts';
 /** Before each key and channel, where the cluster's permissions are asked. */
 const PREFIX = 'redis/';
 
+/** Clients of Redis know the first word, and try again. */
+const BEHIND = 'LOADING this node has been started again, and needs a majority of the members to know its users';
+
 /** Who a client is, once he has said so, and what he may do. */
 export class Login {
   readonly #users: CoreUsers | undefined;
@@ -46,12 +49,14 @@ export class Login {
 
   /** Why he is not served at all now. */
   get objection(): Refusal | undefined {
+    if (this.#users?.isBehind === true) return new Refusal(BEHIND);
     if (this.#users?.enabled !== true || this.#own !== undefined) return undefined;
     return new Refusal('NOAUTH Authentication required.');
   }
 
   /** Why he may not run a command now. */
   objectionTo(command: string, args: readonly Uint8Array[]): Refusal | undefined {
+    if (this.#users?.isBehind === true) return this.objection;
     if (this.#users?.enabled !== true) return undefined;
     const demands = demandsOf(command, args);
     if (demands !== undefined) return this.objection ?? this.objectionToDemands(demands);
@@ -60,6 +65,7 @@ export class Login {
   }
 
   objectionToDemands(demands: readonly Demand[]): Refusal | undefined {
+    if (this.#users?.isBehind === true) return this.objection;
     if (this.#users?.enabled !== true) return undefined;
     for (const { access, name, isPrefix } of demands) {
       const key = bytesFromBinary(PREFIX + name);
@@ -81,6 +87,7 @@ export class Login {
 
   async enter(name: string, password: string): Promise<void> {
     const users = this.#users;
+    if (users?.isBehind === true) throw new Refusal(BEHIND);
     if (users?.enabled !== true)
       throw new Refusal(
         'ERR AUTH called without any password configured for the default user: the cluster has no users',

@@ -92,6 +92,8 @@ export interface CoreServiceParts {
   readonly electionTimeoutMs?: number;
   /** Without it there can be no users. */
   readonly passwords?: Passwords | undefined;
+  /** See `CoreUsers.isBehind`. Absent: never. */
+  readonly areUsersBehind?: () => boolean;
   /** Hears who the members are whenever that changes. */
   readonly onMembers?: (members: readonly MemberRecord[]) => void;
 }
@@ -203,6 +205,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       core: this,
       commonVersion: this.commonVersion,
       passwords: parts.passwords,
+      isBehind: parts.areUsersBehind,
     });
     this.#subscribe();
     if (parts.passwords !== undefined)

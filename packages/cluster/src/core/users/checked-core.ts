@@ -45,6 +45,9 @@ export class CheckedCore implements Core {
       get authRevision() {
         return users.authRevision;
       },
+      get isBehind() {
+        return users.isBehind === true;
+      },
       authenticate: (name, password, from) => users.authenticate(name, password, from),
       tokenFor: (caller) => users.tokenFor(caller),
       callerOf: (token) => users.callerOf(token),
@@ -71,7 +74,13 @@ export class CheckedCore implements Core {
     request: Extract<WriteRequest, { kind: K }>,
     options?: CallOptions,
   ): Promise<WriteResponseOf[K]> {
-    return this.#core.writeAs(request, this.access, options) as Promise<WriteResponseOf[K]>;
+    if (this.#parts.users.isBehind !== true) return this.#write(request, options);
+    // It would go into the log without its caller, or with a password of before.
+    return this.#core.barrier('look at the users', options).then(() => this.#write(request, options));
+  }
+
+  #write<Response>(request: WriteRequest, options: CallOptions | undefined): Promise<Response> {
+    return this.#core.writeAs(request, this.access, options) as Promise<Response>;
   }
 
   range(request: RangeRequest, options?: CallOptions & { serializable?: boolean }): Promise<RangeResponse> {
@@ -171,7 +180,8 @@ export class CheckedCore implements Core {
 
   /** What has been taken away a moment ago may not be known here yet; where a command is applied, that is certain without. */
   async #catchUp(options: CallOptions | undefined): Promise<void> {
-    if (this.#parts.users.authRevision > 1) await this.#core.barrier('look at the permissions', options);
+    const { authRevision, isBehind } = this.#parts.users;
+    if (authRevision > 1 || isBehind === true) await this.#core.barrier('look at the permissions', options);
   }
 }
 

@@ -33,6 +33,7 @@ interface UsersServiceParts {
   readonly commonVersion: { has(version: number): boolean; raise(version: number, better?: number): Promise<void> };
   /** Absent on a node that was started without: then there can be no users. */
   readonly passwords: Passwords | undefined;
+  readonly isBehind?: (() => boolean) | undefined;
 }
 
 const CATCH_UP_MS = 1000;
@@ -66,6 +67,10 @@ export class UsersService implements UncheckedUsers {
 
   get authRevision(): number {
     return this.#parts.machine.users.authRevision;
+  }
+
+  get isBehind(): boolean {
+    return this.#parts.isBehind?.() === true;
   }
 
   get #passwords(): Passwords {
