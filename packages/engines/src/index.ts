@@ -17,7 +17,7 @@ export type { SagaStatus } from './lists/sagas.ts';
 export type { Election } from './lock/election.ts';
 export type { Held } from './lock/held.ts';
 export type { JointHeld, JointLock } from './lock/joint-lock.ts';
-export type { Lock, LockOptions, LockTakeOptions, TakeOptions } from './lock/lock.ts';
+export type { Lock, LockOptions, LockTakeOptions, TakeOptions, TokenOption } from './lock/lock.ts';
 export type { Access, ReadWriteLock, ReadWriteLockOptions } from './lock/read-write-lock.ts';
 export type { OnceOptions } from './once/once.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './operations/operation.ts';

@@ -53,6 +53,23 @@ export const holderCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: "the holder's token enters again, in its process and in another, and leaving releases nothing",
+    run: (subject) =>
+      withClients(subject, 2, async (first, second) => {
+        const [own, other] = [first!.shared.lock('again'), second!.shared.lock('again')];
+        const former = await own.run(async ({ token, signal }) => {
+          await own.run((inner) => write(first!, inner, 'again'), { token });
+          await other.run((inner) => write(second!, inner, 'again'), { token });
+          expectThat(!signal.aborted, 'the outer hold must go on');
+          expectThat((await other.tryTake()) === undefined, 'the lock must still be held');
+          await expectCode(() => other.take({ token: token + 1n }), 'lease-lost', 'a token that nobody has');
+          return token;
+        });
+        await expectCode(() => other.take({ token: former }), 'lease-lost', 'a token that was given back');
+        await other.run(() => expectCode(() => own.take({ token: former }), 'lease-lost', 'a former token'));
+      }),
+  },
+  {
     name: 'what a paused holder writes is refused once another has the name',
     run: (subject) =>
       overtaken(subject, 'paused', async (first, former, second, present) => {

@@ -5,6 +5,8 @@ interface Parts<Tx> {
   readonly name: string;
   readonly token: bigint;
   readonly engine: Engine<Tx>;
+  /** It was entered by the token of another hold. */
+  readonly isGuest?: boolean;
   end(): Promise<void>;
   leave(): void;
 }
@@ -62,6 +64,16 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   /** Like `release`, but no error of the engine hides the one of the caller. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => {});
+  }
+
+  /** It was entered by the token of another hold. @internal */
+  get isGuest(): boolean {
+    return this.#parts.isGuest === true;
+  }
+
+  /** Lost or released, which is more than having been asked to stop. @internal */
+  get isOver(): boolean {
+    return this.#ending !== undefined;
   }
 
   /** Asks the holder to stop, while it still has the lock. @internal */

@@ -179,6 +179,49 @@ describe('a lock', () => {
   });
 });
 
+describe('a lock that is entered by a token', () => {
+  test('is named to code that nests without one', () =>
+    simulated(async (shared) => {
+      const lock = shared.lock('x');
+      await expect(lock.run(() => lock.take())).rejects.toThrow('{ token: held.token }');
+    }));
+
+  test('ends with the outer hold: at once in its process, within a second in another', () =>
+    simulated(async (shared, env) => {
+      const outer = await shared.lock('x').take();
+      const { token } = outer;
+      const near = (await shared.lock('x').tryTake({ token }))!;
+      const other = new Coordinator(shared.engine, env).lock('x');
+      const [gone, far] = [await other.take({ token }), await other.take({ token })];
+      await gone.release();
+      await pause(env, 60_000);
+      expect([outer, near, far].map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
+      const released = outer.release();
+      expect(near.signal.reason).toMatchObject({ code: 'lease-lost' });
+      await expect(shared.lock('x').take({ token })).rejects.toThrow('leave token out to wait for the lock');
+      await released;
+      await pause(env, 1001);
+      expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
+    }));
+
+  test('ends in another process when the engine stays silent', () =>
+    simulated(async (shared, env) => {
+      const { token } = await shared.lock('x').take();
+      const link = new PortLink();
+      const far = await new Coordinator(link.before(shared.engine), env).lock('x', { ttlMs: 300 }).take({ token });
+      link.set('hold');
+      await pause(env, 700);
+      expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
+    }));
+
+  test('refuses the token of another name, and what is no token', () =>
+    simulated(async (shared) => {
+      const { token } = await shared.lock('xy').take();
+      await expect(shared.lock('x').take({ token })).rejects.toMatchObject({ code: 'lease-lost' });
+      await expect(shared.lock('xy').take({ token: `${token}` as never })).rejects.toThrow('BigInt(text)');
+    }));
+});
+
 describe('an election', () => {
   test('goes on while the engine is away, and ends with errors that will not pass', () =>
     simulated(async (_shared, env) => {

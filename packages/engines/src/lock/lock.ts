@@ -2,16 +2,16 @@ import { type AbortListener, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { type EngineError, invalid } from '../engine-error.ts';
 import { Operation } from '../operations/operation.ts';
-import type { Engine } from '../ports.ts';
-import type { EngineEnv } from '../world.ts';
 import { Held } from './held.ts';
 import type { Lines } from './line.ts';
 import { type LockTakeOptions, patiently, type TakeOptions } from './patience.ts';
+import type { Place } from './place.ts';
+import { reenter } from './reentry.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 import { Tenure } from './tenure.ts';
 
-const TAKE_OPTIONS: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
-const TRY_OPTIONS: Names<TakeOptions> = { signal: true };
+const TAKE_OPTIONS: Names<LockTakeOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
+const TRY_OPTIONS: Names<TakeOptions & TokenOption> = { signal: true, token: true };
 
 export interface LockOptions {
   /**
@@ -23,15 +23,16 @@ export interface LockOptions {
   readonly timeoutMs?: number;
 }
 
-export type { LockTakeOptions, TakeOptions } from './patience.ts';
-
-export interface Place<Tx> {
-  readonly engine: Engine<Tx>;
-  readonly env: EngineEnv;
-  readonly lines: Lines;
-  /** Everything that is held. */
-  readonly holdings: Set<Held<Tx>>;
+export interface TokenOption {
+  /**
+   * The `token` of who has the lock now, in this process or in another: enters without waiting, and leaving does not release it. The inner hold ends with the
+   * outer one. Rejects with `lease-lost` when it is not the present holder's.
+   */
+  readonly token?: bigint | undefined;
 }
+
+export type { LockTakeOptions, TakeOptions } from './patience.ts';
+export type { Place } from './place.ts';
 
 const TAKE = new Operation('lock.take');
 const HOLD = new Operation('lock.hold');
@@ -54,23 +55,31 @@ export class Lock<Tx = never> {
   }
 
   /** Waits until it is this caller's turn. */
-  async take(options: LockTakeOptions = {}): Promise<Held<Tx>> {
+  async take(options: LockTakeOptions & TokenOption = {}): Promise<Held<Tx>> {
     checkKnown('lock.take', options, TAKE_OPTIONS);
     const { env, holdings } = this.#place;
-    const isOurs = (): boolean => [...holdings].some(({ name }) => name === this.name);
-    return (await patiently(env, options, this.name, isOurs, (signal) => this.#take(true, signal)))!;
+    const isOurs = (): boolean => [...holdings].some(({ name, isGuest }) => name === this.name && !isGuest);
+    const { token } = options;
+    const take = (signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> =>
+      token === undefined ? this.#take(true, signal) : this.#reenter(token, signal);
+    return (await patiently(env, options, this.name, isOurs, take))!;
   }
 
   /** Undefined when somebody has the lock, or waits for it in this process. */
-  async tryTake(options: TakeOptions = {}): Promise<Held<Tx> | undefined> {
+  async tryTake(options: TakeOptions & TokenOption = {}): Promise<Held<Tx> | undefined> {
     checkKnown('lock.tryTake', options, TRY_OPTIONS);
+    if (options.token !== undefined) return this.#reenter(options.token, options.signal);
     return this.#place.lines.isEmpty(this.name) ? this.#take(false, options.signal) : undefined;
   }
 
   /** Runs `fn` while it has the lock, and gives what that gives. `fn` should stop when `held.signal` aborts, and write under `held.guard` or `held.token`. */
-  async run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options: LockTakeOptions = {}): Promise<T> {
+  async run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options: LockTakeOptions & TokenOption = {}): Promise<T> {
     checkFunction('fn', fn);
     return runAndRelease(this.#place.lines, await this.take(options), fn);
+  }
+
+  #reenter(token: bigint, signal: AbortSignal | undefined): Promise<Held<Tx>> {
+    return reenter(this.#place, { name: this.name, token, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs }, signal);
   }
 
   #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
@@ -136,5 +145,7 @@ export class Lock<Tx = never> {
 /** Code that runs within a lock and takes it again would wait for itself, for ever. */
 export function refuseWithin(lines: Lines, name: string): void {
   if (heldAround(lines, (each) => each === name).length === 0) return;
-  throw invalid(`this code runs within the lock ${name} already: hand its held on instead of taking it again`);
+  throw invalid(
+    `this code runs within the lock ${name} already: hand its held on, or enter again with lock.run(fn, { token: held.token })`,
+  );
 }

@@ -1,0 +1,12 @@
+import type { Engine } from '../ports.ts';
+import type { EngineEnv } from '../world.ts';
+import type { Held } from './held.ts';
+import type { Lines } from './line.ts';
+
+export interface Place<Tx> {
+  readonly engine: Engine<Tx>;
+  readonly env: EngineEnv;
+  readonly lines: Lines;
+  /** Everything that is held. */
+  readonly holdings: Set<Held<Tx>>;
+}

@@ -1,0 +1,82 @@
+/** Entering a lock by the token of its holder. Such a hold owns nothing: it neither renews the lease nor gives it back, and it ends when the holder's does. */
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { EngineError, invalid, leaseLost, shown } from '../engine-error.ts';
+import type { Fence } from '../ports.ts';
+import { limited, orAborted, rest } from '../world.ts';
+import { Held } from './held.ts';
+import type { Place } from './place.ts';
+
+export interface Reentry extends Fence {
+  readonly ttlMs: number;
+  readonly timeoutMs: number;
+}
+
+/** How often the engine is asked whether a holder in another process still has the lock, unless a third of the lease is less. */
+const LOOK_MS = 1000;
+const ADVICE = ', or never was: pass the token of who holds it now, or leave token out to wait for the lock';
+
+/** Rejects with `lease-lost` unless the token is that of the present holder. */
+export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: AbortSignal): Promise<Held<Tx>> {
+  const { name, token } = asked;
+  if (typeof token !== 'bigint')
+    throw invalid(`token must be a bigint, as held.token is, not ${shown(token)}: BigInt(text) makes one of text`);
+  signal?.throwIfAborted();
+  const outer = [...place.holdings].find((held) => held.name === name && held.token === token && !held.isGuest);
+  if (outer === undefined) return underOther(place, asked, signal);
+  if (outer.isOver) throw leaseLost(asked, ADVICE);
+  return underOwn(place, outer);
+}
+
+/** The holder is in this process: the engine need not be asked. */
+function underOwn<Tx>({ engine }: Place<Tx>, { name, token, signal }: Held<Tx>): Held<Tx> {
+  const stop = { handleEvent: () => inner.interrupt(signal.reason) };
+  const leave = (): void => offAbort(signal, stop);
+  const inner: Held<Tx> = new Held({ name, token, engine, isGuest: true, end: async () => {}, leave });
+  if (signal.aborted) stop.handleEvent();
+  else onAbort(signal, stop);
+  return inner;
+}
+
+async function underOther<Tx>(place: Place<Tx>, asked: Reentry, signal: AbortSignal | undefined): Promise<Held<Tx>> {
+  const { engine, lines, holdings } = place;
+  lines.closing.throwIfAborted();
+  const isPresent = await orAborted(isHolder(place, asked), signal);
+  lines.closing.throwIfAborted();
+  if (!isPresent) throw leaseLost(asked, ADVICE);
+  const left = new AbortController();
+  const leave = (): void => {
+    holdings.delete(inner);
+    left.abort();
+  };
+  const { name, token } = asked;
+  const inner: Held<Tx> = new Held({ name, token, engine, isGuest: true, end: async () => {}, leave });
+  holdings.add(inner);
+  void follow(place, asked, inner, left.signal);
+  return inner;
+}
+
+/** Ends `inner` when its holder has gone, or when the engine has not said otherwise for as long as a lease lasts. */
+async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: Held<Tx>, left: AbortSignal): Promise<void> {
+  const { env } = place;
+  const { ttlMs } = asked;
+  for (let seenAt = env.clock.monotonic(); ; ) {
+    await rest(env, Math.min(LOOK_MS, ttlMs / 3), left);
+    if (left.aborted) return;
+    const askedAt = env.clock.monotonic();
+    const timeoutMs = Math.min(asked.timeoutMs, ttlMs);
+    const isPresent = await isHolder(place, { ...asked, timeoutMs }).catch(() => undefined);
+    if (isPresent === true) seenAt = askedAt;
+    else if (isPresent === false) return inner.lose(leaseLost(asked));
+    else if (env.clock.monotonic() - seenAt >= ttlMs)
+      return inner.lose(leaseLost(asked, ', as far as is known: the engine does not answer'));
+  }
+}
+
+/** By looking, not by renewing: that would keep the lease of a holder that has died, or cut one short. */
+async function isHolder<Tx>({ engine, env }: Place<Tx>, { name, token, timeoutMs }: Reentry): Promise<boolean> {
+  const { leases } = engine;
+  if (leases.held === undefined)
+    throw new EngineError('unsupported', `${engine.name} cannot say who has ${name}: enter it in its holder's process`);
+  const all = await limited(env, timeoutMs, `looking who has ${name}`, () => leases.held!(name));
+  return all.some((each) => each.name === name && each.token === token);
+}
