@@ -28,6 +28,7 @@ import { type RegisterOptions, Registration } from './registry/registration.ts';
 import { Settings, type SettingsOptions } from './registry/settings.ts';
 import { type SagaOptions, Sagas } from './saga/sagas.ts';
 import type { Step } from './saga/steps.ts';
+import { holdingsIn } from './termination.ts';
 import { type EngineEnv, pause } from './world.ts';
 
 export interface CloseOptions {
@@ -44,7 +45,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #lines = new Lines();
   readonly #limitLines = new Lines();
-  readonly #holdings = new Set<Held<Tx>>();
+  readonly #holdings: Set<Held<Tx>>;
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
@@ -52,6 +53,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.engine = engine;
     this.#env = env;
     this.#own = own;
+    // What is in memory ends with the process, and keeps nobody waiting.
+    this.#holdings = engine.name === 'memory' ? new Set() : holdingsIn(env, () => this.#stop());
   }
 
   get #place(): Place<Tx> {
@@ -197,19 +200,23 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * For the end of the process, as on SIGTERM: who waits is sent away, who holds something is asked to stop by its signal, and what is still held after `timeoutMs`
+   * For the end of the process, as in a handler of SIGTERM: who waits is sent away, who holds something is asked to stop by its signal, and what is still held after `timeoutMs`
    * is given back, for which a silent engine gets 5 seconds more. The application's client stays open.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
     const { timeoutMs = 10_000 } = options;
-    const reason = new EngineError('closed', 'everything that is shared is being closed');
-    for (const lines of [this.#lines, this.#limitLines]) lines.close(reason);
-    for (const held of this.#holdings) held.interrupt(reason);
+    this.#stop();
     const until = Instant.add(this.#env.clock.monotonic(), checkAbove('timeoutMs', timeoutMs, 0));
     while (this.#holdings.size > 0 && this.#env.clock.monotonic() < until) await pause(this.#env, 20);
     await Promise.allSettled([...this.#holdings].map((held) => held.release()));
     this.#own?.[Symbol.dispose]();
+  }
+
+  #stop(): void {
+    const reason = new EngineError('closed', 'everything that is shared is being closed');
+    for (const lines of [this.#lines, this.#limitLines]) lines.close(reason);
+    for (const held of this.#holdings) held.interrupt(reason);
   }
 
   /** What lasts until `close` cannot begin after it. */

@@ -1,10 +1,14 @@
 import { createNodeEnv } from '@quorate/env/node';
+import { bindToProcess } from './termination.ts';
 import type { EngineEnv } from './world.ts';
 
 let env: EngineEnv | undefined;
 
 /** Time and chance of this process: what every engine uses unless it is given another. */
 export function ownEnv(): EngineEnv {
-  env ??= createNodeEnv();
+  if (env === undefined) {
+    env = createNodeEnv();
+    bindToProcess(env);
+  }
   return env;
 }

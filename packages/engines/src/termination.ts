@@ -1,0 +1,91 @@
+/** SIGTERM in a program that has no handler for it: holders get a moment to stop and give back, and then it ends by the signal. See docs/decisions/0013. */
+import type { EngineEnv } from './world.ts';
+
+/** Well within what supervisors wait before they kill: 10 seconds and more. */
+const GRACE_MS = 2000;
+/** What a shell reports of a process that SIGTERM has ended. */
+const TERMINATED = 143;
+
+/** Sends waiters away, and asks holders to stop. Gives nothing back. */
+type Stop = () => void;
+
+const ofProcess = new WeakSet<EngineEnv>();
+/** One for each coordinator that holds something. */
+const holding = new Set<Stop>();
+let state: 'unasked' | 'listening' | 'left to the program' | 'ending' | 'ended' = 'unasked';
+
+/** What is held in `env` ends with this process: it is no simulation. */
+export function bindToProcess(env: EngineEnv): void {
+  if (typeof globalThis.process?.kill === 'function') ofProcess.add(env);
+}
+
+/** A set for what a coordinator holds. */
+export function holdingsIn<T>(env: EngineEnv, stop: Stop): Set<T> {
+  return ofProcess.has(env) ? new Holdings(stop) : new Set();
+}
+
+class Holdings<T> extends Set<T> {
+  readonly #stop: Stop;
+
+  constructor(stop: Stop) {
+    super();
+    this.#stop = stop;
+  }
+
+  override add(held: T): this {
+    super.add(held);
+    holding.add(this.#stop);
+    if (state === 'unasked') listen();
+    else if (state === 'ending') this.#stop();
+    return this;
+  }
+
+  override delete(held: T): boolean {
+    const wasThere = super.delete(held);
+    if (this.size === 0) holding.delete(this.#stop);
+    // Within this call: the code after the last hold must not go on as if its work had been done.
+    if (state === 'ending' && holding.size === 0) end();
+    return wasThere;
+  }
+}
+
+/** It stays when nothing is held: Node.js drops a signal that has come and whose listener is removed before its turn. */
+function listen(): void {
+  state = process.listenerCount('SIGTERM') > 0 ? 'left to the program' : 'listening';
+  if (state !== 'listening') return;
+  process.on('SIGTERM', terminate);
+  process.on('newListener', stepAside);
+}
+
+/** For good, and out of the list: some handlers end the process only when they find themselves alone there. */
+function stepAside(event: string | symbol): void {
+  if (event !== 'SIGTERM') return;
+  state = 'left to the program';
+  process.off('newListener', stepAside);
+  // Once the other is in the list: when that becomes empty, Node.js stops hearing the signal.
+  process.nextTick(() => process.off('SIGTERM', terminate));
+}
+
+function terminate(): void {
+  if (state !== 'listening') return;
+  state = 'ending';
+  // A second signal ends the process at once.
+  process.off('newListener', stepAside).off('SIGTERM', terminate);
+  if (holding.size === 0) return end();
+  // Work that is stopped rejects, in a program that never had to expect it. That must not end the process before the others have given back.
+  process.on('uncaughtException', ignore);
+  // What is held then is left to expire: its work may still run.
+  setTimeout(end, GRACE_MS);
+  for (const stop of [...holding]) stop();
+}
+
+function ignore(): void {}
+
+function end(): void {
+  if (state === 'ended') return;
+  state = 'ended';
+  process.off('uncaughtException', ignore);
+  process.kill(process.pid, 'SIGTERM');
+  // The first process of a container is not ended by a signal that it does not handle.
+  if (process.pid === 1) process.exit(TERMINATED);
+}

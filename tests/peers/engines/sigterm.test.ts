@@ -1,0 +1,94 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { postgres } from '@quorate/engines/postgres';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+
+const programs = postgresPrograms();
+if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
+
+/** No lease ends by itself while the tests run. `work` rejects when it is told to stop. */
+const BEGINNING = `
+  import pg from 'pg';
+  import { setTimeout as sleep } from 'node:timers/promises';
+  import { postgres } from '@quorate/engines/postgres';
+
+  const pool = new pg.Pool();
+  const shared = postgres(pool);
+  const lock = (name = '') => shared.lock(process.env.LOCK + name, { ttlMs: 600_000, timeoutMs: 60_000 });
+  const ready = () => console.log('ready');
+  const work = ({ signal }) => (ready(), sleep(600_000, undefined, { signal }));`;
+
+describe.skipIf(programs === undefined)('SIGTERM', () => {
+  let server: PostgresServer;
+  let pool: pg.Pool;
+  let count = 0;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!);
+    pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+    await postgres(pool).prepare();
+  });
+  afterAll(async () => {
+    await pool?.end();
+    await server?.stop();
+  });
+
+  /** Sends the signal each time the program is ready. Gives how it ended, what else it said, and how many of its locks are left. */
+  async function terminated(program: string): Promise<{ end: unknown; said: string; held: number }> {
+    const LOCK = `${++count}:`;
+    const env = { ...process.env, PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres', LOCK };
+    const cwd = fileURLToPath(new URL('../..', import.meta.url));
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', BEGINNING + program], { cwd, env });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    let said = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk) => {
+        said += chunk;
+        if (said.includes('ready\n')) child.kill('SIGTERM');
+        said = said.replace('ready\n', '');
+      });
+    const [code, signal] = await once(child, 'close');
+    return { end: signal ?? code, said: said.trim(), held: (await postgres(pool).locks(LOCK)).length };
+  }
+
+  test('without a handler: work is stopped, its locks are given back, and the signal ends the process', async () => {
+    // The two seconds never pass here, however slow the machine is.
+    const program = `
+      const { setTimeout } = globalThis;
+      globalThis.setTimeout = (call, ms, ...rest) => setTimeout(call, ms === 2000 ? 600_000 : ms, ...rest);
+      const slow = await lock('slow').take();
+      slow.signal.onabort = () => sleep(100).then(() => slow.release());
+      await lock().run(work);`;
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+  });
+
+  test('work that goes on keeps its lock until that expires, and the process ends all the same', async () => {
+    const program = 'await lock().run(() => work({}));';
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
+  });
+
+  test('ends a process that holds nothing any more', async () => {
+    const program = 'await lock().run(() => {}); await work({});';
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+  });
+
+  test('is not waited for by a process that has nothing left to do', async () => {
+    const program = 'await lock().run(() => {}); await pool.end();';
+    expect(await terminated(program)).toEqual({ end: 0, said: '', held: 0 });
+  });
+
+  const take = 'const held = await lock().take();';
+  const handle = `process.once('SIGTERM', async () => {
+    await sleep(50);
+    console.log(held.signal.aborted, process.listenerCount('SIGTERM'));
+    ready();
+  });`;
+  test.each([
+    ['before', handle + take],
+    ['after', take + handle],
+  ])('is left to a handler that was added %s the lock was taken, and so is a second one', async (_when, program) => {
+    expect(await terminated(`${program} await work({});`)).toEqual({ end: 'SIGTERM', said: 'false 0', held: 1 });
+  });
+});
