@@ -14,6 +14,7 @@ import {
 } from '@quorate/patterns/leases';
 import { SortedArrayMap, type Version, VersionedStore } from '@quorate/patterns/transactions';
 import { type Trial, trial } from '../trial.ts';
+import { leaseSemaphore } from './lease-semaphore.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
@@ -270,6 +271,7 @@ const deadlineHeap = timers(() => {
 export const leases = {
   'lease table': trial(leaseTable),
   'lock table': lockTable,
+  'lease semaphore': leaseSemaphore,
   'state watch': stateWatch,
   'timing wheel': timingWheel,
   'deadline heap': deadlineHeap,

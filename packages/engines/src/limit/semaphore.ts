@@ -1,10 +1,10 @@
-import { type AbortListener, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { type LockTakeOptions, patiently, type TakeOptions } from '../lock/patience.ts';
 import { heldAround, runAndRelease } from '../lock/scopes.ts';
+import { Permits } from './permits.ts';
 
 export interface SemaphoreOptions extends LockOptions {
   /** How many may hold it at a time, from 1 to 100. All instances must say the same. */
@@ -12,6 +12,7 @@ export interface SemaphoreOptions extends LockOptions {
 }
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
+const TRY: Names<TakeOptions> = { signal: true };
 
 /** Each permit is a lease, and who waits asks for all of them. */
 const SIZE_MAX = 100;
@@ -26,6 +27,7 @@ export class Semaphore<Tx = never> {
   readonly name: string;
   readonly size: number;
   readonly #locks: readonly Lock<Tx>[];
+  readonly #permits: Permits<Tx>;
   readonly #place: Place<Tx>;
 
   constructor(place: Place<Tx>, name: string, options: SemaphoreOptions) {
@@ -35,17 +37,13 @@ export class Semaphore<Tx = never> {
     this.size = size;
     this.#place = place;
     this.#locks = Array.from({ length: size }, (_, i) => new Lock(place, `semaphore/${i}/${name}`, options));
+    this.#permits = new Permits(this.#locks);
   }
 
   /** Undefined when all permits are taken. */
   async tryTake(options: TakeOptions = {}): Promise<Held<Tx> | undefined> {
-    // Everybody begins elsewhere: else all would meet at the first permit.
-    const start = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
-    for (let i = 0; i < this.size; i++) {
-      const held = await this.#locks[(start + i) % this.size]!.tryTake(options);
-      if (held !== undefined) return held;
-    }
-    return undefined;
+    checkKnown('semaphore.tryTake', options, TRY);
+    return this.#take(false, options.signal);
   }
 
   /** Waits for a permit. */
@@ -53,9 +51,8 @@ export class Semaphore<Tx = never> {
     checkKnown('semaphore.take', options, TAKE);
     const { env, holdings } = this.#place;
     const isOurs = (): boolean => [...holdings].some(({ name }) => this.names.includes(name));
-    return patiently(env, options, `a permit of ${this.name}`, isOurs, async (signal) => {
-      return (await this.tryTake({ signal })) ?? this.#takeAny(signal);
-    });
+    this.#refuseWithinAll();
+    return (await patiently(env, options, `a permit of ${this.name}`, isOurs, (signal) => this.#take(true, signal)))!;
   }
 
   /** Runs `fn` while it has a permit, and gives what that gives. */
@@ -74,34 +71,15 @@ export class Semaphore<Tx = never> {
     await Promise.all(this.#locks.map(async (lock) => (await lock.take({ signal }))[Symbol.asyncDispose]()));
   }
 
-  /** Stands in line for each that this code does not have itself, and takes the first that comes. */
-  async #takeAny(signal: AbortSignal | undefined): Promise<Held<Tx>> {
-    signal?.throwIfAborted();
-    const ours = heldAround(this.#place.lines, (name) => this.names.includes(name)).map(({ name }) => name);
-    const others = this.#locks.filter(({ name }) => !ours.includes(name));
-    if (others.length === 0) {
-      const what = this.size === 1 ? `the only permit of ${this.name}` : `all ${this.size} permits of ${this.name}`;
-      throw invalid(`this code runs within ${what} already: hand its held on instead of taking another`);
-    }
-    const enough = new AbortController();
-    const abort: AbortListener = { handleEvent: () => enough.abort(signal?.reason) };
-    onAbort(signal, abort);
-    let first: Held<Tx> | undefined;
-    const takes = others.map(async (lock) => {
-      const held = await lock.take({ signal: enough.signal });
-      // Two may become free at once.
-      if (first !== undefined) return held[Symbol.asyncDispose]();
-      first = held;
-      enough.abort();
-    });
-    try {
-      await Promise.any(takes);
-      return first!;
-    } catch (error) {
-      // All have failed, and most often for one reason.
-      throw (error as AggregateError).errors[0];
-    } finally {
-      offAbort(signal, abort);
-    }
+  #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
+    const first = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
+    return this.#permits.take({ first, waits, signal });
+  }
+
+  /** It would wait for itself, for ever. */
+  #refuseWithinAll(): void {
+    if (heldAround(this.#place.lines, (name) => this.names.includes(name)).length < this.size) return;
+    const what = this.size === 1 ? `the only permit of ${this.name}` : `all ${this.size} permits of ${this.name}`;
+    throw invalid(`this code runs within ${what} already: hand its held on instead of taking another`);
   }
 }

@@ -10,9 +10,9 @@ interface Scope {
 }
 
 /** Undefined where there is no such module, as in a browser: there nobody is warned. An import would keep everything from being loaded. */
-const scopes: AsyncLocalStorage<Scope> | undefined = (() => {
+const scopes: AsyncLocalStorage<Scope | undefined> | undefined = (() => {
   const module = globalThis.process?.getBuiltinModule?.('node:async_hooks');
-  return module && new module.AsyncLocalStorage<Scope>();
+  return module && new module.AsyncLocalStorage<Scope | undefined>();
 })();
 
 /** Runs `fn` within `held`, and gives what that gives. */
@@ -37,6 +37,11 @@ export async function runAndRelease<Tx, T>(
   } finally {
     await held[Symbol.asyncDispose]();
   }
+}
+
+/** Runs `fn` as code that is within nothing. */
+export function outsideAll<T>(fn: () => T): T {
+  return scopes?.getStore() === undefined ? fn() : scopes.run(undefined, fn);
 }
 
 /** Whether this code runs within `held`, whether or not that is lost by now. */

@@ -1,4 +1,10 @@
 export { DeadlineHeap, type Due } from './deadline-heap.ts';
+export {
+  LeaseSemaphore,
+  type LeaseSemaphoreEffect,
+  type LeaseSemaphoreInput,
+  type LeaseSemaphoreOptions,
+} from './lease-semaphore.ts';
 export { LeaseTable, type LeaseTableEffect, type LeaseTableInput, type LeaseTableOptions } from './lease-table.ts';
 export {
   type FrozenLock,

@@ -1,0 +1,86 @@
+/** Drives a `LeaseSemaphore` over locks, one for each permit. */
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
+import type { Held } from '../lock/held.ts';
+import type { Lock } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
+
+interface Caller<Tx> {
+  resolve(held: Held<Tx> | undefined): void;
+  reject(error: unknown): void;
+}
+
+export interface Wish {
+  readonly first: number;
+  readonly waits: boolean;
+  readonly signal: AbortSignal | undefined;
+}
+
+export class Permits<Tx> {
+  readonly #locks: readonly Lock<Tx>[];
+  readonly #kernel: LeaseSemaphore<Caller<Tx>>;
+  /** Of the questions that are under way. */
+  readonly #withdrawals = new Map<number, AbortController>();
+
+  constructor(locks: readonly Lock<Tx>[]) {
+    this.#locks = locks;
+    this.#kernel = new LeaseSemaphore({ size: locks.length });
+  }
+
+  /** Undefined when all are taken and it does not wait. */
+  async take({ first, waits, signal }: Wish): Promise<Held<Tx> | undefined> {
+    signal?.throwIfAborted();
+    const abort = { handleEvent: (): void => {} };
+    try {
+      return await new Promise((resolve, reject) => {
+        const caller = { resolve, reject };
+        abort.handleEvent = () => {
+          this.#step({ kind: 'leave', caller });
+          reject(signal?.reason);
+        };
+        onAbort(signal, abort);
+        this.#step({ kind: 'want', caller, first, waits });
+      });
+    } finally {
+      offAbort(signal, abort);
+    }
+  }
+
+  /** `held`, `error`: what came with an answer. */
+  #step(input: LeaseSemaphoreInput<Caller<Tx>>, held?: Held<Tx>, error?: unknown): void {
+    const out: LeaseSemaphoreEffect<Caller<Tx>>[] = [];
+    this.#kernel.step(input, out);
+    for (const effect of out) this.#carryOut(effect, held, error);
+  }
+
+  #carryOut(effect: LeaseSemaphoreEffect<Caller<Tx>>, held: Held<Tx> | undefined, error: unknown): void {
+    switch (effect.kind) {
+      case 'ask':
+        return this.#ask(effect.id, this.#locks[effect.permit]!, effect.waits ? 'take' : 'tryTake');
+      case 'withdraw':
+        return this.#withdrawals.get(effect.id)?.abort();
+      case 'admit':
+        return effect.caller.resolve(held);
+      case 'release':
+        return void held?.[Symbol.asyncDispose]();
+      case 'turn-away':
+        return effect.caller.resolve(undefined);
+      case 'fail':
+        return effect.caller.reject(error);
+    }
+  }
+
+  #ask(id: number, lock: Lock<Tx>, how: 'take' | 'tryTake'): void {
+    const withdrawal = new AbortController();
+    this.#withdrawals.set(id, withdrawal);
+    const answered = (kind: 'granted' | 'refused' | 'failed', held?: Held<Tx>, error?: unknown): void => {
+      this.#withdrawals.delete(id);
+      this.#step({ kind, id }, held, error);
+    };
+    // The line asks for all who wait, also when the code that set it going runs within that permit.
+    outsideAll<Promise<Held<Tx> | undefined>>(() => lock[how]({ signal: withdrawal.signal })).then(
+      (held) => answered(held === undefined ? 'refused' : 'granted', held),
+      (error: unknown) => answered('failed', undefined, error),
+    );
+  }
+}

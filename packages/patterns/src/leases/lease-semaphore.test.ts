@@ -1,0 +1,74 @@
+import { describe, expect, test } from 'vitest';
+import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from './index.ts';
+
+type Step = (input: LeaseSemaphoreInput<string>) => string[];
+
+/** Of two permits. Effects are given as their values, in words. */
+function open(): Step {
+  const semaphore = new LeaseSemaphore<string>({ size: 2 });
+  return (input) => {
+    const out: LeaseSemaphoreEffect<string>[] = [];
+    semaphore.step(input, out);
+    return out.map((effect) => Object.values(effect).join(' '));
+  };
+}
+
+const want = (caller: string, waits = true, first = 1) => ({ kind: 'want', caller, first, waits }) as const;
+
+/** Ann and Ben wait; questions 3 and 4 are for permits 0 and 1. */
+function withLine(): Step {
+  const step = open();
+  step(want('ann'));
+  step({ kind: 'refused', id: 1 });
+  expect(step({ kind: 'refused', id: 2 })).toEqual(['ask 3 0 true', 'ask 4 1 true']);
+  expect(step(want('ben'))).toEqual([]);
+  return step;
+}
+
+describe('a semaphore of leases', () => {
+  test('tries each permit once, from the first on, and turns away who does not wait', () => {
+    const step = open();
+    expect(step(want('ann', false))).toEqual(['ask 1 1 false']);
+    expect(step(want('ann', false))).toEqual([]);
+    expect(step({ kind: 'refused', id: 1 })).toEqual(['ask 2 0 false']);
+    expect(step({ kind: 'refused', id: 2 })).toEqual(['turn-away ann']);
+  });
+
+  test('tells who tries of a grant or a failure, once', () => {
+    const step = open();
+    step(want('ann'));
+    step(want('ben'));
+    expect(step({ kind: 'granted', id: 1 })).toEqual(['admit 1 ann']);
+    expect(step({ kind: 'granted', id: 1 })).toEqual([]);
+    expect(step({ kind: 'failed', id: 2 })).toEqual(['fail ben']);
+  });
+
+  test('serves its line in order, lets nobody past it, and asks again while somebody is left', () => {
+    const step = withLine();
+    expect(step(want('cem', false))).toEqual(['turn-away cem']);
+    expect(step({ kind: 'granted', id: 4 })).toEqual(['admit 4 ann', 'ask 5 1 true']);
+    expect(step({ kind: 'granted', id: 3 })).toEqual(['admit 3 ben', 'withdraw 5']);
+    expect(step({ kind: 'granted', id: 5 })).toEqual(['release 5']);
+  });
+
+  test('withdraws what it asked for those who leave', () => {
+    const step = withLine();
+    expect(step({ kind: 'leave', caller: 'ann' })).toEqual([]);
+    expect(step({ kind: 'leave', caller: 'ben' })).toEqual(['withdraw 3', 'withdraw 4']);
+    expect(step({ kind: 'failed', id: 3 })).toEqual([]);
+    step(want('cem'));
+    expect(step({ kind: 'leave', caller: 'cem' })).toEqual(['withdraw 5']);
+  });
+
+  test('fails the first when all permits have failed, and begins anew for the next', () => {
+    const step = withLine();
+    expect(step({ kind: 'failed', id: 3 })).toEqual([]);
+    expect(step({ kind: 'failed', id: 4 })).toEqual(['fail ann', 'ask 5 0 true', 'ask 6 1 true']);
+  });
+
+  test('refuses numbers that do not fit, by their names', () => {
+    for (const size of [0, 1.5]) expect(() => new LeaseSemaphore({ size })).toThrow('size must be a positive integer');
+    for (const first of [-1, 0.5, 2])
+      expect(() => open()(want('ann', true, first))).toThrow('first must be from 0 to 1');
+  });
+});
