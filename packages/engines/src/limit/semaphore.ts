@@ -49,10 +49,11 @@ export class Semaphore<Tx = never> {
   /** Waits for a permit. */
   async take(options: LockTakeOptions = {}): Promise<Held<Tx>> {
     checkKnown('semaphore.take', options, TAKE);
-    const { env, holdings } = this.#place;
+    const { holdings } = this.#place;
     const isOurs = (): boolean => [...holdings].some(({ name }) => this.names.includes(name));
     this.#refuseWithinAll();
-    return (await patiently(env, options, `a permit of ${this.name}`, isOurs, (signal) => this.#take(true, signal)))!;
+    const wanted = { name: `a permit of ${this.name}`, locks: this.names, isOurs };
+    return (await patiently(this.#place, options, wanted, (signal) => this.#take(true, signal)))!;
   }
 
   /** Runs `fn` while it has a permit, and gives what that gives. */

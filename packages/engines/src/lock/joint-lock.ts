@@ -65,13 +65,14 @@ export class JointLock<Tx = never> {
   /** Waits until it has all of them. */
   async take(options: LockTakeOptions = {}): Promise<JointHeld<Tx>> {
     checkKnown('lockAll.take', options, TAKE);
-    const { env, holdings, lines } = this.#place;
+    const { holdings, lines } = this.#place;
     // Before the first is waited for: its holder may be waiting for the one that this code has.
     for (const name of this.names) refuseWithin(lines, name);
     // Those that are taken for this are none that it waits for.
     const others = options.waitMaxMs === undefined ? [] : [...holdings].filter(({ name }) => this.names.includes(name));
     const isOurs = (): boolean => others.some((held) => holdings.has(held));
-    return patiently(env, options, this.names.join(', '), isOurs, (signal) => this.#take(signal));
+    const wanted = { name: this.names.join(', '), locks: this.names, isOurs };
+    return patiently(this.#place, options, wanted, (signal) => this.#take(signal));
   }
 
   async #take(signal: AbortSignal | undefined): Promise<JointHeld<Tx>> {

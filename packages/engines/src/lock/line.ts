@@ -18,6 +18,8 @@ const WANTED_MAX = 10_000;
 export class Lines {
   readonly #lines = new Map<string, Waiter[]>();
   readonly #turns = new Map<string, number>();
+  /** Names of which the first in line knows that others have them. */
+  readonly #refused = new Set<string>();
   readonly #closing = new AbortController();
   /** When this process gave back what others want, too. */
   readonly #wanted = new LruMap<number>(WANTED_MAX);
@@ -34,6 +36,21 @@ export class Lines {
 
   isEmpty(name: string): boolean {
     return !this.#lines.has(name);
+  }
+
+  /** Whether anybody stands behind the first. */
+  hasWaiters(name: string): boolean {
+    return (this.#lines.get(name)?.length ?? 0) > 0;
+  }
+
+  /** Who is first in line says whether it waits for another process, rather than for the engine. */
+  setRefused(name: string, isRefused: boolean): void {
+    if (isRefused) this.#refused.add(name);
+    else this.#refused.delete(name);
+  }
+
+  isRefused(name: string): boolean {
+    return this.#refused.has(name);
   }
 
   /** Who is first in the line of `name` says when it expects to have what it waits for, so that those behind can say it, too. */
@@ -107,6 +124,7 @@ export class Lines {
   #next(name: string): void {
     const next = this.#lines.get(name)?.shift();
     this.#turns.delete(name);
+    this.#refused.delete(name);
     if (next === undefined) this.#lines.delete(name);
     else next.proceed();
   }

@@ -101,6 +101,21 @@ describe('a lock', () => {
     }),
   );
 
+  test.each<[string, (shared: Coordinator) => { take(options: { waitMaxMs: number }): Promise<unknown> }]>([
+    ['a lock', (shared) => shared.lock('x')],
+    ['several', (shared) => shared.lockAll(['x', 'y'])],
+    ['a semaphore', (shared) => shared.semaphore('x', { size: 2 })],
+    ['a read-write lock', (shared) => shared.readWriteLock('x').write],
+  ])('is not said to be held when the engine is only slow: %s', (_what, wanted) =>
+    simulated(async (shared, env) => {
+      const link = new PortLink();
+      link.set('hold');
+      await expect(wanted(new Coordinator(link.before(shared.engine), env)).take({ waitMaxMs: 100 })).rejects.toThrow(
+        'was not taken within 100 ms, and may be free: the engine has not answered in time',
+      );
+    }),
+  );
+
   test('is not taken by who gives up in the same moment, first in line or not', () =>
     simulated(async (shared) => {
       for (const isFree of [true, false]) {

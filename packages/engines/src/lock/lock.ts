@@ -57,12 +57,12 @@ export class Lock<Tx = never> {
   /** Waits until it is this caller's turn. */
   async take(options: LockTakeOptions & TokenOption = {}): Promise<Held<Tx>> {
     checkKnown('lock.take', options, TAKE_OPTIONS);
-    const { env, holdings } = this.#place;
+    const { holdings } = this.#place;
     const isOurs = (): boolean => [...holdings].some(({ name, isGuest }) => name === this.name && !isGuest);
     const { token } = options;
     const take = (signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> =>
       token === undefined ? this.#take(true, signal) : this.#reenter(token, signal);
-    return (await patiently(env, options, this.name, isOurs, take))!;
+    return (await patiently(this.#place, options, { name: this.name, locks: [this.name], isOurs }, take))!;
   }
 
   /** Undefined when somebody has the lock, or waits for it in this process. */
@@ -105,6 +105,7 @@ export class Lock<Tx = never> {
       return await new Promise<Held<Tx> | undefined>((resolve, reject) => {
         const tenure = new Tenure(engine.leases, env, options, {
           won: (token) => {
+            lines.setRefused(this.name, false);
             const ended = HOLD.isObserved ? HOLD.begin({ engine: engine.name, name: this.name, token }) : undefined;
             const out = (): void => {
               holdings.delete(held!);
@@ -122,6 +123,7 @@ export class Lock<Tx = never> {
             held?.lose(reason);
           },
           refused: () => resolve(undefined),
+          waiting: () => lines.setRefused(this.name, true),
           failed: reject,
         });
         abort = {

@@ -2,7 +2,7 @@
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
-import type { EngineEnv } from '../world.ts';
+import type { Place } from './place.ts';
 
 export interface TakeOptions {
   /** Gives up waiting; nothing is left behind. */
@@ -10,16 +10,24 @@ export interface TakeOptions {
 }
 
 export interface LockTakeOptions extends TakeOptions {
-  /** Rejects with `timed-out` rather than wait for longer; the error says whether this process itself has the lock. Default: for as long as it takes. */
+  /** Rejects with `timed-out` rather than wait for longer; the error says whether this process itself has the lock, another, or the engine has not answered. Default: for as long as it takes. */
   readonly waitMaxMs?: number | undefined;
 }
 
-/** `work` gets a signal that aborts with that of the caller, and when the time is up. `isOurs`: whether this process has `name` itself. */
-export async function patiently<T>(
-  env: EngineEnv,
+export interface Wanted {
+  /** As the caller knows it. */
+  readonly name: string;
+  /** The names of the locks that it is made of. */
+  readonly locks: readonly string[];
+  /** Whether this process has it itself. */
+  isOurs(): boolean;
+}
+
+/** `work` gets a signal that aborts with that of the caller, and when the time is up. */
+export async function patiently<Tx, T>(
+  place: Place<Tx>,
   { signal, waitMaxMs }: LockTakeOptions,
-  name: string,
-  isOurs: () => boolean,
+  wanted: Wanted,
   work: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
   if (waitMaxMs === undefined) return work(signal);
@@ -29,10 +37,10 @@ export async function patiently<T>(
   const abort = { handleEvent: () => either.abort(signal?.reason) };
   onAbort(signal, abort);
   const giveUp = (): void => {
-    const who = isOurs() ? 'this process has it itself: release it there, or hand its held on' : 'somebody else has it';
-    const message = `${name} was not free within ${waitMaxMs} ms: ${who}`;
+    const message = whyNot(place, wanted, waitMaxMs);
     either.abort(new EngineError('timed-out', message, { outcome: 'not-applied' }));
   };
+  const { env } = place;
   const timer = env.timers.at(Instant.add(env.clock.monotonic(), waitMaxMs), giveUp);
   try {
     return await work(either.signal);
@@ -40,4 +48,14 @@ export async function patiently<T>(
     timer[Symbol.dispose]();
     offAbort(signal, abort);
   }
+}
+
+function whyNot<Tx>({ lines, holdings, engine }: Place<Tx>, wanted: Wanted, waitMaxMs: number): string {
+  const { name, locks } = wanted;
+  const notFree = `${name} was not free within ${waitMaxMs} ms`;
+  if (wanted.isOurs()) return `${notFree}: this process has it itself: release it there, or hand its held on`;
+  const isBehindHolder = [...holdings].some((held) => locks.includes(held.name) && lines.hasWaiters(held.name));
+  if (isBehindHolder || locks.some((lock) => lines.isRefused(lock))) return `${notFree}: somebody else has it`;
+  const why = engine.leases.obstacle ?? 'it is slow or away';
+  return `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
 }

@@ -72,14 +72,15 @@ export class ReadWriteLock<Tx = never> {
   }
 
   #takeBy(enter: (options: TakeOptions) => Promise<Held<Tx>>): Access<Tx>['take'] {
-    const { env, holdings } = this.#place;
+    const { holdings } = this.#place;
     const names = new Set([this.#gate.name, ...this.#readers.names]);
     return async (options = {}) => {
       checkKnown('take', options, TAKE);
       // Who waits has parts of it as well.
       const ours = options.waitMaxMs === undefined ? [] : [...holdings].filter((held) => names.has(held.name));
       const isOurs = (): boolean => ours.some((held) => holdings.has(held));
-      return patiently(env, options, this.name, isOurs, (signal) => enter({ signal }));
+      const wanted = { name: this.name, locks: [...names], isOurs };
+      return patiently(this.#place, options, wanted, (signal) => enter({ signal }));
     };
   }
 

@@ -24,6 +24,8 @@ export interface TenureEvents {
   /** At the latest a tenth of the lease before the engine may give it to another. */
   lost(reason: EngineError): void;
   refused(): void;
+  /** It waits on, because of others. */
+  waiting(): void;
   failed(error: unknown): void;
 }
 
@@ -159,6 +161,7 @@ export class Tenure {
     const { name, ttlMs, timeoutMs, waits } = this.#options;
     if (this.#yields) {
       this.#yields = false;
+      this.#events.waiting();
       return this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(PAUSE_MIN_MS) });
     }
     this.#owes = true;
@@ -200,6 +203,7 @@ export class Tenure {
       this.#finish();
       return this.#events.refused();
     }
+    this.#events.waiting();
     // What happened before the subscription is found by asking once more.
     const isHinted = this.#isListening;
     // Whoever has it keeps it for a moment only, and so may the next one.
