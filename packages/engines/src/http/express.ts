@@ -20,7 +20,8 @@ export async function answerExpress<Tx>(
     const key = headers['idempotency-key'] as string | undefined;
     if (key !== undefined && body === undefined && hasBody(request))
       throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');
-    const asked = { method, url: originalUrl ?? url, key, body, exchange: response, request };
+    const accepted = headers['accept-encoding'] as string | undefined;
+    const asked = { method, url: originalUrl ?? url, key, accepted, body, exchange: response, request };
     const verdict = await judge(shared, asked, options);
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);

@@ -31,7 +31,8 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
   instance.addHook('preHandler', async (request, reply) => {
     const { method, url, headers, body } = request;
     const key = headers['idempotency-key'] as string | undefined;
-    const asked = { method, url, key, body: formOf(body), exchange: reply.raw, request };
+    const accepted = headers['accept-encoding'] as string | undefined;
+    const asked = { method, url, key, accepted, body: formOf(body), exchange: reply.raw, request };
     const verdict = await judge(shared, asked, options);
     if (verdict === undefined) return undefined;
     if ('claim' in verdict) {

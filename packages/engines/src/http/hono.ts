@@ -24,7 +24,16 @@ export async function answerHono<Tx>(
   const key = req.header('idempotency-key');
   const { pathname, search } = new URL(req.url);
   const body = key === undefined ? '' : await bodyOf(req);
-  const asked = { method: req.method, url: pathname + search, key, body, exchange: context, request: context };
+  const accepted = req.header('accept-encoding');
+  const asked = {
+    method: req.method,
+    url: pathname + search,
+    key,
+    accepted,
+    body,
+    exchange: context,
+    request: context,
+  };
   const verdict = await judge(shared, asked, options);
   if (verdict !== undefined && 'answer' in verdict) return responseOf(verdict.answer);
   try {

@@ -1,3 +1,4 @@
+import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { memory } from '../memory/index.ts';
 import { observe } from '../operations/observe.ts';
@@ -32,3 +33,25 @@ test.each<[number, Answer['headers'], string]>([
     expect(second).toMatchObject(expected === 'done' ? { answer: { status } } : { claim: {} });
   },
 );
+
+test.each<[string, string | undefined, string, Uint8Array]>([
+  ['gzip', undefined, 'decoded', gzipSync('paid')],
+  ['gzip', 'br, identity', 'decoded', gzipSync('paid')],
+  ['gzip', '*, gzip; q=0', 'decoded', gzipSync('paid')],
+  ['br', 'gzip', 'decoded', brotliCompressSync('paid')],
+  ['deflate, gzip', 'gzip', 'decoded', gzipSync(deflateSync('paid'))],
+  ['gzip', 'br, GZIP;q=0.5', 'as it was', gzipSync('paid')],
+  ['gzip', '*', 'as it was', gzipSync('paid')],
+  ['gzip', undefined, 'as it was', Buffer.from('not what it says')],
+  ['unknown', undefined, 'as it was', Buffer.from('paid')],
+])('an answer in %s is repeated to who accepts %s %s', async (coding, accepted, how, body) => {
+  const shared = memory();
+  const first = await judge(shared, payment(), {});
+  if (first === undefined || 'answer' in first) return expect.fail('nobody has answered yet');
+  const coded = ['Content-Encoding', coding] as const;
+  await keepAnswer(first.claim, { status: 201, headers: [coded], body });
+  const replayed = ['idempotent-replayed', 'true'];
+  const expected =
+    how === 'decoded' ? { headers: [replayed], body: Buffer.from('paid') } : { headers: [coded, replayed], body };
+  expect(await judge(shared, { ...payment(), accepted }, {})).toEqual({ answer: { status: 201, ...expected } });
+});

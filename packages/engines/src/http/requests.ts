@@ -4,6 +4,10 @@ import type { Coordinator } from '../coordinator.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Claim } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
+import type { Answer } from './answer.ts';
+import { acceptable } from './codings.ts';
+
+export type { Answer } from './answer.ts';
 
 export interface IdempotencyOptions {
   /** Refuses POST and PATCH without an `Idempotency-Key` with 400. Default: they pass, and are carried out each time. */
@@ -20,17 +24,13 @@ export interface IdempotencyOptions {
   readonly keepMs?: number | undefined;
 }
 
-export interface Answer {
-  readonly status: number;
-  readonly headers: readonly (readonly [name: string, value: string])[];
-  readonly body: Uint8Array;
-}
-
 export interface Asked {
   readonly method: string;
   /** Path and query. */
   readonly url: string;
   readonly key: string | undefined;
+  /** Its `Accept-Encoding`. */
+  readonly accepted?: string | undefined;
   /** What there is one of for a request, whoever handles it. */
   readonly exchange: object;
   /** What `sender` gets. */
@@ -75,7 +75,7 @@ export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: 
   if (before.some((each) => each.shared === shared && each.name === name)) return undefined;
   try {
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), options.ttlMs, options.keepMs);
-    if (typeof claim === 'string') return { answer: decode(claim) };
+    if (typeof claim === 'string') return { answer: await acceptable(decode(claim), asked.accepted) };
     claimed.set(exchange, [...before, { shared, name }]);
     return { claim };
   } catch (error) {
