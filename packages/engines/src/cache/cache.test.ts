@@ -5,9 +5,9 @@ import { describe, expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
-import { troubledWorld } from '../memory/troubled-world.fixture.ts';
 import type { TakeRequest } from '../ports.ts';
 import { pause } from '../world.ts';
+import { cacheInTrouble } from './stampede.fixture.ts';
 
 interface Instance {
   readonly shared: Coordinator;
@@ -300,34 +300,7 @@ describe('a cache', () => {
     }));
 
   test('whatever stands still, dies or is lost: no stampede', async () => {
-    for (let seed = 1n; seed <= 10n; seed++) {
-      let [loads, answers] = [0, 0];
-      await troubledWorld({
-        seed,
-        troubleMs: 60_000,
-        async main(shared, env) {
-          const random = env.random.stream('readers');
-          const load = async (): Promise<number> => {
-            loads += 1;
-            await pause(env, random.below(100));
-            return loads;
-          };
-          const cache = shared.cache('a', load, { freshMs: 2000, staleMs: 1000, loadMs: 3000 });
-          const read = async (): Promise<void> => {
-            for (;;) {
-              await pause(env, random.below(100));
-              await cache.get('x');
-              answers += 1;
-            }
-          };
-          await Promise.all([read(), read(), read()]);
-        },
-        until: () => true,
-      });
-      // Once in two seconds, and once more for each question to the engine that was lost.
-      const what = `seed ${seed}: ${loads} loads, ${answers} answers`;
-      expect([loads > 15, loads < 100, answers > 1000], what).toEqual([true, true, true]);
-    }
+    for (let seed = 1n; seed <= 10n; seed++) await cacheInTrouble(seed);
   });
 
   test('bad arguments are refused by their names', async () => {

@@ -6,8 +6,8 @@ import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
-import { troubledWorld } from '../memory/troubled-world.fixture.ts';
 import { pause } from '../world.ts';
+import { idsInTrouble } from './twins.fixture.ts';
 
 /** Processes around one engine, simulated in one. */
 async function simulated(
@@ -128,37 +128,6 @@ describe('ids', () => {
 
 test('whatever stands still, breaks, dies or has the wrong time: no id is made twice', async () => {
   let count = 0;
-  for (let seed = 1n; seed <= 20n; seed++) {
-    const made = new Set<string>();
-    const twice: string[] = [];
-    const recovered = new Set<string>();
-    let isCalm = false;
-    const troubleMs = 60_000;
-    const { world } = await troubledWorld({
-      seed,
-      troubleMs,
-      async main(shared, env, name) {
-        const ids = await shared.ids('x', { processesMax: 4, ttlMs: 1000 });
-        for (;;) {
-          try {
-            const id = ids.next();
-            if (made.has(id)) twice.push(id);
-            made.add(id);
-            if (isCalm) recovered.add(name);
-          } catch (error) {
-            if (!(error instanceof EngineError && error.retryable)) throw error;
-          }
-          await pause(env, 50);
-        }
-      },
-      until: () => {
-        isCalm = true;
-        return recovered.size === 3;
-      },
-    });
-    expect(world.nowMs, `seed ${seed}`).toBeLessThan(troubleMs + 600_000);
-    expect(twice, `seed ${seed}`).toEqual([]);
-    count += made.size;
-  }
+  for (let seed = 1n; seed <= 20n; seed++) count += await idsInTrouble(seed);
   expect(count).toBeGreaterThan(20 * 500);
 });

@@ -13,8 +13,8 @@ const PROCESSES = ['a', 'b', 'c'];
 export interface TroubledOptions {
   readonly seed: bigint;
   readonly troubleMs: number;
-  /** What each process does from its start on. */
-  readonly main: (shared: Coordinator, env: Env, name: string) => Promise<unknown>;
+  /** What each process does from its start on. `nowMs`: the true time, which no process has. */
+  readonly main: (shared: Coordinator, env: Env, name: string, nowMs: () => number) => Promise<unknown>;
   /** All is done. */
   readonly until: () => boolean;
 }
@@ -39,7 +39,7 @@ export async function troubledWorld({ seed, troubleMs, main, until }: TroubledOp
   for (const name of PROCESSES) {
     world.node(name).start(async (env) => {
       const link = new LossyLink(env, server, isLost, () => random.below(20));
-      await main(new Coordinator(link.before(engine!), env), env, name);
+      await main(new Coordinator(link.before(engine!), env), env, name, () => world.nowMs);
     });
   }
   for (let at = 500; at < troubleMs; at += 500 + random.below(2000)) {

@@ -3,12 +3,10 @@ import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
-import { EngineError } from '../engine-error.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
-import { troubledWorld } from '../memory/troubled-world.fixture.ts';
 import { pause } from '../world.ts';
+import { registryInTrouble, settingsInTrouble } from './agreement.fixture.ts';
 import type { Instances } from './instances.ts';
-import type { Settings } from './settings.ts';
 
 interface Process {
   readonly shared: Coordinator;
@@ -31,18 +29,6 @@ async function simulated(run: (env: Env, first: Process, second: Process) => Pro
     await Promise.all([first, second].map(({ shared }) => shared.close()));
   });
   await world.settle(called, 3_600_000);
-}
-
-/** Again until the engine has taken it. */
-async function insist<T>(env: Env, call: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!(error instanceof EngineError && error.retryable)) throw error;
-    }
-    await pause(env, 100);
-  }
 }
 
 describe('settings', () => {
@@ -107,31 +93,7 @@ describe('settings', () => {
   });
 
   test('whatever stands still, dies or is lost: all have the same in the end, and no change is lost', async () => {
-    for (let seed = 1n; seed <= 10n; seed++) {
-      const present = new Map<string, Settings<Record<string, number>>>();
-      const done = new Map<string, number>();
-      const wanted = { a: 20, b: 20, c: 20 };
-      const isSame = (): boolean =>
-        [...'abc'].every((name) => JSON.stringify(present.get(name)?.values) === JSON.stringify(wanted));
-      await troubledWorld({
-        seed,
-        troubleMs: 20_000,
-        async main(shared, env, name) {
-          const settings = await insist(env, () =>
-            shared.settings('s', { a: 0, b: 0, c: 0 } as Record<string, number>),
-          );
-          present.set(name, settings);
-          for (let next = done.get(name) ?? 1; next <= 20; next++) {
-            await insist(env, () => settings.set({ [name]: next }));
-            done.set(name, next);
-            await pause(env, 300);
-          }
-          await new Promise(() => {});
-        },
-        until: isSame,
-      });
-      expect(isSame(), `seed ${seed}`).toBe(true);
-    }
+    for (let seed = 1n; seed <= 10n; seed++) await settingsInTrouble(seed);
   });
 });
 
@@ -176,35 +138,7 @@ describe('the registry', () => {
     }));
 
   test('whatever stands still, dies or is lost: in the end all know those who live, and nobody else', async () => {
-    for (let seed = 1n; seed <= 10n; seed++) {
-      const lists = new Map<string, Instances<string>>();
-      const live = new Map<string, string>();
-      const isRight = (): boolean => {
-        const wanted = [...live.values()].sort().join();
-        const seen = [...lists.values()].map(({ all }) =>
-          all
-            .map(({ value }) => value)
-            .sort()
-            .join(),
-        );
-        return live.size === 3 && seen.length === 3 && seen.every((each) => each === wanted);
-      };
-      let starts = 0;
-      await troubledWorld({
-        seed,
-        troubleMs: 20_000,
-        async main(shared, env, name) {
-          const value = `${name}${++starts}`;
-          live.set(name, value);
-          lists.delete(name);
-          await shared.register('web', value, { ttlMs: 2000 });
-          lists.set(name, await insist(env, () => shared.instances<string>('web')));
-          await new Promise(() => {});
-        },
-        until: isRight,
-      });
-      expect(isRight(), `seed ${seed}`).toBe(true);
-    }
+    for (let seed = 1n; seed <= 10n; seed++) await registryInTrouble(seed);
   });
 
   test('bad arguments are refused by their names', async () => {

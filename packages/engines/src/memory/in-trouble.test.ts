@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { quotaInTrouble, rateInTrouble } from '../limit/calls.fixture.ts';
+import { electionInTrouble, readWriteLockInTrouble, semaphoreInTrouble } from '../lock/spans.fixture.ts';
+import { onceInTrouble } from '../once/answers.fixture.ts';
+
+// The last number is what some run must reach: one in which nothing happens keeps every promise.
+test.each([
+  ['a semaphore has no more holders than permits', semaphoreInTrouble, 2],
+  ['a writer is alone', readWriteLockInTrouble, 2],
+  ['one leads at a time', electionInTrouble, 10],
+  ['a key has one answer', onceInTrouble, 1],
+  ['a quota is kept', quotaInTrouble, 5],
+  ['a rate is kept', rateInTrouble, 6],
+])('whatever stands still, dies, is lost or has the wrong time: %s', async (_promise, run, reached) => {
+  const figures: number[] = [];
+  for (let seed = 1n; seed <= 5n; seed++) figures.push(await run(seed));
+  expect(Math.max(...figures)).toBeGreaterThanOrEqual(reached);
+});
