@@ -26,6 +26,38 @@ async function moveLever(page: Page): Promise<string> {
   return after;
 }
 
+/** By its address: what a step says once its lever has been moved, and how the answer to its question begins. */
+const EXPECTED: Readonly<Record<string, readonly [said: RegExp, right?: string]>> = {
+  1: [/^No false alarm in ten minutes/, 'Many times'],
+  timeouts: [/^\d+ false alarms in ten minutes/],
+  2: [/^n\d leads .* after n\d was killed/, 'Whoever runs out of patience'],
+  3: [/^Three gone\. .* nobody got an answer/, 'They wait, and answer nobody'],
+  quorums: [/^With N 7, R 1 and W 1, [1-9][\d.]* % of the reads .* are old/],
+  4: [/called saved, and 0 of them are lost/, 'The last few'],
+  5: [/^Two leaders: .* and they refuse\.$/, 'No: both believe it'],
+  6: [/the answer comes 8\.0 seconds before the question/, 'Ben’s answer'],
+  7: [/Of three changes 3 are kept/, 'It is gone'],
+  8: [/^All 1000 machines know it/, 'Less than 10'],
+  9: [/remainder 9\d % .* on a ring \d %/, 'Three quarters'],
+  places: [/the fullest cache has 1\.0\d times its fair share/],
+  10: [/^With 5 tries [12]?\d % of the clients get an answer/, 'No, far fewer'],
+  retries: [/^[6-9]\d % of the clients get an answer/],
+  11: [/checks the number of the lock refuses it/, 'It writes'],
+  12: [/lacks \d+ facts? that/, 'A new leader lacks'],
+  13: [/With a key for each payment the bank books 1000 payments/, 'About 50'],
+  14: [/the page takes 15\.1 s, and 350 ms/, 'About 4 seconds'],
+  15: [/enough to find all 500 missing customers/, 'Less than 1 kB'],
+  16: [/notices 1000 by the checksum, and 1000 by a sum/, 'No'],
+  17: [/100 % of the requests go to a server that is gone\. .* it is 0 %/, 'About half'],
+  18: [/Nothing that was written is lost/, 'Nobody answers'],
+  19: [/^10,\d{3} GB a month/, 'Over 2,000 GB'],
+  20: [/the slow server gets 0\.\d % of the requests/, 'About 60 ms'],
+  21: [/^1[5-8](\.\d)? % of all copies have moved/, 'About a sixth'],
+  22: [/^All 5 processes have both/, 'Both, until somebody chooses again'],
+  23: [/^n\d and n\d kept the tea .* Now 3 of 3 have it/, 'Others keep it'],
+  24: [/^n1 lacked 3 things, and had all of them/, 'Yes: it compares'],
+};
+
 /** Only against pages that hang: how long twenty experiments take depends on what else the machine does. */
 const TEST_MS_MAX = 300_000;
 
@@ -37,7 +69,7 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
   afterAll(() => lab[Symbol.asyncDispose]());
 
   test.each(['Experiments', 'Eight things that are not true', 'Data without a leader'])(
-    '%s: each asks first, shows what it measures, and leads to the next',
+    '%s: each asks first, shows the result that is expected, and leads to the next',
     async (part) => {
       const page = await lab.open('learn.html', { reducedMotion: 'reduce' });
       const links = page.locator('section', { has: page.getByRole('heading', { name: part }) }).getByRole('link');
@@ -51,8 +83,13 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
         const guess = page.locator('.answers button').first();
         const isAsked = (await guess.count()) > 0;
         if (isAsked) await guess.click();
-        expect(await moveLever(page), title).toMatch(/\d|kept/);
-        if (isAsked) await page.getByText(/^(You were right|Not quite)\.$/).waitFor();
+        const [result, right] = EXPECTED[new URL(page.url()).hash.slice(1)]!;
+        expect(await moveLever(page), title).toMatch(result);
+        expect(isAsked, title).toBe(right !== undefined);
+        if (isAsked) {
+          await page.getByText(/^(You were right|Not quite)\.$/).waitFor();
+          expect(await page.locator('.answers .right').textContent(), title).toMatch(new RegExp(`^${right}`));
+        }
         await page.locator('.ways a').last().click();
       }
       await page.close();

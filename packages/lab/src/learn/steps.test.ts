@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import type { ClusterTrial } from './cluster/cluster-trial.ts';
 import { measured } from './cluster/measured.fixture.ts';
 import { measuredData } from './data/measured.fixture.ts';
 import type { Result } from './experiment.ts';
@@ -65,6 +66,13 @@ describe('of the experiments', () => {
     const [bothS, wanted, written] = numbers(asleep);
     expect([bothS! > 0.3, wanted! > 0, written]).toEqual([true, true, 0]);
     expect((await tried('5', 1)).right).toBe('No: only one believes that it leads');
+  });
+
+  test('5: a leader that sleeps while another is chosen is not said to have been awake', async () => {
+    const trial = (await opened('5')) as ClusterTrial;
+    const act: ClusterTrial['options'][number]['act'] = ({ leader }) => [{ kind: 'pause', node: leader }];
+    const found = await measured({ ...trial, options: [{ text: 'stand still', act }] }, 0);
+    expect([found.said, numbers(found)]).toEqual([expect.stringContaining('chosen meanwhile'), [0]]);
   });
 
   test('6: by slow clocks an answer comes before its question, and by counting never', async () => {

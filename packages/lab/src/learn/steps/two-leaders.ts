@@ -17,7 +17,7 @@ export const experiment: ClusterTrial = {
     ],
   },
   // Most leaders notice as they wake up that time has passed, and stop: one seed in twenty shows this. After a change to the core it may be another one.
-  seed: '4',
+  seed: '15',
   nodes: 5,
   beginsMs: 2000,
   againMs: WAKES_MS,
@@ -52,6 +52,12 @@ export const experiment: ClusterTrial = {
     const awakeMs = [next.fromMs, ...recording.changesOf(old.name)].find(
       (atMs) => atMs >= next.fromMs && atMs < old.toMs && seenAt(atMs).process === 'running',
     );
+    if (awakeMs === undefined && next.fromMs < old.toMs)
+      return {
+        said: `${old.name} notices as it wakes up that time has passed, and stops leading. ${next.name} was chosen meanwhile.`,
+        figures: [[inSeconds(0), 'both believe that they lead']],
+        answer: 1,
+      };
     if (awakeMs === undefined) {
       const apart = inSeconds(next.fromMs - old.toMs);
       return {
