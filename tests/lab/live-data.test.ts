@@ -37,6 +37,10 @@ test.skipIf(path === undefined)('the page shows who shares data, and who keeps w
     await page.getByRole('row', { name: `${host}:${other} 128` }).waitFor();
     await page.getByText('No key holds several values.').waitFor();
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await page.getByRole('button', { name: 'Copy link' }).click();
+    await page.getByText('Copied').waitFor();
+    expect(await page.evaluate('navigator.clipboard.readText()')).toBe(`http://${host}:${httpPort}/lab/live.html#data`);
     await application.stop();
     await page.locator(`[data-process="${host}:${other}"]`).getByText('has left').waitFor();
   } finally {

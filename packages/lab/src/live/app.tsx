@@ -1,5 +1,6 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
 import { Absence } from './cluster/absence.tsx';
 import { type ClusterStatus, nameOf } from './cluster/answers.ts';
@@ -40,6 +41,7 @@ export function App({ cluster, place }: Props): JSX.Element {
         <h1>Quorate</h1>
         <PagesMenu open="live" />
         {status !== undefined && <Source status={status} />}
+        {status !== undefined && <CopyLink hash={() => formatPlace(place.value)} />}
         {status !== undefined && <Lock isUnlocked={isUnlocked} readOnly={status.readOnly} />}
       </header>
       <Absence cluster={cluster} hash={location.hash} />

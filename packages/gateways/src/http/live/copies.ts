@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { Core } from '@quorate/cluster/core';
+import { type Core, CoreError } from '@quorate/cluster/core';
 
 export interface CopyStatus {
   readonly sentBytes: number;
@@ -61,8 +61,9 @@ export class Copies {
     } catch (error) {
       copy.state = 'failed';
       copy.problem = (error as Error).message;
+      const status = error instanceof CoreError && error.code === 'permission-denied' ? 403 : 503;
       if (response.headersSent) response.destroy();
-      else response.writeHead(503, { 'content-type': 'text/plain; charset=utf-8' }).end(`${copy.problem}\n`);
+      else response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${copy.problem}\n`);
     }
   }
 }

@@ -82,7 +82,8 @@ export class LivePages implements AsyncDisposable {
         '/cluster',
         json(async (request) => {
           const readOnly = this.#writers.refusal(request, this.#logins.areNeeded) ?? null;
-          return { readOnly, copy: this.#copies.last, ...(await view.read()) };
+          const hasSecurePeers = port.hasSecurePeers === true;
+          return { readOnly, hasSecurePeers, copy: this.#copies.last, ...(await view.read()) };
         }),
       ],
       [

@@ -25,7 +25,12 @@ beforeAll(async () => {
   const initialCluster = { n: '127.0.0.1:1' };
   node = await startCoreNode(env, { name: 'n', dataDirectory: directory, listen, initialCluster, passwords });
   await (await node.client()).close();
-  gateway = await startHttpGateway(node.core, { ...listen, log, live: { env, file: async () => undefined } });
+  gateway = await startHttpGateway(node.core, {
+    ...listen,
+    log,
+    hasSecurePeers: true,
+    live: { env, file: async () => undefined },
+  });
   url = `http://127.0.0.1:${gateway.address.port}`;
   const users = node.core.users!;
   await users.change({ action: 'add-user', user: 'root', password: 'r' });
@@ -68,6 +73,10 @@ test('a browser is asked for a name, and gets what that user may have', async ()
   expect(await status('/copy', 'root:r')).toBe(200);
   expect(await status('/v3/kv/put', 'ann:a', put)).toBe(403);
   expect(await status('/keys', 'ann:a')).toBe(400);
-  expect(await status('/copy', 'ann:a')).not.toBe(200);
+  expect(await status('/copy', 'ann:a')).toBe(403);
   for (const open of ['/health', '/ready', '/status', '/metrics', '/cluster']) expect(await status(open)).toBe(200);
+});
+
+test('the page is told that a new member needs certificates', async () => {
+  expect(await (await fetch(`${url}/cluster`)).json()).toMatchObject({ hasSecurePeers: true });
 });

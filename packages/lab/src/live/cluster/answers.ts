@@ -4,6 +4,8 @@ export interface ClusterStatus {
   readonly answeredBy: number;
   /** Why nothing can be changed from this page; null when it can. */
   readonly readOnly: string | null;
+  /** Nodes speak TLS with each other. */
+  readonly hasSecurePeers: boolean;
   /** The last copy that this member has made, or is making. */
   readonly copy: {
     readonly sentBytes: number;

@@ -31,6 +31,7 @@ export function member(name: string, others: Partial<Member> = {}, said: Partial
 export const clusterOf = (members: readonly Member[], others: Partial<ClusterStatus> = {}): ClusterStatus => ({
   answeredBy: 1,
   readOnly: null,
+  hasSecurePeers: false,
   copy: null,
   leaderId: 1,
   term: 3,

@@ -13,7 +13,7 @@ export function CopyView({ status: { copy } }: { readonly status: ClusterStatus 
         <code>quorate snapshot restore</code>.
       </p>
       <p>
-        <a class="button" href={`${NODE}/copy`} download aria-disabled={isRunning}>
+        <a class="button" href={`${NODE}/copy`} download="quorate.snapshot" aria-disabled={isRunning}>
           Save a copy
         </a>
       </p>

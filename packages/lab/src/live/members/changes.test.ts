@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { clusterOf, member } from '../cluster/cluster.fixture.ts';
-import { leading, removal, startCommand } from './changes.ts';
+import { addition, leading, removal, startCommand } from './changes.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
 const gone = member('n3', { problem: 'gone' });
@@ -28,12 +28,33 @@ test('who is behind or away is not made the leader', () => {
 });
 
 test('a new member is started by a command that finds the others', () => {
-  expect(startCommand('n4', '127.0.0.1:7440', [n1, n2])).toBe(
+  expect(startCommand('n4', '127.0.0.1:7440', clusterOf([n1, n2]))).toBe(
     'quorate serve --name n4 --host 127.0.0.1 --port 7440 --http-port 7441 --etcd-port 7442 --data-dir DIRECTORY --join 127.0.0.1:7410,127.0.0.1:7420',
   );
-  expect(startCommand('d', '[fd00::4]:7410', [n1])).toContain('--host fd00::4 --insecure --port 7410');
+  expect(startCommand('d', '[fd00::4]:7410', clusterOf([n1]))).toContain('--host fd00::4 --insecure --port 7410');
 });
 
 test('the command can be pasted into a shell, whatever the name is', () => {
-  expect(startCommand("anna's $HOME", '127.0.0.1:7440', [n1])).toContain("--name 'anna'\\''s $HOME' --host");
+  expect(startCommand("anna's $HOME", '127.0.0.1:7440', clusterOf([n1]))).toContain("--name 'anna'\\''s $HOME' --host");
+});
+
+test('where nodes speak TLS, a new member is started with certificates', () => {
+  const cluster = clusterOf([n1], { hasSecurePeers: true });
+  for (const host of ['127.0.0.1', '10.0.0.4'])
+    expect(startCommand('d', `${host}:7410`, cluster)).toContain(`--host ${host} --tls DIRECTORY --port 7410`);
+});
+
+test('a name or an address that a member has is refused for a new one', () => {
+  const refused = (name: string, address: string) => addition(name, address, clusterOf([n1, n2])).refused;
+  expect(refused('n2', '127.0.0.1:7440')).toMatch(/^There is a member n2 already/);
+  expect(refused('n4', n2.peerAddress)).toMatch(/^n2 is at that address/);
+  expect(refused('', '127.0.0.1:7440')).toBe('It needs a name and an address.');
+  expect(refused('n4', '127.0.0.1:7440')).toBeUndefined();
+});
+
+test('who removes the member that serves the page is told so', () => {
+  const isTold = [n1, n2].map((each) =>
+    removal(each, clusterOf([n1, n2, n3])).what.includes('This page comes from it'),
+  );
+  expect(isTold).toEqual([true, false]);
 });

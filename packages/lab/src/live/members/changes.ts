@@ -26,7 +26,8 @@ function inReserve(voters: number): string {
 
 export function removal(member: Member, cluster: ClusterStatus): Consequence {
   const name = nameOf(member);
-  const goes = `${name} leaves for good: it ends if it runs, and its data are of no further use.`;
+  const own = member.id === cluster.answeredBy ? ' This page comes from it: go on at another member.' : '';
+  const goes = `${name} leaves for good: it ends if it runs, and its data are of no further use.${own}`;
   if (member.isLearner) return { what: goes, refused: undefined };
   const rest = cluster.members.filter(({ id, isLearner }) => !isLearner && id !== member.id);
   if (rest.length === 0) return { what: goes, refused: 'It is the only member.' };
@@ -38,15 +39,25 @@ export function removal(member: Member, cluster: ClusterStatus): Consequence {
   };
 }
 
+export function addition(name: string, address: string, { members }: ClusterStatus): Consequence {
+  const what = `${name || 'It'} becomes a member without a vote, and is shown as one that does not answer until it is started. It then gets the data, and its vote.`;
+  if (name === '' || address === '') return { what, refused: 'It needs a name and an address.' };
+  if (members.some((member) => member.name === name))
+    return { what, refused: `There is a member ${name} already: choose another name, or remove it first.` };
+  const there = members.find(({ peerAddress }) => peerAddress === address);
+  return { what, refused: there && `${nameOf(there)} is at that address: choose another one, or remove it first.` };
+}
+
 /** For a shell. */
 const asWord = (text: string): string => (/^[\w.,:/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 /** As a rule; on the machine of another node the default ports are taken. */
-export function startCommand(name: string, address: string, members: readonly Member[]): string {
+export function startCommand(name: string, address: string, { members, hasSecurePeers }: ClusterStatus): string {
   const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(address) ?? [];
   const bare = host.replace(/^\[(.*)\]$/, '$1');
   const isHere = /^(?:localhost|::1|127\..*)$/.test(bare);
+  const plain = isHere ? '' : ' --insecure';
   const ports = `--port ${port} --http-port ${Number(port) + 1} --etcd-port ${Number(port) + 2}`;
   const join = asWord(members.map(({ peerAddress }) => peerAddress).join(','));
-  return `quorate serve --name ${asWord(name)} --host ${asWord(bare)}${isHere ? '' : ' --insecure'} ${ports} --data-dir DIRECTORY --join ${join}`;
+  return `quorate serve --name ${asWord(name)} --host ${asWord(bare)}${hasSecurePeers ? ' --tls DIRECTORY' : plain} ${ports} --data-dir DIRECTORY --join ${join}`;
 }

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { Ask } from '../ask.tsx';
 import { post } from '../calls/calls.ts';
 import { type ClusterStatus, type Member, nameOf } from '../cluster/answers.ts';
-import { leading, removal, startCommand } from './changes.ts';
+import { addition, leading, removal, startCommand } from './changes.ts';
 
 interface Props {
   readonly member: Member;
@@ -57,6 +57,7 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
   const name = useSignal('');
   const address = useSignal('');
   const added = useSignal<string | undefined>(undefined);
+  const given = { name: name.value.trim(), address: address.value.trim() };
   return (
     <section class="card add-member" aria-label="New member">
       <h2>New member</h2>
@@ -88,14 +89,10 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
       <Ask
         isAsked={isAsked}
         title="Add…"
-        what={`${name.value || 'It'} becomes a member without a vote, and is shown as one that does not answer until it is started. It then gets the data, and its vote.`}
         yes="Add it"
-        refused={
-          name.value.trim() === '' || address.value.trim() === '' ? 'It needs a name and an address.' : undefined
-        }
+        {...addition(given.name, given.address, status)}
         act={async () => {
-          const given = { name: name.value.trim(), address: address.value.trim() };
-          const command = startCommand(given.name, given.address, status.members);
+          const command = startCommand(given.name, given.address, status);
           await post('members', { change: 'add', ...given });
           added.value = command;
         }}
