@@ -19,6 +19,10 @@ async function act(page: Page, name: string, what: string | RegExp): Promise<voi
 const dragTo = (page: Page, atMs: number): Promise<void> =>
   page.getByRole('slider', { name: 'Instant' }).fill(`${atMs}`);
 
+/** Once it stands, and is computed. */
+const digestOf = (page: Page): Promise<string | null> =>
+  page.locator('[data-digest]:not([data-digest="…"])').textContent();
+
 /** Only against pages that hang: how long they take depends on what else the machine does. */
 const PATIENT = { timeout: 300_000 };
 
@@ -58,7 +62,21 @@ describe.skipIf(path === undefined)('shared data in the lab, in a browser', PATI
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
     const other = await lab.open(`data.html${new URL(page.url()).hash}`);
     await process(other, 'n2', 'down').waitFor();
+    const digest = await digestOf(page);
+    expect([digest, await digestOf(other)]).toEqual([expect.stringMatching(/^[0-9a-f]{16}$/), digest]);
+    await dragTo(other, 3000);
+    expect(await digestOf(other)).not.toBe(digest);
     await Promise.all([page.close(), other.close()]);
+  });
+
+  test('a run in which nothing is done opens without motion too, and a link stops time at its instant', async () => {
+    const page = await lab.open('data.html#seed=7&nodes=2&do=', { reducedMotion: 'reduce' });
+    await page.locator('.run').getByText('7', { exact: true }).waitFor();
+    await page.getByRole('button', { name: 'Play' }).click();
+    await page.goto(`${lab.url}data.html#seed=7&nodes=2&do=&at=500`);
+    await digestOf(page);
+    expect(await page.getByRole('slider', { name: 'Instant' }).inputValue()).toBe('500');
+    await page.close();
   });
 
   test.each(['light', 'dark'] as const)(

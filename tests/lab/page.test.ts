@@ -97,6 +97,30 @@ describe.skipIf(path === undefined)('the page of the lab, in a browser', () => {
     await page.close();
   });
 
+  test('the keyboard keeps its place when the list of what was done changes', async () => {
+    const page = await lab.open('#seed=1&nodes=3&do=kill.n1@100&at=200');
+    const focused = page.locator(':focus');
+    await page.getByRole('tab', { name: 'Story' }).press('End');
+    await focused.getByText('Verdict').press('ArrowLeft');
+    await page.getByRole('combobox', { name: 'What was done' }).press('ArrowDown');
+    await page.getByRole('button', { name: 'Take out: n1 is without power' }).waitFor();
+    await page.keyboard.press('Tab');
+    await focused.getByText('Take out').press('Enter');
+    await focused.and(page.getByRole('tab', { name: 'Actions' })).waitFor();
+    await page.close();
+  });
+
+  test('a link that is opened while time goes by shows its instant, and stands still', async () => {
+    const page = await lab.open('#seed=1&nodes=3');
+    await page.getByRole('button', { name: 'Pause' }).waitFor();
+    await page.goto(`${lab.url}#seed=2&nodes=3&at=200`);
+    await digestOf(page);
+    expect(await page.getByRole('slider', { name: 'Instant' }).inputValue()).toBe('200');
+    await dragTo(page, 0);
+    await page.getByText('none yet', { exact: true }).waitFor();
+    await page.close();
+  });
+
   test('what was done can be taken out of the list again, and then did not happen until one goes back', async () => {
     const page = await lab.open('#seed=1&nodes=3&do=kill.n1@1500,kill.n2@1600&at=3000');
     await expect.poll(() => machine(page, 'down').count(), PATIENT).toBe(2);

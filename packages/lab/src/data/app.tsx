@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
 import { Partitions } from '../parts/partitions.tsx';
+import { Digest, RunFacts } from '../parts/run-facts.tsx';
 import { Controls, inSeconds } from './controls.tsx';
 import { NODES_MAX } from './link.ts';
 import { Picture } from './picture.tsx';
@@ -19,6 +20,9 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
       <header>
         <h1>Quorate lab</h1>
         <PagesMenu open="data" />
+        <RunFacts seed={player.link.value.seed}>
+          <DigestNow player={player} />
+        </RunFacts>
         <CopyLink
           hash={() => {
             player.isPlaying.value = false;
@@ -44,6 +48,10 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
       <Controls player={player} />
     </>
   );
+}
+
+function DigestNow({ player }: { readonly player: DataPlayer }): JSX.Element {
+  return <Digest digest={player.digest} isAtStart={player.stepMs === 0} isPlaying={player.isPlaying.value} />;
 }
 
 /** Who keeps the cart, and how many there are. */

@@ -31,7 +31,7 @@ export class DataDriver {
     for (let run = this.#run; run !== undefined && run.nowMs < this.#untilMs; run = this.#run) {
       const { run: number, knownMs } = this.#begun!;
       try {
-        const { frames, told } = await run.advanceTo(run.nowMs + SLICE_MS);
+        const { frames, told, digests } = await run.advanceTo(run.nowMs + SLICE_MS);
         if (run === this.#run && run.nowMs >= knownMs)
           this.#tell({
             run: number,
@@ -39,6 +39,7 @@ export class DataDriver {
             frames: frames.filter(({ atMs }) => atMs > knownMs),
             // What is done at that instant is new.
             told: told.filter(({ atMs }) => atMs >= knownMs),
+            digests,
           });
       } catch (error) {
         this.#run = undefined;

@@ -21,7 +21,7 @@ const player = new DataPlayer(new Worker('data-worker.js', { type: 'module' }), 
 player.problem.value = problem;
 if (link.atMs === 0) {
   const wantsStillness = matchMedia('(prefers-reduced-motion: reduce)').matches;
-  player.lookAt(wantsStillness ? link.acts.at(-1)!.atMs + BEGIN_MS : BEGIN_MS);
+  player.lookAt(wantsStillness ? (link.acts.at(-1)?.atMs ?? 0) + BEGIN_MS : BEGIN_MS);
   player.isPlaying.value = !wantsStillness;
 }
 
@@ -40,6 +40,8 @@ effect(() => {
 addEventListener('popstate', () => {
   const opened = linkOf(location.hash);
   shown = opened.link;
+  // A link to an instant shows that instant, also in a tab in which time was going by.
+  if (opened.link.atMs !== 0) player.isPlaying.value = false;
   player.open(opened.link);
   player.problem.value = opened.problem;
 });

@@ -22,6 +22,8 @@ export class DataPlayer {
   readonly #worker: Worker;
   #frames: readonly Frame[] = [];
   #told: readonly Sentence[] = [];
+  /** After the first step, the second, and so on. */
+  readonly #digests: string[] = [];
   #run = 0;
   #requestedMs = 0;
 
@@ -43,6 +45,16 @@ export class DataPlayer {
 
   get isComputing(): boolean {
     return this.nowMs.value > this.untilMs.value;
+  }
+
+  /** The instant of the last step: a digest and a place to act are there. */
+  get stepMs(): number {
+    return Math.floor(this.nowMs.value / STEP_MS) * STEP_MS;
+  }
+
+  /** Of everything up to the last step. Undefined while that is computed, and before the first step. */
+  get digest(): string | undefined {
+    return this.isComputing ? undefined : this.#digests[this.stepMs / STEP_MS - 1];
   }
 
   /** Undefined until the first one is there. */
@@ -84,7 +96,7 @@ export class DataPlayer {
 
   /** Does that now. What was done after this instant is forgotten. */
   act(...given: readonly Omit<Act, 'atMs'>[]): void {
-    const atMs = Math.floor(this.nowMs.value / STEP_MS) * STEP_MS;
+    const atMs = this.stepMs;
     const earlier = this.link.value.acts.filter((each) => each.atMs <= atMs);
     // What it does is to be seen, also by those who stand still, and by whoever opens the address.
     this.nowMs.value = atMs + 2 * STEP_MS;
@@ -113,7 +125,7 @@ export class DataPlayer {
 
   /** What an address must say to show this instant of this run. */
   get hash(): string {
-    return `#${formatDataLink({ ...this.link.value, atMs: onStep(this.nowMs.value) })}`;
+    return `#${formatDataLink({ ...this.link.value, atMs: this.stepMs })}`;
   }
 
   #begin(link: DataLink, knownMs: number): void {
@@ -148,6 +160,8 @@ export class DataPlayer {
     }
     this.#frames = [...this.#frames, ...message.frames];
     this.#told = [...this.#told, ...message.told];
+    const first = message.untilMs / STEP_MS - message.digests.length;
+    for (const [place, digest] of message.digests.entries()) this.#digests[first + place] = digest;
     this.untilMs.value = message.untilMs;
   }
 }

@@ -13,5 +13,7 @@ export type FromDataWorker =
       readonly untilMs: number;
       readonly frames: readonly Frame[];
       readonly told: readonly Sentence[];
+      /** One after each step, of which the last ends at `untilMs`. */
+      readonly digests: readonly string[];
     }
   | { readonly run: number; readonly error: string };

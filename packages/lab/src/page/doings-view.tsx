@@ -32,7 +32,7 @@ export function DoingsView({ player }: ViewProps): JSX.Element {
       </p>
       <ol class="told">
         {interventions.map((each, at) => (
-          <li key={`${each.atMs} ${each.kind} ${each.node}`}>
+          <li key={`${at} ${each.atMs} ${each.node}`}>
             <When player={player} atMs={each.atMs} />
             <span>
               {each.node} is{' '}

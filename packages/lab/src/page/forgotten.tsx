@@ -8,12 +8,12 @@ export function Forgotten({ player }: { readonly player: Player }): JSX.Element 
   void player.version.value;
   const forgotten = player.forgotten.value;
   if (forgotten === undefined) return null;
-  const { acts, atMs, interventions, leaderlessMs } = forgotten;
+  const { acts, atMs, leaderlessMs } = forgotten;
   const nowMs = player.leaderlessMs(atMs, player.shownMs);
   return (
     <p class="hint" role="status">
       No longer happens: {acts.map((act) => `${act.node} is ${WORDS[act.kind]} at ${inSeconds(act.atMs)}`).join(', ')}.{' '}
-      <button type="button" onClick={() => player.change(interventions, atMs)}>
+      <button type="button" onClick={() => player.undo()}>
         Undo
       </button>
       {leaderlessMs !== undefined && (

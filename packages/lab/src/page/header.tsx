@@ -2,6 +2,7 @@ import { useComputed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
+import { Digest, RunFacts } from '../parts/run-facts.tsx';
 import type { Player } from './player.ts';
 
 /** What is looked at, and how to show it to somebody else. */
@@ -11,13 +12,9 @@ export function Header({ player }: { readonly player: Player }): JSX.Element {
     <header>
       <h1>Quorate lab</h1>
       <PagesMenu open="index" />
-      <dl class="run">
-        <div>
-          <dt>seed</dt>
-          <dd>{seed}</dd>
-        </div>
-        <Digest player={player} />
-      </dl>
+      <RunFacts seed={seed}>
+        <DigestNow player={player} />
+      </RunFacts>
       <CopyLink
         hash={() => {
           player.pause();
@@ -42,16 +39,8 @@ function What({ player }: { readonly player: Player }): JSX.Element {
   );
 }
 
-/** Equal for everybody who sees the same. */
-function Digest({ player }: { readonly player: Player }): JSX.Element {
+function DigestNow({ player }: { readonly player: Player }): JSX.Element {
   void player.version.value;
-  const digest = player.recording.digestAt(player.nowMs.value) ?? '…';
-  return (
-    <div title="Stands for everything that has happened until now. Whoever opens the link sees the same digits.">
-      <dt>digest</dt>
-      <dd class="digest" data-digest={player.isPlaying.value ? undefined : digest}>
-        {digest}
-      </dd>
-    </div>
-  );
+  const digest = player.recording.digestAt(player.nowMs.value);
+  return <Digest digest={digest} isAtStart={player.stepMs === 0} isPlaying={player.isPlaying.value} />;
 }

@@ -50,6 +50,8 @@ effect(() => {
 addEventListener('hashchange', () => {
   const opened = linkOf(location.hash);
   shown = opened.link;
+  // A link to an instant shows that instant, also in a tab in which time was going by.
+  if (opened.link.atMs !== 0) player.pause();
   player.open(opened.link);
   player.problem.value = opened.problem;
   judgeIfUnderFaults(opened.link);

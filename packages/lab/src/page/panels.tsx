@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { DoingsView } from './doings-view.tsx';
 import { Forgotten } from './forgotten.tsx';
 import { LogView } from './log-view.tsx';
@@ -24,9 +24,20 @@ const VIEWS: Readonly<Record<Panel, (props: ViewProps) => JSX.Element>> = {
   verdict: VerdictView,
 };
 
+/** Many buttons here go away by being pressed. The keyboard then goes on at the open tab, not at the top of the page. */
+function keepFocus({ target }: Event): void {
+  if (!(target instanceof HTMLButtonElement)) return;
+  requestAnimationFrame(() => {
+    if (document.activeElement !== document.body) return;
+    document.querySelector<HTMLElement>('[role="tab"][aria-selected="true"]')?.focus({ preventScroll: true });
+  });
+}
+
 /** One of several views of the same instant. */
 export function Panels({ player, looks }: ViewProps): JSX.Element {
   const tabs = useRef<HTMLDivElement>(null);
+  const section = useRef<HTMLElement>(null);
+  useEffect(() => section.current?.addEventListener('click', keepFocus), []);
   const open = looks.panel.value;
   const View = VIEWS[open];
   const move = (by: number): void => {
@@ -35,7 +46,7 @@ export function Panels({ player, looks }: ViewProps): JSX.Element {
     tabs.current?.querySelector<HTMLElement>(`#tab-${next}`)?.focus();
   };
   return (
-    <section class="panels">
+    <section ref={section} class="panels">
       <div
         ref={tabs}
         class="tabs"
@@ -44,6 +55,10 @@ export function Panels({ player, looks }: ViewProps): JSX.Element {
         onKeyDown={(event) => {
           if (event.key === 'ArrowRight') move(1);
           else if (event.key === 'ArrowLeft') move(-1);
+          else if (event.key === 'Home' || event.key === 'End') {
+            event.preventDefault();
+            move((event.key === 'Home' ? 0 : PANELS.length - 1) - PANELS.indexOf(open));
+          }
         }}
       >
         {PANELS.map((panel) => (

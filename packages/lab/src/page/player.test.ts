@@ -68,6 +68,18 @@ test('who acts in the past is told what no longer happens, and can have it back'
   expect([player.link.value.interventions, player.forgotten.value]).toEqual([before, undefined]);
 });
 
+test('several acts in the past are taken back one after the other', () => {
+  const player = new Player(new WorkerHere() as unknown as Worker, readLink('seed=3&nodes=3&do=kill.n1@900&at=500'));
+  const done = (): string[] => player.link.value.interventions.map(({ kind }) => kind);
+  player.intervene('cut', 'n1');
+  player.lookAt(200);
+  player.intervene('pause', 'n2');
+  player.undo();
+  expect(done()).toEqual(['cut']);
+  player.undo();
+  expect([done(), player.forgotten.value]).toEqual([['kill'], undefined]);
+});
+
 test('a broken promise is shown at its very instant, and everything else at the steps of the run', () => {
   const player = new Player(new WorkerHere() as unknown as Worker, readLink('seed=3&nodes=3'));
   player.recording.add([{ kind: 'violation', atMs: 1631.6, check: 'no-crash', what: '', timeMs: 1631.6 }], []);

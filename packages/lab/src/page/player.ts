@@ -27,6 +27,8 @@ export interface Forgotten {
   readonly atMs: number;
   /** How long there was no leader after the first of these acts. */
   readonly leaderlessMs: number | undefined;
+  /** What had been made undone before that. */
+  readonly before: Forgotten | undefined;
 }
 
 export class Player {
@@ -131,10 +133,19 @@ export class Player {
     const earlier = interventions.filter((each) => each.atMs <= atMs);
     const acts = interventions.slice(earlier.length);
     const leaderlessMs = this.leaderlessMs(acts[0]?.atMs ?? 0, Number.POSITIVE_INFINITY);
+    const before = this.forgotten.value;
     this.change([...earlier, { atMs, kind, node }], atMs);
-    if (acts.length > 0) this.forgotten.value = { acts, interventions, atMs, leaderlessMs };
+    if (acts.length > 0) this.forgotten.value = { acts, interventions, atMs, leaderlessMs, before };
     // It is to be seen, also by those who stand still.
     if (!this.isPlaying.value) this.lookAt(atMs + STEP_MS);
+  }
+
+  /** Takes back the last act in the past, and offers to take back the one before it. */
+  undo(): void {
+    const forgotten = this.forgotten.value;
+    if (forgotten === undefined) return;
+    this.change(forgotten.interventions, forgotten.atMs);
+    this.forgotten.value = forgotten.before;
   }
 
   /** The same seed with another list, that differs from `fromMs` on. */

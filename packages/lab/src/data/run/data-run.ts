@@ -22,6 +22,13 @@ export interface DataRunOptions {
   readonly world?: Pick<WorldOptions, 'drain' | 'guard'>;
 }
 
+export interface Advanced {
+  readonly frames: readonly Frame[];
+  readonly told: readonly Sentence[];
+  /** One after each step. */
+  readonly digests: readonly string[];
+}
+
 const PORT = 7600;
 
 export class DataRun {
@@ -50,8 +57,9 @@ export class DataRun {
   }
 
   /** Lets everything happen until that instant. Gives what has changed meanwhile, and what there is to say about it. */
-  async advanceTo(atMs: number): Promise<{ readonly frames: readonly Frame[]; readonly told: readonly Sentence[] }> {
+  async advanceTo(atMs: number): Promise<Advanced> {
     const frames: Frame[] = [];
+    const digests: string[] = [];
     while (this.nowMs < atMs) {
       const { acts } = this.#options;
       for (let act = acts[this.#done]; act !== undefined && act.atMs <= this.nowMs; act = acts[this.#done]) {
@@ -61,8 +69,9 @@ export class DataRun {
       await this.#world.run({ forMs: STEP_MS });
       const frame = this.#look();
       if (frame !== undefined) frames.push(frame);
+      digests.push(this.digest);
     }
-    return { frames, told: this.#told.splice(0) };
+    return { frames, told: this.#told.splice(0), digests };
   }
 
   #look(): Frame | undefined {
