@@ -24,6 +24,7 @@ export interface Instance<V = unknown> {
 interface Seen<V> {
   readonly instance: Instance<V>;
   readonly revision: bigint;
+  readonly ttlMs: number;
   sign: bigint;
 }
 
@@ -132,8 +133,9 @@ export class Instances<V> implements AsyncDisposable {
     const { value, ttlMs } = registered;
     const before = this.#seen.get(id);
     const isSame = before !== undefined && JSON.stringify(before.instance.value) === JSON.stringify(value);
-    this.#seen.set(id, { instance: isSame ? before.instance : { id, value }, revision, sign: before?.sign ?? -1n });
-    if (isSame) return this.#step('renew', id, now);
+    const instance = isSame ? before.instance : { id, value };
+    this.#seen.set(id, { instance, revision, ttlMs, sign: before?.sign ?? -1n });
+    if (isSame && before.ttlMs === ttlMs) return this.#step('renew', id, now);
     const registration = { service: this.service, id, addresses: [], ports: [], ttlMs: ttlMs + this.#pollMs };
     this.#registry.step({ kind: 'register', registration }, now, []);
   }

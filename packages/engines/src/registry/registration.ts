@@ -36,6 +36,8 @@ export function checkService(service: string): string {
   return service;
 }
 
+const isLost = (error: unknown): boolean => error instanceof EngineError && error.code === 'lease-lost';
+
 /** A record that this instance writes, whatever its last revision was. */
 class Shown {
   readonly key: string;
@@ -67,7 +69,8 @@ export class Registration<V> implements AsyncDisposable {
   readonly #place: Place<unknown>;
   readonly #ttlMs: number;
   readonly #ending = new AbortController();
-  #value: V;
+  /** As JSON: the application may change its object, and give it again. */
+  #value: string;
   /** Aborts when the value has changed. */
   #change = new AbortController();
   #running: Promise<void> = Promise.resolve();
@@ -91,16 +94,14 @@ export class Registration<V> implements AsyncDisposable {
     this.service = checkService(service);
     this.id = id === undefined ? drawId(place.env) : checkName(id, 'id');
     checkName(`${service}/${this.id}`, 'the service with the id');
-    checkJson('value', value);
+    this.#value = checkJson('value', value);
     this.#place = place;
-    this.#value = value;
     this.#ttlMs = ttlMs ?? 10_000;
   }
 
   /** Says something else of itself. Others see it a moment later. */
   update(value: V): void {
-    checkJson('value', value);
-    this.#value = value;
+    this.#value = checkJson('value', value);
     this.#change.abort();
   }
 
@@ -127,16 +128,20 @@ export class Registration<V> implements AsyncDisposable {
   }
 
   async #show(term: Held<unknown>, seen: () => void): Promise<void> {
-    const { env, engine } = this.#place;
+    const { env, engine, lines } = this.#place;
     const records = inTime(env, engine.records);
     const [value, sign] = [valuesOf, signsOf].map((keysOf) => new Shown(keysOf(this.service) + this.id));
     const signMs = this.#ttlMs * SIGN;
-    for (let count = 0, written: V | undefined; !term.signal.aborted; ) {
+    // The engine may have a lease still that is lost by this process's count: etcd gives each its full time when it starts. Nobody gets the id until then, so signs go on
+    // for as long as the engine takes them.
+    const ends = (): AbortSignal[] =>
+      isLost(term.signal.reason) ? [this.#ending.signal, lines.closing] : [term.signal];
+    for (let count = 0, written: string | undefined; !ends().some(({ aborted }) => aborted); ) {
       try {
         const present = this.#value;
+        if (this.#change.signal.aborted) this.#change = new AbortController();
         if (written !== present) {
-          this.#change = new AbortController();
-          await value!.write(records, term, { value: present, ttlMs: this.#ttlMs } satisfies Registered<V>);
+          await value!.write(records, term, { value: JSON.parse(present), ttlMs: this.#ttlMs } satisfies Registered<V>);
           written = present;
         }
         // Others remove what they count as gone; then all of it is written again.
@@ -145,10 +150,11 @@ export class Registration<V> implements AsyncDisposable {
           for (const each of [value!, sign!]) await records.expire?.(each.key, SIGNS_KEPT * signMs);
         count += 1;
         seen();
-        await rest(env, written === undefined ? 0 : signMs, term.signal, this.#change.signal);
+        await rest(env, written === undefined ? 0 : signMs, ...ends(), this.#change.signal);
       } catch (error) {
-        if (!(error instanceof EngineError && (error.retryable || error.code === 'lease-lost'))) throw error;
-        await rest(env, AGAIN_MS, term.signal);
+        if (isLost(error) && term.signal.aborted) break;
+        if (!(isLost(error) || (error instanceof EngineError && error.retryable))) throw error;
+        await rest(env, AGAIN_MS, ...ends());
       }
     }
     // When the lease is lost, whoever has it next writes there, or others remove it.

@@ -80,6 +80,35 @@ describe('settings', () => {
       expect(there.values.discount).toBe(0.1);
     }));
 
+  test('follow an engine that was put back to an older copy, and can be changed there', () =>
+    simulated(async (env, { shared }) => {
+      const { records } = shared.engine;
+      const copy = new MemoryEngine(env).records;
+      await copy.put('settings/shop', new TextEncoder().encode('{"discount":1}'), 0n);
+      await pause(env, 1000);
+      const shop = await shared.settings('shop', { discount: 0 });
+      await shop.set({ discount: 1 });
+      await shop.set({ discount: 2 });
+      Object.assign(records, { get: copy.get.bind(copy), put: copy.put.bind(copy) });
+      await pause(env, 1100);
+      expect(shop.values.discount).toBe(1);
+      await shop.set({ discount: 3 });
+      expect(shop.values.discount).toBe(3);
+    }));
+
+  test('are not taken back by an answer that the first change has overtaken', () =>
+    simulated(async (env, { shared }) => {
+      const { records } = shared.engine;
+      const told: number[] = [];
+      const shop = await shared.settings('shop', { n: 0 }, { onChange: ({ n }) => told.push(n) });
+      const get = records.get.bind(records);
+      records.get = (key) => get(key).finally(() => pause(env, 500));
+      await pause(env, 1200);
+      await shop.set({ n: 1 });
+      await pause(env, 5000);
+      expect(told).toEqual([1]);
+    }));
+
   test('that there are not, or of another type, are refused by their names', async () => {
     const shared = memory();
     const shop = await shared.settings('shop', { color: 'green', discount: 0, since: null });
@@ -135,6 +164,46 @@ describe('the registry', () => {
       for (const { link } of [second, first]) link.set('pass');
       await pause(env, 60_000);
       expect([web.all.length, changes]).toEqual([1, 1]);
+    }));
+
+  test('nor when it comes back with the leases that it had, and their full time, as etcd does', () =>
+    simulated(async (env, first, second) => {
+      await first.shared.register('web', 1, { ttlMs: 3000 });
+      let changes = 0;
+      const web = await second.shared.instances('web', { onChange: () => (changes += 1) });
+      const [held] = await second.shared.locks();
+      await second.shared.engine.leases.renew(held!.name, held!.token!, 20_000);
+      for (const { link } of [first, second]) link.set('cut');
+      await pause(env, 10_000);
+      for (const { link } of [second, first]) link.set('pass');
+      await pause(env, 60_000);
+      expect([web.all.length, changes]).toEqual([1, 1]);
+      expect((await second.shared.locks())[0]!.token).toBeGreaterThan(held!.token!);
+    }));
+
+  test('shows an update with the object of before, and nothing that is done to that without one', () =>
+    simulated(async (env, first, second) => {
+      const state = { load: 1 };
+      const registration = await first.shared.register('web', state);
+      const web = await second.shared.instances('web');
+      state.load = 2;
+      registration.update(state);
+      state.load = 3;
+      await pause(env, 5000);
+      expect(web.all[0]!.value).toEqual({ load: 2 });
+    }));
+
+  test('counts the time that an instance says, not that of who had its id before', () =>
+    simulated(async (env, first, second) => {
+      const earlier = await first.shared.register('web', 1, { id: 'a', ttlMs: 1000 });
+      const counts: number[] = [];
+      await second.shared.instances('web', { onChange: (all) => counts.push(all.length) });
+      second.link.set('cut');
+      await earlier.end();
+      await first.shared.register('web', 1, { id: 'a', ttlMs: 60_000 });
+      second.link.set('pass');
+      await pause(env, 60_000);
+      expect(counts).toEqual([1]);
     }));
 
   test('whatever stands still, dies or is lost: in the end all know those who live, and nobody else', async () => {

@@ -91,8 +91,9 @@ export class Settings<T extends object> implements AsyncDisposable {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       // What others have set stays, also settings that only a newer version of the application knows.
       const text = JSON.stringify({ ...this.#changed, ...changes });
-      const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), this.#revision);
-      if (stored) return this.#take(JSON.parse(text) as Changed, revision);
+      const known = this.#revision;
+      const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
+      if (stored) return this.#take(JSON.parse(text) as Changed, revision, known);
       await this.#look();
     }
     throw new EngineError('unavailable', `settings ${this.name} are changed by others all the time`, {
@@ -114,14 +115,16 @@ export class Settings<T extends object> implements AsyncDisposable {
   }
 
   async #look(): Promise<void> {
+    const known = this.#revision;
     const stored = await this.#records.get(this.#key);
     const revision = stored?.revision ?? 0n;
-    if (revision !== this.#revision) this.#take(stored === undefined ? {} : changedIn(stored), revision);
+    if (revision !== this.#revision) this.#take(stored === undefined ? {} : changedIn(stored), revision, known);
   }
 
-  #take(changed: Changed, revision: bigint): void {
-    // An answer that was overtaken. A record that was removed begins anew.
-    if (revision !== 0n && revision <= this.#revision) return;
+  /** `known`: the revision that was known here when the engine was asked. */
+  #take(changed: Changed, revision: bigint, known: bigint): void {
+    // An answer that was overtaken. Any other counts, whatever its revision: the record may have been removed, or the engine put back to an older copy.
+    if (known !== this.#revision && revision <= this.#revision) return;
     this.#changed = changed;
     this.#revision = revision;
     const alike = Object.entries(this.#defaults).map(([setting, preset]) => {
