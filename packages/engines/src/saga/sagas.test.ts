@@ -2,7 +2,7 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import type { EngineError } from '../engine-error.ts';
+import { EngineError } from '../engine-error.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 import { ordered } from './orders.fixture.ts';
@@ -113,6 +113,40 @@ describe('sagas', () => {
         ['reserve', 'A7'],
         ['pay', 20],
       ]);
+    }));
+
+  test('who tries it again while another does is told its end, not that it was stuck', () =>
+    simulated(async (shared, env, engine) => {
+      let isOpen = false;
+      const run = (): Promise<number> => (isOpen ? Promise.resolve(1) : Promise.reject(new Error('closed')));
+      const [one, other] = [1, 2].map(() => shared.sagas('mail', [{ name: 'post', attemptsMax: 1, run }]));
+      await one!.run('1', 'x');
+      isOpen = true;
+      const put = engine.records.put.bind(engine.records);
+      engine.records.put = async (key, ...rest) => {
+        if (key.includes('/stuck/')) await pause(env, 1000);
+        return put(key, ...rest);
+      };
+      const ends = await Promise.all([one!.retry('1'), pause(env, 100).then(() => other!.retry('1'))]);
+      expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'completed']);
+    }));
+
+  test('a step whose result is too large for the engine is not done again: it is undone, or waits for a verdict', () =>
+    simulated(async (shared, _env, engine) => {
+      const append = engine.logs.append.bind(engine.logs);
+      engine.logs.append = (log, position, entry, fence) =>
+        entry.length > 1000
+          ? Promise.reject(new EngineError('refused', 'too large'))
+          : append(log, position, entry, fence);
+      const done: string[] = [];
+      const run = (): string => 'x'.repeat(1000 * done.push('run'));
+      const why = expect.stringContaining('what step print gives cannot be kept: too large');
+      const drafts = shared.sagas('drafts', [{ name: 'print', run, compensate: () => done.push('undo') }]);
+      expect(await drafts.run('1', 'x')).toEqual({ kind: 'compensated', why });
+      const books = shared.sagas('books', [{ name: 'print', run }]);
+      expect(await books.run('1', 'x')).toMatchObject({ kind: 'stuck', why });
+      expect(shown(await books.retry('1', { kind: 'applied', result: 'less' }))).toEqual([['print', 'less']]);
+      expect(done).toEqual(['run', 'undo', 'run']);
     }));
 
   test('what is no verdict does not let one go on', () =>

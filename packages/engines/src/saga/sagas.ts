@@ -193,7 +193,15 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
       // Of one that is not stuck somebody takes care already.
       const end = (await worker.adoptOne(id, resume)) ? await worker.go(id) : undefined;
-      return end ?? this.run(id, begun.input);
+      if (end !== undefined) return end;
+      for (;;) {
+        // That it was stuck stays written for a moment after another has let it go on.
+        const last = (await journal.read(log)).at(-1);
+        const found = await this.run(id, begun.input);
+        if (found.kind !== 'stuck' || last?.kind === 'stuck') return found;
+        await rest(this.#place.env, LOOK_MIN_MS, undefined);
+        this.#place.lines.closing.throwIfAborted();
+      }
     });
   }
 

@@ -1,4 +1,5 @@
-import { runSaga, type SagaEnd, type SagaPlan } from '@quorate/patterns/transactions';
+import { runSaga, type SagaEnd, type SagaPlan, type SagaRecord } from '@quorate/patterns/transactions';
+import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
@@ -138,11 +139,22 @@ export class SagaWorker<Tx, I, R> {
     }
     // Whoever let it go on leaves this to its runner, so that it is done also when he dies.
     if (records.some(({ kind }) => kind === 'resumed')) await this.#journal.forget(keys.stuck(id));
+    let isReplaced = false;
+    const append = async (_log: string, position: number, record: SagaRecord<I, R>): Promise<boolean> => {
+      try {
+        return await this.#journal.append(log, position, record);
+      } catch (error) {
+        await this.#journal.append(log, position, insteadOf(record, error));
+        isReplaced = true;
+        return false;
+      }
+    };
     const world = {
-      log: { read: async () => records, append: this.#journal.append.bind(this.#journal) },
+      log: { read: async () => records, append },
       pause: (starts: number) => rest(place.env, Math.min(PAUSE_MAX_MS, 1000 * 2 ** (starts - 1)), this.#held.signal),
     };
     const end = await runSaga(this.planFor(log, begun as Begun<I>), world, { id: log, input: begun.input });
+    if (isReplaced) return this.#run(id);
     if (end.kind === 'superseded') {
       await this.#journal.forget(this.#open(id));
       return undefined;
@@ -192,4 +204,13 @@ export class SagaWorker<Tx, I, R> {
       },
     };
   }
+}
+
+/** A result that the engine refuses, most often for its size, counts as one that JSON cannot hold: the step was done, and will not be better the next time. */
+function insteadOf<I, R>(record: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
+  const isResult = record.kind === 'done' && record.direction === 'forward';
+  if (!(isResult && error instanceof EngineError && error.code === 'refused')) throw error;
+  const { step, direction } = record;
+  const why = `what step ${step} gives cannot be kept: ${error.message}`;
+  return { kind: 'unknown', step, direction, isFinal: true, why };
 }
