@@ -23,15 +23,16 @@ export function hex(bytes: Uint8Array): string {
  * What `call` gives, or a rejection with `timed-out` when that takes too long. The call cannot be taken back: `outcome` is unknown. Its timer does not
  * outlive it.
  */
-export function limited<T>(env: EngineEnv, limitMs: number, what: string, call: () => Promise<T>): Promise<T> {
+export function limited<T>(
+  env: EngineEnv,
+  limitMs: number,
+  what: string,
+  call: () => Promise<T>,
+  why = 'the server is silent, or its client has no connection left',
+): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     const timer = env.timers.at(Instant.add(env.clock.monotonic(), limitMs), () =>
-      reject(
-        new EngineError(
-          'timed-out',
-          `${what}: no answer within ${limitMs} ms: the server is silent, or its client has no connection left`,
-        ),
-      ),
+      reject(new EngineError('timed-out', `${what}: no answer within ${limitMs} ms: ${why}`)),
     );
     // Also when it throws instead of rejecting.
     new Promise<T>((done) => done(call())).then(resolve, reject).finally(() => timer[Symbol.dispose]());

@@ -4,6 +4,7 @@ import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
 import type { TakeRequest } from '../ports.ts';
 import { pause } from '../world.ts';
@@ -55,6 +56,26 @@ describe('a cache', () => {
       await pause(env, 1500);
       expect([await all(), loads]).toEqual([['EUR2'], 2]);
       expect(before - startedAt).toBeGreaterThan(12_000);
+    }));
+
+  test('is shared also when it is fresh for longer than a lease may last, as on Consul', () =>
+    simulated(1, async (env, { shared }) => {
+      const { leases } = shared.engine;
+      const take = leases.take.bind(leases);
+      leases.renew = () => Promise.reject(new EngineError('unsupported', 'its time is fixed'));
+      leases.take = (request) =>
+        request.ttlMs > 86_400_000 ? Promise.reject(new EngineError('refused', 'too long')) : take(request);
+      let loads = 0;
+      const get = () => shared.cache('x', () => ++loads, { freshMs: 7 * 86_400_000 }).get('a');
+      const values = [await get(), await get()];
+      await pause(env, 1000);
+      expect([values, loads]).toEqual([[1, 1], 1]);
+    }));
+
+  test('says that it is its source which takes too long, not the engine', () =>
+    simulated(1, async (_env, { shared }) => {
+      const cache = shared.cache('x', () => new Promise(() => {}), { freshMs: 1000, loadMs: 200 });
+      await expect(cache.get('a')).rejects.toThrow('no answer within 200 ms: its load takes longer than loadMs');
     }));
 
   test('is as fresh where the clock is wrong', () =>

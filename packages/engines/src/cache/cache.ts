@@ -77,6 +77,8 @@ const LOOK_MIN_MS = 20;
 const LOOK_MAX_MS = 250;
 /** A source that has failed is asked no sooner, however many want it. */
 const RETRY_MS = 1000;
+/** A day: Consul refuses longer leases. */
+const LEASE_MAX_MS = 86_400_000;
 
 export class Cache<V> {
   readonly name: string;
@@ -273,7 +275,12 @@ export class Cache<V> {
       if (!(error instanceof EngineError && error.code === 'unsupported')) throw error;
       // Some engines fix the time of a lease when they give it.
       await this.#leases.release(name, attempt);
-      await this.#leases.take({ name, attempt, ttlMs: forMs, waits: false });
+      const take = (ttlMs: number): Promise<Taken> => this.#leases.take({ name, attempt, ttlMs, waits: false });
+      await take(forMs).catch((failure: unknown) => {
+        if (forMs > LEASE_MAX_MS && failure instanceof EngineError && failure.code === 'refused')
+          return take(LEASE_MAX_MS);
+        throw failure;
+      });
     }
   }
 
@@ -322,7 +329,13 @@ export class Cache<V> {
     const controller = new AbortController();
     try {
       const load = async (): Promise<V> => this.#load(key, { signal: controller.signal });
-      return await limited(env, loadMs, `fetching ${key} for cache ${this.name}`, load);
+      return await limited(
+        env,
+        loadMs,
+        `fetching ${key} for cache ${this.name}`,
+        load,
+        'its load takes longer than loadMs',
+      );
     } finally {
       controller.abort();
     }
