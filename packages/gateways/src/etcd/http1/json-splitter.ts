@@ -3,11 +3,21 @@ const LONG_INTEGER = /[:,[]\s*-?\d{16}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gs;
 
 /** Long integers come out as strings, as which 64 bits may be written too: ids of leases and members must not be rounded. */
-function parse(text: string): unknown {
+function parseExactly(text: string): unknown {
   if (!LONG_INTEGER.test(text)) return JSON.parse(text);
   return JSON.parse(
     text.replace(STRING_OR_NUMBER, (token) => (/^-?[1-9]\d{15,19}$/.test(token) ? `"${token}"` : token)),
   );
+}
+
+/** The parser quotes what is around a mistake, which may be a password. */
+function parse(text: string): unknown {
+  try {
+    return parseExactly(text);
+  } catch (error) {
+    if (!(error instanceof SyntaxError && error.message.endsWith('is not valid JSON'))) throw error;
+    throw new SyntaxError('the body is not valid JSON: are all texts in double quotes?');
+  }
 }
 
 /** Cuts a text that arrives in pieces into the JSON objects that it is a sequence of. */

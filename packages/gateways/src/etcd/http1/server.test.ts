@@ -287,6 +287,10 @@ test('an object above the limit, or something else than an object, is refused', 
   expect(() => new JsonSplitter(50).push('1 {"a":1}')).toThrow(SyntaxError);
 });
 
+test('what is no JSON is not repeated in the error', () => {
+  expect(() => new JsonSplitter(50).push('{"password":sesame}')).toThrow(/^the body is not valid JSON: [^"]*$/);
+});
+
 test('an answer with many keys is the same object as a small one, though it is not written in one go', async () => {
   const kvs = Array.from({ length: 5000 }, (_, i) => {
     const key = Buffer.from(`ä${i}`);

@@ -1,5 +1,6 @@
 import { leaseIdOf } from '@quorate/cluster/core';
 import { describe, expect, test } from 'vitest';
+import { AuthenticateRequest } from '../messages/auth.ts';
 import { MemberRemoveRequest } from '../messages/cluster.ts';
 import { Compare, PutRequest, RangeRequest, RangeResponse } from '../messages/kv.ts';
 import { LeaseRevokeRequest } from '../messages/lease.ts';
@@ -137,4 +138,8 @@ describe('from JSON', () => {
     expect(() => fromJson(MemberRemoveRequest, { ID: '-1' })).toThrow('expected an unsigned 64-bit integer');
     expect(() => fromJson(HashKvResponse, { hash: 2 ** 32 })).toThrow('expected an unsigned 32-bit integer');
   });
+});
+
+test('a password that is no string is not repeated in the error', () => {
+  expect(() => fromJson(AuthenticateRequest, { password: 271828 })).toThrow(/password: expected a string, got \D+$/);
 });

@@ -119,5 +119,8 @@ function enumFromJson<T>(type: MessageType<T>, field: Field, json: Json): number
 }
 
 function mismatch<T>(type: MessageType<T>, field: Field, expected: string, json: Json): ProtobufError {
-  return new ProtobufError(`${type.name}.${field.protoName}: expected ${expected}, got ${JSON.stringify(json)}`);
+  // Errors end in the logs of clients.
+  const got =
+    /password$/i.test(field.protoName) && field.type.kind === 'string' ? 'something else' : JSON.stringify(json);
+  return new ProtobufError(`${type.name}.${field.protoName}: expected ${expected}, got ${got}`);
 }
