@@ -105,6 +105,8 @@ export interface CoreUsers {
    * outside of the core must not be given to anybody meanwhile.
    */
   readonly isBehind?: boolean;
+  /** This node began with an empty disk and has never caught up: names may count, whatever `enabled` says. The same holds meanwhile as for `isBehind`. */
+  readonly isUnknown?: boolean;
   /** Counts the changes of users and roles, from 1. */
   readonly authRevision: number;
   /** Looks at a password. `from` tells the places apart whose wrong ones slow them down. Rejects with `users-off` while names do not count. */

@@ -24,6 +24,7 @@ import {
   type DataDirectory,
   GroupId,
   hasLostItsLog,
+  isFirstStart,
   markBegun,
   NEW_DISK,
   openDataDirectory,
@@ -92,7 +93,7 @@ export async function startCoreNode(env: Env, config: CoreNodeConfig): Promise<C
 interface BesideTheLog {
   readonly membersFile: MembersFile;
   readonly remembered: readonly MemberRecord[];
-  readonly areUsersBehind: () => boolean;
+  readonly usersFile: UsersFile;
 }
 
 class RunningNode implements CoreNode {
@@ -135,7 +136,7 @@ class RunningNode implements CoreNode {
     this.#started.push(() => membersFile.close());
     const remembered = await membersFile.read();
     const machine = new ServedMachine(this.#env.tasks);
-    const areUsersBehind = await this.#followUsers(directory, machine);
+    const usersFile = await this.#followUsers(directory, machine);
     try {
       this.#transport = await this.#listen(machine);
     } catch (error) {
@@ -144,7 +145,7 @@ class RunningNode implements CoreNode {
       throw error;
     }
     const { host, group } = await this.#startRaft(directory, machine);
-    this.#service = this.#serve(group, machine, { membersFile, remembered, areUsersBehind });
+    this.#service = this.#serve(group, machine, { membersFile, remembered, usersFile });
     this.#started.push(async () => {
       this.#service.stop();
       await host.stop();
@@ -167,13 +168,13 @@ class RunningNode implements CoreNode {
     return directory;
   }
 
-  /** Resolves with what tells whether the machine has not yet come to the users that this node has known before. */
-  async #followUsers({ path }: DataDirectory, served: ServedMachine): Promise<() => boolean> {
-    const file = new UsersFile(this.#env, path, this.#identity.clusterId);
+  async #followUsers(directory: DataDirectory, served: ServedMachine): Promise<UsersFile> {
+    const file = new UsersFile(this.#env, directory.path, this.#identity.clusterId);
     this.#started.push(() => file.close());
     await file.read();
+    if (this.#config.passwords !== undefined && (await isFirstStart(this.#env.disk, directory))) await file.begin();
     served.onApplied(() => file.follow(served.machine.users));
-    return () => file.isAheadOf(served.machine.users);
+    return file;
   }
 
   async #listen({ machine }: ServedMachine): Promise<NodeTransport> {
@@ -237,11 +238,7 @@ class RunningNode implements CoreNode {
     return gone;
   }
 
-  #serve(
-    group: RaftGroup,
-    machine: ServedMachine,
-    { membersFile, remembered, areUsersBehind }: BesideTheLog,
-  ): CoreService {
+  #serve(group: RaftGroup, machine: ServedMachine, { membersFile, remembered, usersFile }: BesideTheLog): CoreService {
     const { clusterId, nodeId, known } = this.#identity;
     const { quotaBytes, history, version, pagesUrl, raft, passwords } = this.#config;
     return new CoreService({
@@ -255,7 +252,9 @@ class RunningNode implements CoreNode {
       version: version ?? VERSION,
       measured: () => ({ logWrites: this.#logWrites, members: this.#transport.traffic }),
       passwords,
-      areUsersBehind,
+      areUsersBehind: () => usersFile.isAheadOf(machine.machine.users),
+      areUsersUnknown: () => usersFile.isUnknown,
+      onCurrent: () => usersFile.caughtUp(),
       onMembers: (members) => membersFile.save(members),
       ...(pagesUrl === undefined ? {} : { pagesUrl }),
       ...(quotaBytes === undefined ? {} : { quotaBytes }),

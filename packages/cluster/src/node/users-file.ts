@@ -9,6 +9,7 @@ type UsersState = Pick<ReplicatedUsers, 'enabled' | 'authRevision'>;
 /**
  * How far the users had come when names last counted, beside the log. A node begins with its snapshot, and reads on only once there is a majority: until then
  * its state may say that everybody is let in, or still have a password of before, while the data that needs no leader is all there.
+ * A node with a new disk gets that data from the others, too: the file has no revision until it has once caught up.
  */
 export class UsersFile {
   readonly #env: Pick<Env, 'disk' | 'log'>;
@@ -16,7 +17,8 @@ export class UsersFile {
   readonly #clusterId: number;
   /** 0 while names do not count. */
   #authRevision = 0;
-  #saved = 0;
+  #saved: number | undefined = 0;
+  #isUnknown = false;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(env: Pick<Env, 'disk' | 'log'>, directory: string, clusterId: number) {
@@ -28,11 +30,29 @@ export class UsersFile {
   async read(): Promise<void> {
     const text = await readText(this.#env.disk, `${this.#directory}/${FILE}`);
     if (text === undefined) return;
-    const [, clusterId, authRevision] = /^\{"clusterId":(\d+),"authRevision":(\d+)\}$/.exec(text) ?? [];
+    const [, clusterId, authRevision] = /^\{"clusterId":(\d+)(?:,"authRevision":(\d+))?\}$/.exec(text) ?? [];
     if (clusterId === undefined) this.#env.log.warn(`${FILE} cannot be read, and is not used`);
     if (Number(clusterId) !== this.#clusterId) return;
-    this.#authRevision = Number(authRevision);
-    this.#saved = this.#authRevision;
+    this.#isUnknown = authRevision === undefined;
+    this.#authRevision = Number(authRevision ?? 0);
+    this.#saved = this.#isUnknown ? undefined : this.#authRevision;
+  }
+
+  /** This node has never caught up, and cannot tell whether names count. */
+  get isUnknown(): boolean {
+    return this.#isUnknown;
+  }
+
+  /** At the first start in a directory, before there is a log: later it would pass for one that has caught up. */
+  async begin(): Promise<void> {
+    this.#isUnknown = true;
+    await this.#write();
+  }
+
+  caughtUp(): void {
+    if (!this.#isUnknown) return;
+    this.#isUnknown = false;
+    this.#writing = this.#writing.then(() => this.#write());
   }
 
   /** Switching names on does not count as a change; switching them off does. */
@@ -53,7 +73,7 @@ export class UsersFile {
   }
 
   async #write(): Promise<void> {
-    const authRevision = this.#authRevision;
+    const authRevision = this.#isUnknown ? undefined : this.#authRevision;
     if (authRevision === this.#saved) return;
     const text = JSON.stringify({ clusterId: this.#clusterId, authRevision });
     try {

@@ -203,6 +203,31 @@ test('a name that nobody has is refused after as much work as a wrong password',
   });
 });
 
+test('a member with a new disk does not know whether names count until it has once caught up', async () => {
+  const cluster = new SimCluster({ config: { passwords: openPasswords } });
+  await cluster.untilLeader();
+  await cluster.run(async (app) => {
+    const users = () => cluster.running.get('a')?.core.users;
+    const start = (name: string): void => cluster.start(name, { initialCluster: cluster.founders });
+    const restartAlone = async (between?: () => void): Promise<void> => {
+      await app.sleep(1000);
+      for (const name of cluster.running.keys()) cluster.world.node(name).kill();
+      cluster.running.clear();
+      between?.();
+      start('a');
+      await app.until(() => users() !== undefined);
+    };
+    await restartAlone(() => cluster.world.node('a').wipeDisk());
+    expect(users()?.isUnknown).toBe(true);
+    await restartAlone();
+    expect(users()?.isUnknown).toBe(true);
+    for (const name of ['b', 'c']) start(name);
+    await app.sleep(5000);
+    await restartAlone();
+    expect(users()).toMatchObject({ enabled: false, isBehind: false, isUnknown: false });
+  });
+});
+
 test('a node without a name takes the place that root has made for it, and votes once it has caught up', async () => {
   const said: string[] = [];
   const cluster = new SimCluster({

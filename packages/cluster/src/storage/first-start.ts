@@ -20,7 +20,7 @@ export async function hasLostItsLog(
   disk: Disk,
   { path, logPath, snapshotsPath }: Pick<DataDirectory, 'path' | 'logPath' | 'snapshotsPath'>,
 ): Promise<boolean> {
-  if ((await namesIn(disk, logPath)).some((name) => name.endsWith('.wal'))) return false;
+  if (await hasLog(disk, logPath)) return false;
   if ((await disk.exists(`${path}/${MARK_FILE}`)) || (await disk.exists(`${path}/${MEMBERS_FILE}`))) return true;
   for (const group of await namesIn(disk, snapshotsPath)) {
     const names = await namesIn(disk, `${snapshotsPath}/${group}`);
@@ -29,12 +29,21 @@ export async function hasLostItsLog(
   return false;
 }
 
+/** There is no log, and there never was one. */
+export async function isFirstStart(disk: Disk, directory: DataDirectory): Promise<boolean> {
+  return !(await hasLog(disk, directory.logPath)) && !(await hasLostItsLog(disk, directory));
+}
+
 /** From now on there is a log. */
 export async function markBegun(disk: Disk, { path }: DataDirectory): Promise<void> {
   if (await disk.exists(`${path}/${MARK_FILE}`)) return;
   const file = await disk.open(`${path}/${MARK_FILE}`, 'create');
   await file.close();
   await disk.syncDirectory(path);
+}
+
+async function hasLog(disk: Disk, logPath: string): Promise<boolean> {
+  return (await namesIn(disk, logPath)).some((name) => name.endsWith('.wal'));
 }
 
 async function namesIn(disk: Disk, path: string): Promise<readonly string[]> {

@@ -1,18 +1,29 @@
-import type { CoreUsers } from '@quorate/cluster/core';
+import { CoreError, type CoreUsers } from '@quorate/cluster/core';
 import { expect, test } from 'vitest';
 import { Login } from './login.ts';
 
-test('nobody is served by a node that has not yet come to its users again', async () => {
-  const users = { enabled: false, isBehind: true };
-  const login = new Login(users as CoreUsers, 'here');
-  const key = new TextEncoder().encode('a');
-  const objections = () => [
-    login.objection?.message,
-    login.objectionTo('get', [key])?.message,
-    login.objectionToDemands([])?.message,
-  ];
-  for (const message of objections()) expect(message).toMatch(/^LOADING /);
-  await expect(login.enter('ann', 'a')).rejects.toThrow(/^LOADING /);
-  users.isBehind = false;
-  expect(objections()).toEqual([undefined, undefined, undefined]);
+test.each(['isBehind', 'isUnknown'] as const)(
+  'nobody is served by a node that has not come to its users: %s',
+  async (why) => {
+    const users = { enabled: false, [why]: true };
+    const login = new Login(users as unknown as CoreUsers, 'here');
+    const key = new TextEncoder().encode('a');
+    const objections = () => [
+      login.objection?.message,
+      login.objectionTo('get', [key])?.message,
+      login.objectionToDemands([])?.message,
+    ];
+    for (const message of objections()) expect(message).toMatch(/^LOADING /);
+    await expect(login.enter('ann', 'a')).rejects.toThrow(/^LOADING /);
+    users[why] = false;
+    expect(objections()).toEqual([undefined, undefined, undefined]);
+  },
+);
+
+test('whose password was changed is asked for it anew', () => {
+  const stale = (): CoreError => new CoreError('invalid-token', 'invalid auth token');
+  const own = { users: { objectionToReading: stale, objectionToAdministration: stale } };
+  const login = new Login({ enabled: true, as: () => own } as unknown as CoreUsers, 'here', 'ann');
+  expect(login.objectionTo('get', [Uint8Array.of(97)])?.message).toMatch(/^NOAUTH /);
+  expect(login.objectionTo('monitor', [])?.message).toMatch(/^NOAUTH /);
 });

@@ -9,7 +9,9 @@ import { Refusal } from './reply.ts';
 const PREFIX = 'redis/';
 
 /** Clients of Redis know the first word, and try again. */
-const BEHIND = 'LOADING this node has been started again, and needs a majority of the members to know its users';
+const BEHIND = 'LOADING this node has just been started, and needs a majority of the members to know its users';
+
+const NAMELESS = 'NOAUTH Authentication required.';
 
 /** Who a client is, once he has said so, and what he may do. */
 export class Login {
@@ -47,25 +49,30 @@ export class Login {
     return this.#core ?? core;
   }
 
+  /** This node cannot tell yet who may do what. */
+  get isLoading(): boolean {
+    return this.#users?.isBehind === true || this.#users?.isUnknown === true;
+  }
+
   /** Why he is not served at all now. */
   get objection(): Refusal | undefined {
-    if (this.#users?.isBehind === true) return new Refusal(BEHIND);
+    if (this.isLoading) return new Refusal(BEHIND);
     if (this.#users?.enabled !== true || this.#own !== undefined) return undefined;
-    return new Refusal('NOAUTH Authentication required.');
+    return new Refusal(NAMELESS);
   }
 
   /** Why he may not run a command now. */
   objectionTo(command: string, args: readonly Uint8Array[]): Refusal | undefined {
-    if (this.#users?.isBehind === true) return this.objection;
+    if (this.isLoading) return this.objection;
     if (this.#users?.enabled !== true) return undefined;
     const demands = demandsOf(command, args);
     if (demands !== undefined) return this.objection ?? this.objectionToDemands(demands);
     const objection = this.#own?.objectionToAdministration?.();
-    return this.objection ?? (objection && new Refusal(`NOPERM ${objection.message}: only root may run ${command}`));
+    return this.objection ?? (objection && refusalFor(objection, `only root may run ${command}`));
   }
 
   objectionToDemands(demands: readonly Demand[]): Refusal | undefined {
-    if (this.#users?.isBehind === true) return this.objection;
+    if (this.isLoading) return this.objection;
     if (this.#users?.enabled !== true) return undefined;
     for (const { access, name, isPrefix } of demands) {
       const key = bytesFromBinary(PREFIX + name);
@@ -73,8 +80,9 @@ export class Login {
       const objection =
         this.#own?.objectionToReading(range) ?? (access === 'write' ? this.#toWriting(range) : undefined);
       if (objection !== undefined)
-        return new Refusal(
-          `NOPERM ${objection.message}: ${access === 'read' ? 'reading' : 'reading and writing'} '${PREFIX}${name}'${isPrefix ? ' and what begins so' : ''}`,
+        return refusalFor(
+          objection,
+          `${access === 'read' ? 'reading' : 'reading and writing'} '${PREFIX}${name}'${isPrefix ? ' and what begins so' : ''}`,
         );
     }
     return undefined;
@@ -87,7 +95,7 @@ export class Login {
 
   async enter(name: string, password: string): Promise<void> {
     const users = this.#users;
-    if (users?.isBehind === true) throw new Refusal(BEHIND);
+    if (this.isLoading) throw new Refusal(BEHIND);
     if (users?.enabled !== true)
       throw new Refusal(
         'ERR AUTH called without any password configured for the default user: the cluster has no users',
@@ -107,6 +115,11 @@ export class Login {
     const own = this.#own!;
     return own.objectionToWriting === undefined ? own.objectionToAdministration?.() : own.objectionToWriting(range);
   }
+}
+
+/** Whose password was changed lacks no permission: he has to say who he is anew. */
+function refusalFor({ code, message }: CoreError, what: string): Refusal {
+  return new Refusal(code === 'invalid-token' ? NAMELESS : `NOPERM ${message}: ${what}`);
 }
 
 function refuse(error: unknown): Promise<Caller> {

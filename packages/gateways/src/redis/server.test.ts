@@ -200,6 +200,19 @@ test('a scan needs the permission for the pattern that it goes by', async () => 
   expect(await client.says('SCAN 0')).toContain("reading 'redis/' and what begins so");
 });
 
+test('who comes a moment before the node knows its users waits, and is served', async () => {
+  let looks = 0;
+  const users = {
+    enabled: false,
+    get isUnknown() {
+      looks += 1;
+      return looks < 3;
+    },
+  };
+  const client = await connected({ users: users as CoreUsers });
+  expect(await client.says('SET a 1', 'GET a')).toBe('+OK\r\n$1\r\n1\r\n');
+});
+
 test('a permission that is taken away ends also for who waits with it, and for a transaction that was begun', async () => {
   let isPermitted = true;
   const objection = (): CoreError | undefined => (isPermitted ? undefined : denied);

@@ -1,7 +1,7 @@
 /** One client: its commands in their order, and the answers in the same. */
 
 import type { Connection, ConnectionHandler } from '@quorate/env';
-import { type RandomNumber, reasonOf } from '@quorate/patterns/base';
+import { Instant, type RandomNumber, reasonOf } from '@quorate/patterns/base';
 import type { Kind } from './channels.ts';
 import { type Caller, type Command, checkCount, withKeys } from './commands/command.ts';
 import { commands } from './commands/table.ts';
@@ -29,6 +29,10 @@ const COMMAND_BYTES_MAX = 64 * 1024 * 1024;
 const STRANGER_BYTES_MAX = 64 * 1024;
 /** Of messages that a subscriber does not take. */
 const UNHEARD_BYTES_MAX = 32 * 1024 * 1024;
+
+/** How long a new client waits for a node that does not know its users yet: at a start, the first election is over by then. */
+const LOADING_WAIT_MS = 3000;
+const LOADING_LOOK_MS = 20;
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
@@ -100,6 +104,17 @@ export class Session implements ConnectionHandler, Caller, Client {
         : STRANGER_BYTES_MAX,
     );
     this.subscriptions = new Subscriptions(port.channels, this);
+    if (!login.isLoading) return;
+    this.#isHeld = true;
+    connection.pause();
+    this.#await(this.#whileLoading());
+  }
+
+  async #whileLoading(): Promise<void> {
+    const { clock, timers } = this.port.env;
+    const until = Instant.add(clock.monotonic(), LOADING_WAIT_MS);
+    do await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), LOADING_LOOK_MS), resolve));
+    while (this.login.isLoading && !this.#isLeaving && clock.monotonic() < until);
   }
 
   get keyspace(): Keyspace {

@@ -15,13 +15,20 @@ export class BeingCurrent implements Disposable {
   readonly #env: Pick<Env, 'clock'>;
   readonly #view: Pick<LeaderView, 'leader' | 'onChange'>;
   readonly #reads: Pick<ReadQueue, 'add'>;
+  readonly #onConfirmed: (() => void) | undefined;
   readonly #subscription: Disposable;
   #confirmed = false;
   /** When the barrier that is still open was asked for. */
   #askedAt: Instant | undefined;
   #stopped = false;
 
-  constructor(env: Pick<Env, 'clock'>, view: Pick<LeaderView, 'leader' | 'onChange'>, reads: Pick<ReadQueue, 'add'>) {
+  constructor(
+    env: Pick<Env, 'clock'>,
+    view: Pick<LeaderView, 'leader' | 'onChange'>,
+    reads: Pick<ReadQueue, 'add'>,
+    onConfirmed?: () => void,
+  ) {
+    this.#onConfirmed = onConfirmed;
     this.#env = env;
     this.#view = view;
     this.#reads = reads;
@@ -51,6 +58,7 @@ export class BeingCurrent implements Disposable {
   #answered(error: CoreError | undefined): void {
     this.#askedAt = undefined;
     this.#confirmed = error === undefined && this.#view.leader !== undefined;
+    if (this.#confirmed) this.#onConfirmed?.();
   }
 
   [Symbol.dispose](): void {

@@ -94,6 +94,10 @@ export interface CoreServiceParts {
   readonly passwords?: Passwords | undefined;
   /** See `CoreUsers.isBehind`. Absent: never. */
   readonly areUsersBehind?: () => boolean;
+  /** See `CoreUsers.isUnknown`. Absent: never. */
+  readonly areUsersUnknown?: () => boolean;
+  /** Hears whenever this node is found to have applied all that was acknowledged. */
+  readonly onCurrent?: () => void;
   /** Hears who the members are whenever that changes. */
   readonly onMembers?: (members: readonly MemberRecord[]) => void;
 }
@@ -143,7 +147,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       ended: () => this.#quota.check(),
     });
     this.reads = new ReadQueue(group, this.view);
-    this.#current = new BeingCurrent(env, this.view, this.reads);
+    this.#current = new BeingCurrent(env, this.view, this.reads, parts.onCurrent);
     this.#slices = new Slices(env);
     this.#localReads = new LocalReads(this.#calls, this.reads, machine, this.#slices);
     this.#localWrites = new LocalWrites(env, this.#calls, this.writes, this.view);
@@ -206,6 +210,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
       commonVersion: this.commonVersion,
       passwords: parts.passwords,
       isBehind: parts.areUsersBehind,
+      // Looking asks anew, where the last question found no answer.
+      isUnknown: () => parts.areUsersUnknown?.() === true && !this.isCurrent,
     });
     this.#subscribe();
     if (parts.passwords !== undefined)

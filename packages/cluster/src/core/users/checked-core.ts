@@ -48,6 +48,9 @@ export class CheckedCore implements Core {
       get isBehind() {
         return users.isBehind === true;
       },
+      get isUnknown() {
+        return users.isUnknown === true;
+      },
       authenticate: (name, password, from) => users.authenticate(name, password, from),
       tokenFor: (caller) => users.tokenFor(caller),
       callerOf: (token) => users.callerOf(token),

@@ -34,6 +34,7 @@ interface UsersServiceParts {
   /** Absent on a node that was started without: then there can be no users. */
   readonly passwords: Passwords | undefined;
   readonly isBehind?: (() => boolean) | undefined;
+  readonly isUnknown?: (() => boolean) | undefined;
 }
 
 const CATCH_UP_MS = 1000;
@@ -71,6 +72,10 @@ export class UsersService implements UncheckedUsers {
 
   get isBehind(): boolean {
     return this.#parts.isBehind?.() === true;
+  }
+
+  get isUnknown(): boolean {
+    return this.#parts.isUnknown?.() === true;
   }
 
   get #passwords(): Passwords {

@@ -146,7 +146,7 @@ export class LivePages implements AsyncDisposable {
     this.#dataView ??= new DataView(found, () => performance.now());
     const { users } = await this.#logins.coreFor(request);
     const mayReadKeys = users?.enabled !== true || users.objectionToReading(ALL_KEYS) === undefined;
-    return this.#dataView.read(mayReadKeys && users?.isBehind !== true);
+    return this.#dataView.read(mayReadKeys && users?.isBehind !== true && users?.isUnknown !== true);
   }
 
   async #copy(request: IncomingMessage, response: ServerResponse): Promise<void> {
