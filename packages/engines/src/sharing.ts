@@ -20,7 +20,7 @@ export interface SharedStore<V = unknown> {
   get(key: string, options?: SessionOption): Promise<V>;
   /** In the order of the keys. */
   getMany(keys: Iterable<string>, options?: SessionOption): Promise<V[]>;
-  /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
+  /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
   scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]>;
   /** All keys that hold something, sorted; those that begin with `prefix`. */
   keys(prefix?: string): Promise<string[]>;
@@ -140,7 +140,7 @@ export interface Sharing {
     options?: { readonly type?: K | undefined },
   ): SharedTypes<T>[K];
   /** A new one, or one that goes on from a `token`. */
-  session(token?: string): SharedSession;
+  session(token?: string | null): SharedSession;
   presence<T = Json>(room: string): SharedPresence<T>;
   channel<T = Json>(name: string): SharedChannel<T>;
 }

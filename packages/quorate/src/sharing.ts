@@ -18,7 +18,7 @@ export interface Sharing {
     options?: StoreOptions & { readonly type?: K | undefined },
   ): StoreTypes<T>[K];
   /** For calls of stores that are to see what those before them have written and read, in whichever process: a new one, or one that goes on from its `token`. */
-  session(token?: string): Session;
+  session(token?: string | null): Session;
   /** Who is in a room, in whichever process. */
   presence<T = Json>(room: string): Presence<T>;
   /** Messages to all processes that listen. */

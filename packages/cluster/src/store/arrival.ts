@@ -1,15 +1,16 @@
 /** Before a process answers anybody it asks the others for what it lacks: else who is logged in would not be there, and who logs out there would stay. */
 import type { Env } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../membership/index.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import type { Replicator } from './replicator.ts';
-import { Waiting } from './waiting.ts';
-import { within } from './within.ts';
+import { pause, within } from './within.ts';
 
-/** In which a seed answers that is there. Every first process of all waits so long. */
+/** In which a seed answers that is there. */
 const LOOK_MS = 300;
-/** The same for an empty disk, which may be one that was replaced. */
-const LOOK_WITH_DISK_MS = 1000;
+/** The same for an empty disk, which may be one that was replaced; and for connections to those who are said to be there. */
+const PATIENCE_MS = 1000;
+const AGAIN_MS = 10;
 /** Beyond that others are down too, or there is very much: the rest comes while the process serves. */
 const CATCH_UP_MS = 10_000;
 
@@ -26,11 +27,15 @@ export async function arrive(env: Env, { members, replicator, disk, seeds }: Arr
     return within(env, CATCH_UP_MS, remembered);
   }
   if (seeds.every((seed) => seed === members.self)) return;
-  const caughtUp = new Waiting();
-  const hearing = replicator.onHeard(() => {
-    if (replicator.heard.size === replicator.reachable.size) caughtUp.resolve();
-  });
-  await within(env, disk?.isNew === true ? LOOK_WITH_DISK_MS : LOOK_MS, caughtUp.done);
-  if (members.others.size > 0) await within(env, CATCH_UP_MS, caughtUp.done);
-  hearing[Symbol.dispose]();
+  // Not only until somebody answers: that may be another one who has just started, and has nothing either.
+  await pause(env, LOOK_MS);
+  const until = async (forMs: number, isDone: () => boolean): Promise<void> => {
+    const end = Instant.add(env.clock.monotonic(), forMs);
+    while (!isDone() && env.clock.monotonic() < end) await pause(env, AGAIN_MS);
+  };
+  if (disk?.isNew === true) await until(PATIENCE_MS - LOOK_MS, () => members.others.size > 0);
+  const { heard, reachable } = replicator;
+  // One of them may be dead, which nobody knows yet.
+  await until(PATIENCE_MS, () => reachable.size >= members.others.size);
+  await until(CATCH_UP_MS, () => members.others.size === 0 || (heard.size > 0 && heard.size === reachable.size));
 }

@@ -66,6 +66,25 @@ describe('a store with replicas', () => {
     expect(await apps.within('f', (node) => names(node).getMany(KEYS))).toEqual(ENTRIES.map(([, value]) => value));
   });
 
+  test('loses nothing when all its processes are replaced at once', async () => {
+    const apps = await filled();
+    for (const name of 'def') await apps.add(name);
+    for (const name of 'def') apps.begin(name, async (node) => names(node));
+    for (const name of 'abc') apps.begin(name, (node) => node.stop());
+    const startedMs = apps.world.nowMs;
+    await apps.world.run({ until: () => apps.node('f').members.length === 3, forMs: 10_000 });
+    expect(apps.world.nowMs - startedMs).toBeLessThan(3000);
+    expect(await apps.within('f', (node) => names(node).getMany(KEYS))).toEqual(ENTRIES.map(([, value]) => value));
+  });
+
+  test('is drained to a process that has only just come, so that there is no copy less', async () => {
+    const apps = await filled();
+    await apps.add('d');
+    apps.begin('d', async (node) => names(node));
+    await apps.within('a', (node) => node.drain());
+    expect(new Set(apps.node('a').ring.partitions.map(({ owners }) => owners.length))).toEqual(new Set([3]));
+  });
+
   test('holds up nobody when all stop at once', async () => {
     const apps = await filled();
     let stopped = 0;

@@ -185,7 +185,7 @@ export class DataNode implements AsyncDisposable {
   }
 
   /** For calls of stores that are to see what those before them have written and read: a new one, or one that goes on from a `token`. */
-  session(token?: string): Session {
+  session(token?: string | null): Session {
     return new Session(token);
   }
 

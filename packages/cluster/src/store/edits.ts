@@ -38,7 +38,8 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
   },
   counter: {
     add: {
-      replaces: false,
+      // It says all that its writer has counted: also what a deletion has taken away that was not seen.
+      replaces: true,
       make: (state, actor, _atMs, by) => {
         const change = (by as number) > 0 ? pnCounter.increment : pnCounter.decrement;
         return counterType.update(state, actor, (count) => change(count, actor, Math.abs(by as number)));

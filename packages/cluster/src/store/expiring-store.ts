@@ -66,7 +66,7 @@ export class ExpiringStore<T = Json> {
     return getMany(keys, (key) => this.get(key, options));
   }
 
-  /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
+  /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
   scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<T, undefined>]> {
     return scan(
       () => this.keys(prefix),

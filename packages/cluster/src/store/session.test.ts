@@ -44,6 +44,27 @@ describe.each(KINDS)('with %j', (options) => {
     expect(await inB(login, session.token)).toBeUndefined();
   });
 
+  test('calls of a session that wait keep their order, and a count that it has deleted stays so', async () => {
+    const apps = await gathered(options);
+    const counts = (node: DataNode) => node.store('counts', { ...options, type: 'counter' });
+    await apps.within('b', (node) => Promise.all([counts(node).add('k', 1000), carts(node).add('k', 'old')]));
+    await apps.world.run({ forMs: 100 });
+    const session = new Session();
+    const cut = apps.world.net.partition(['a'], ['b', 'c']);
+    await apps.world.run({ forMs: 4000 });
+    await apps.within('a', (node) =>
+      Promise.all([counts(node).delete('k', { session }), carts(node).add('k', 'tea', { session })]),
+    );
+    const how = { session, timeoutMs: 60_000 };
+    apps.begin('b', (node) =>
+      Promise.all([counts(node).add('k', 1, how), carts(node).delete('k', how), carts(node).add('k', 'milk', how)]),
+    );
+    cut[Symbol.dispose]();
+    await apps.world.run({ forMs: 30_000 });
+    const found = await apps.within('c', (node) => Promise.all([counts(node).get('k'), carts(node).get('k')]));
+    expect(found).toEqual([1, ['milk']]);
+  });
+
   test('what a session sets replaces what it has set elsewhere a moment before', async () => {
     const apps = await gathered(options);
     let token = '';

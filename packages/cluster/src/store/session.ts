@@ -18,8 +18,8 @@ export class Session {
   readonly #seen: Map<string, Seen> = new Map();
 
   /** Throws `TypeError` for what is no token. */
-  constructor(token: string = '') {
-    if (token === '') return;
+  constructor(token?: string | null) {
+    if (token === undefined || token === null || token === '') return;
     try {
       this.#read(new StateReader(bytesOfText(token.replaceAll('-', '+').replaceAll('_', '/'))));
     } catch (cause) {

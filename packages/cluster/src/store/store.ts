@@ -2,7 +2,7 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { catchUp } from './catch-up.ts';
-import { deltaOf, type Edit, isReplacing } from './edits.ts';
+import { deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
@@ -122,7 +122,7 @@ export abstract class Store<K extends KindName> {
       this.note('write', key);
       return void (await this.#spread.write(key, edit, { ...options, sight }));
     }
-    if (sight !== undefined && isReplacing(kind, edit)) {
+    if (sight !== undefined) {
       const behind = this.#catchUp(key, options, sight);
       // Else in the order of the calls, like all others.
       if (behind !== undefined) await behind;

@@ -12,7 +12,7 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
     return getMany(keys, (key) => this.get(key, options));
   }
 
-  /** Keys that begin with `prefix`, sorted, each with what it holds when its turn comes. */
+  /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
   scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
     return scan(
       () => this.keys(prefix),

@@ -13,3 +13,7 @@ export async function within(env: Pick<Env, 'clock' | 'timers'>, forMs: number, 
     timer?.[Symbol.dispose]();
   }
 }
+
+export function pause(env: Pick<Env, 'clock' | 'timers'>, forMs: number): Promise<void> {
+  return new Promise((resolve) => env.timers.at(Instant.add(env.clock.monotonic(), forMs), resolve));
+}

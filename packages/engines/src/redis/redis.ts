@@ -124,7 +124,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
   }
 
   /** One server sees all writes, so it has nothing to do: it is here for code that also runs on `startNode({ core: false })`. */
-  session(_token?: string): SharedSession {
+  session(_token?: string | null): SharedSession {
     return this.#sharing.session();
   }
 

@@ -34,6 +34,7 @@ test('nothing is written when one value is bad, or when the keys are one text', 
   const entries = Object.entries({ ann: 1, ben: Number.NaN });
   await expect(setMany(entries, write)).rejects.toThrow('the value of "ben" must be what JSON can hold, not NaN');
   await expect(deleteMany('ann', write)).rejects.toThrow('keys must be a list, such as ["ann"], not one text');
+  await expect(setMany(['ab'] as never, write)).rejects.toThrow('each entry must be [key, value], not "ab"');
   expect(written).toEqual([]);
 });
 

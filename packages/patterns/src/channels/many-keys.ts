@@ -13,7 +13,7 @@ export async function getMany<V>(keys: Iterable<string>, get: Get<V>): Promise<V
   return values;
 }
 
-/** Each key with what it holds when its turn comes; none that is `undefined` by then. */
+/** Each key with what it holds when its part is read; none that is `undefined` by then. */
 export async function* scan<V>(
   keys: () => Promise<readonly string[]>,
   get: Get<V | undefined>,
@@ -30,8 +30,11 @@ export async function setMany<V>(
   set: (key: string, value: V) => Promise<unknown>,
 ): Promise<void> {
   const values = new Map<string, V>();
-  for (const [key, value] of entries)
+  for (const entry of entries) {
+    if (!Array.isArray(entry)) throw new TypeError(`each entry must be [key, value], not ${JSON.stringify(entry)}`);
+    const [key, value] = entry;
     values.set(wellFormedKey(key, 'a key'), frozenJson(value, `the value of "${key}"`) as V);
+  }
   await writeMany([...values.keys()], (key) => set(key, values.get(key)!));
 }
 

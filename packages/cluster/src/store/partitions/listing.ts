@@ -3,9 +3,10 @@ import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import { recordOf, valueOf } from '../expiring-record.ts';
 import { KIND_NAMES, type KindName, kinds } from '../kinds.ts';
+import { pause } from '../within.ts';
 import { Asked } from './line.ts';
 import type { Place } from './placement.ts';
-import { byNearness, pause, type QuorumOptions, type ReadSettings, type Reads } from './reads.ts';
+import { byNearness, type QuorumOptions, type ReadSettings, type Reads } from './reads.ts';
 import { PARTITIONS } from './ring.ts';
 
 /** Partitions that are asked for at once. */

@@ -11,7 +11,7 @@ import type { Edit } from '../edits.ts';
 import { recordOf } from '../expiring-record.ts';
 import type { KindName, States } from '../kinds.ts';
 import { TIMEOUT_MS } from '../store-options.ts';
-import { within } from '../within.ts';
+import { pause, within } from '../within.ts';
 import { Comeback } from './comeback.ts';
 import { Exchange } from './exchange.ts';
 import { type Follower, Following } from './following.ts';
@@ -22,14 +22,14 @@ import { Listing } from './listing.ts';
 import { type Followed, News } from './news.ts';
 import { majority, sameNames } from './placement.ts';
 import { Planner } from './planner.ts';
-import { pause, Reads } from './reads.ts';
+import { Reads } from './reads.ts';
 import { PARTITIONS, Ring } from './ring.ts';
 import { RingView } from './ring-view.ts';
 import { SharedReads } from './shared-reads.ts';
 import { Sweep } from './sweep.ts';
 import { type WriteSettings, Writes } from './writes.ts';
 
-const LOOK_MS = 200;
+const LOOK_MS = 100;
 /** So long a process that drains waits while there is nobody to take its part. */
 const NOBODY_MS = 15_000;
 const HAND_OVER_MS = 7000;
@@ -176,6 +176,7 @@ export class Partitions implements Disposable {
       if (this.#takers.length >= this.#takersNeeded) possibleAt = clock.monotonic();
       return !this.#isClosed && clock.monotonic() - possibleAt < NOBODY_MS;
     };
+    await this.#awaitNewcomers();
     if (await this.#giveAway(isPossible)) return;
     if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it keeps');
     this.#planner.stay();
@@ -190,14 +191,26 @@ export class Partitions implements Disposable {
   async handOver(): Promise<void> {
     const { clock } = this.#env;
     const startedAt = clock.monotonic();
-    const before = this.#takers;
-    const isPossible = (): boolean => {
-      const waitedMs = clock.monotonic() - startedAt;
-      const newcomers =
-        waitedMs < NEWCOMER_MS ? [...this.#members.others].filter((name) => !before.includes(name)) : [];
-      return waitedMs < HAND_OVER_MS && new Set([...this.#takers, ...newcomers]).size >= this.#takersNeeded;
-    };
-    if (this.#takersNeeded > 0 && isPossible()) await this.#giveAway(isPossible);
+    const isPossible = (): boolean =>
+      clock.monotonic() - startedAt < HAND_OVER_MS && this.#takers.length >= this.#takersNeeded;
+    await this.#awaitNewcomers();
+    if (this.#takersNeeded === 0 || !isPossible() || (await this.#giveAway(isPossible))) return;
+    // Else all stop, and nobody expects anything to stay.
+    if (this.#takers.length >= this.#takersNeeded)
+      this.#env.log.warn(
+        'this process stops before others have all that it keeps, which may be lost: await drain() first',
+      );
+  }
+
+  /** Without them there would be fewer copies for a while. */
+  async #awaitNewcomers(): Promise<void> {
+    const { clock } = this.#env;
+    const until = Instant.add(clock.monotonic(), NEWCOMER_MS);
+    const copies = Math.max(0, ...this.view.partitions.map(({ replicas }) => replicas));
+    const known = new Set([...this.#takers, ...this.view.partitions.flatMap(({ owners }) => owners)]);
+    const newcomers = [...this.#members.others].filter((name) => !known.has(name));
+    const isAwaited = (name: string): boolean => this.#members.others.has(name) && !this.#takers.includes(name);
+    while (copies > 0 && newcomers.some(isAwaited) && clock.monotonic() < until) await pause(this.#env, LOOK_MS);
   }
 
   /** Whether all is given. */

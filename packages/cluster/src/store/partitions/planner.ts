@@ -12,7 +12,7 @@ import { planStep } from './plan.ts';
 import type { Ring } from './ring.ts';
 
 const LOOK_MS = 1000;
-/** While something waits to be placed for the first time, or for this process to be back. */
+/** While something waits to be placed for the first time, for this process to take part, or for one that goes to be rid of its share. */
 const FIRST_LOOK_MS = 100;
 /** Nothing is placed while processes come and go. */
 const CALM_MS = 500;
@@ -88,10 +88,19 @@ export class Planner implements Disposable {
     const { env, ring, comeback } = this.#options;
     if (this.#isClosed) return;
     const isPlaced = [...this.#used].every((replicas) => ring.at({ replicas, partition: 0 }) !== undefined);
-    const isWell = isPlaced && !comeback.isReturning;
+    const isWell = isPlaced && !comeback.isReturning && !this.#isAwaited;
     const at = Instant.add(env.clock.monotonic(), isWell ? LOOK_MS : FIRST_LOOK_MS);
     this.#timer?.[Symbol.dispose]();
     this.#timer = env.timers.at(at, () => void this.#look());
+  }
+
+  /** Somebody who is there waits for the next step: he keeps something and takes no part, or this process takes none yet. */
+  get #isAwaited(): boolean {
+    const { ring, members } = this.#options;
+    const keepers = new Set(ring.keepers.map(({ name }) => name));
+    if (!keepers.has(members.self)) return !this.#isLeaving;
+    const isGoing = (owner: string): boolean => !keepers.has(owner) && members.others.has(owner);
+    return ring.replicas.some((replicas) => ring.all(replicas).some((placement) => placement?.owners.some(isGoing)));
   }
 
   async #look(): Promise<void> {

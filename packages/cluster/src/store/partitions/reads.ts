@@ -11,6 +11,7 @@ import { stateOf } from '../entry.ts';
 import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
 import { BEHIND, type Sight, seenOf } from '../seen.ts';
+import { pause } from '../within.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
@@ -228,8 +229,4 @@ export function unplaced({ keepers }: Ring, { replicas }: Place): string {
 export function byNearness(members: readonly string[], line: Line): string[] {
   const distance = (member: string): number => (member === line.self ? 0 : line.isUp(member) ? 1 : 2);
   return [...members].sort((a, b) => distance(a) - distance(b));
-}
-
-export function pause(env: Env, forMs: number): Promise<void> {
-  return new Promise((resolve) => env.timers.at(Instant.add(env.clock.monotonic(), forMs), resolve));
 }

@@ -13,9 +13,10 @@ import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
 import type { Change } from '../records.ts';
 import { Sight, seenOf } from '../seen.ts';
+import { pause } from '../within.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
-import { byNearness, pause, type QuorumOptions, type ReadSettings, type Reads, standingIn, unplaced } from './reads.ts';
+import { byNearness, type QuorumOptions, type ReadSettings, type Reads, standingIn, unplaced } from './reads.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
@@ -65,7 +66,8 @@ export class Writes {
       await this.#make(target, edit, { copies, answers, isSloppy, until, sight });
       return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
     } catch (error) {
-      const why = reasonOf(error);
+      // Whoever has asked says himself which key it is about.
+      const why = reasonOf(error).replace(/^".*" (was not written|may be written or not): /s, '');
       const isUnknown = error instanceof CoreError && error.outcome === 'unknown';
       return isUnknown ? { kind: 'failed', outcome: 'unknown', why } : { kind: 'refused', why };
     }
