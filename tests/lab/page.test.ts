@@ -209,6 +209,16 @@ describe.skipIf(path === undefined)('the page of the lab, in a browser', () => {
     await page.close();
   });
 
+  test('the end of a history can be scrolled out from under the details of an operation', async () => {
+    const page = await lab.open('histories.html', { viewport: { width: 360, height: 640 } });
+    await page.getByRole('button', { name: 'Show an example' }).click();
+    await page.locator('#details').waitFor();
+    await page.evaluate(() => scrollTo(0, document.documentElement.scrollHeight));
+    const last = (await page.locator('.history li').last().boundingBox())!;
+    expect(last.y + last.height).toBeLessThanOrEqual((await page.locator('#details').boundingBox())!.y);
+    await page.close();
+  });
+
   test('a recorded history that is chosen or dropped is judged and drawn, or the line is named that cannot be read', async () => {
     const page = await lab.open('histories.html');
     const verdict = page.getByRole('region', { name: 'Verdict' });
