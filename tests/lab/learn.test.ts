@@ -104,6 +104,14 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
     await page.close();
   });
 
+  test('a screen reader can tell sliders apart', async () => {
+    const page = await lab.open('learn.html#quorums');
+    await page.getByRole('slider').first().waitFor();
+    for (const name of ['Copies (N)', 'A read asks (R)', 'A write waits for (W)'])
+      expect(await page.getByRole('slider', { name, exact: true }).count(), name).toBe(1);
+    await page.close();
+  });
+
   test('the code that ran can be read', async () => {
     const page = await lab.open('learn.html#4');
     await page.locator('.answers button').first().click();

@@ -34,6 +34,7 @@ export function LeverPart({
         max={max}
         step={step}
         value={value}
+        aria-label={label}
         aria-valuetext={text(value)}
         onInput={(event) => set(Number(event.currentTarget.value))}
       />

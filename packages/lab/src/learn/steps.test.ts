@@ -211,6 +211,12 @@ describe('of the trade-offs', () => {
     expect([old! > 5, down]).toEqual([true, 2]);
   });
 
+  test('the trade-offs speak of one as of one, and say so when there are fewer copies than are asked for', async () => {
+    expect((await tried('places', 0)).said).toMatch(/^With one place each/);
+    expect((await tried('quorums', 3, 2, 2)).said).toMatch(/with 1 copy down, writes with 1\.$/);
+    expect((await tried('quorums', 2, 7, 1)).said).toMatch(/^With N 2, R 2 .* R and W cannot be more than N\.$/);
+  });
+
   test('many places on the ring even out the caches', async () => {
     expect(numbers(await tried('places', 0))[0]).toBeGreaterThan(1.5);
     expect(numbers(await tried('places', 8))[0]).toBeLessThan(1.15);

@@ -31,8 +31,10 @@ export const experiment: Trial = {
     );
     const old = 1 - found.freshAfter(0);
     const [readMs, writeMs] = [found.readLatencyMs(0.99), found.writeLatencyMs(0.99)];
+    const down = facts.readsTolerate === 1 ? '1 copy' : `${facts.readsTolerate} copies`;
+    const bounded = read === wantedRead && write === wantedWrite ? '' : ' R and W cannot be more than N.';
     return {
-      said: `With N ${copies}, R ${read} and W ${write}, ${percent(old)} of the reads right after a write are old. Reads go on with ${facts.readsTolerate} copies down, writes with ${facts.writesTolerate}.`,
+      said: `With N ${copies}, R ${read} and W ${write}, ${percent(old)} of the reads right after a write are old. Reads go on with ${down} down, writes with ${facts.writesTolerate}.${bounded}`,
       figures: [
         [percent(old), 'of reads right after a write are old'],
         [`${facts.readsTolerate} · ${facts.writesTolerate}`, 'copies may be down for reads · writes'],

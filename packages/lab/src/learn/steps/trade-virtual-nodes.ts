@@ -35,8 +35,9 @@ export const experiment: Trial = {
     const most = Math.max(...counts.values()) / (KEYS / CACHES);
     const bytes = ring.pointCount * POINT_BYTES;
     const size = bytes < 1000 ? `${bytes} B` : `${Math.round(bytes / 1000)} kB`;
+    const places = power === 0 ? 'one place' : `${pointsOf(power!)} places`;
     return {
-      said: `With ${pointsOf(power!)} places each, the fullest cache has ${most.toFixed(2)} times its fair share. The ring takes ${size} of memory.`,
+      said: `With ${places} each, the fullest cache has ${most.toFixed(2)} times its fair share. The ring takes ${size} of memory.`,
       figures: [
         [`${most.toFixed(2)} ×`, 'its fair share has the fullest cache'],
         [size, 'of memory for the ring'],
