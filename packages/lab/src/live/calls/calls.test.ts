@@ -21,6 +21,11 @@ test('a refusal tells the reason that the node gave, or at least its status', as
   await expect(read('cluster')).rejects.toMatchObject({ status: 404, message: 'it answers 404' });
 });
 
+test('a cluster that is full says so, and where to look', async () => {
+  answering('{"message": "etcdserver: mvcc: database space exceeded"}', 429);
+  expect(await call('kv/txn', {}).catch(failureOf)).toMatch(/^Not done: the cluster has no room left\. .* Members/);
+});
+
 test('a change is said not to be done only where that is certain', async () => {
   const said = (): Promise<unknown> => call('kv/txn', {}).catch(failureOf);
   answering('{"message": "etcdserver: request is too large"}', 400);

@@ -18,8 +18,12 @@ class Unanswered extends Error {
 /** What a cluster says before it has begun with a change, although the same may succeed later. */
 const NOT_BEGUN = /^unhealthy cluster/;
 
+/** In etcd's words. */
+const NO_ROOM = 'mvcc: database space exceeded';
+
 /** For whoever has asked for a change. One that has run out of time, or has lost its leader or its answer, may still take effect. */
 export function failureOf(error: Error): string {
+  if (error.message === NO_ROOM) return 'Not done: the cluster has no room left. See the alarm under Members.';
   const isOpen =
     error instanceof Unanswered || (error instanceof Refused && error.status >= 500 && !NOT_BEGUN.test(error.message));
   return isOpen

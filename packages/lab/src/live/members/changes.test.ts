@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { clusterOf, member } from '../cluster/cluster.fixture.ts';
-import { addition, leading, removal, startCommand } from './changes.ts';
+import { addition, isStillJoining, leading, removal, startCommand } from './changes.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
 const gone = member('n3', { problem: 'gone' });
@@ -32,6 +32,11 @@ test('a new member is started by a command that finds the others', () => {
     'quorate serve --name n4 --host 127.0.0.1 --port 7440 --http-port 7441 --etcd-port 7442 --data-dir DIRECTORY --join 127.0.0.1:7410,127.0.0.1:7420',
   );
   expect(startCommand('d', '[fd00::4]:7410', clusterOf([n1]))).toContain('--host fd00::4 --insecure --port 7410');
+});
+
+test('the command is of no use once the member has its vote, or was removed', () => {
+  const isShown = (...more: ReturnType<typeof member>[]) => isStillJoining('n4', clusterOf([n1, ...more]));
+  expect([isShown(member('n4', { isLearner: true })), isShown(member('n4')), isShown()]).toEqual([true, false, false]);
 });
 
 test('the command can be pasted into a shell, whatever the name is', () => {

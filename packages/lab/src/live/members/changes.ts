@@ -48,6 +48,11 @@ export function addition(name: string, address: string, { members }: ClusterStat
   return { what, refused: there && `${nameOf(there)} is at that address: choose another one, or remove it first.` };
 }
 
+/** Once it has its vote, or is gone, there is nothing to start. */
+export function isStillJoining(name: string, { members }: ClusterStatus): boolean {
+  return members.some((member) => member.name === name && member.isLearner);
+}
+
 /** For a shell. */
 const asWord = (text: string): string => (/^[\w.,:/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { Ask } from '../ask.tsx';
 import { post } from '../calls/calls.ts';
 import { type ClusterStatus, type Member, nameOf } from '../cluster/answers.ts';
-import { addition, leading, removal, startCommand } from './changes.ts';
+import { addition, isStillJoining, leading, removal, startCommand } from './changes.ts';
 
 interface Props {
   readonly member: Member;
@@ -56,7 +56,7 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
   const isAsked = useSignal(false);
   const name = useSignal('');
   const address = useSignal('');
-  const added = useSignal<string | undefined>(undefined);
+  const added = useSignal<{ readonly name: string; readonly command: string } | undefined>(undefined);
   const given = { name: name.value.trim(), address: address.value.trim() };
   return (
     <section class="card add-member" aria-label="New member">
@@ -94,13 +94,13 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
         act={async () => {
           const command = startCommand(given.name, given.address, status);
           await post('members', { change: 'add', ...given });
-          added.value = command;
+          added.value = { name: given.name, command };
         }}
       />
-      {added.value !== undefined && (
+      {added.value !== undefined && isStillJoining(added.value.name, status) && (
         <>
           <p>Start it on its machine:</p>
-          <pre class="value">{added.value}</pre>
+          <pre class="value">{added.value.command}</pre>
         </>
       )}
     </section>
