@@ -49,6 +49,15 @@ export class Session {
     return this.#ticket.id;
   }
 
+  /** A server answers reads from its own copy, which may be behind. After this it has what the leader had committed when it was called. */
+  async sync(): Promise<void> {
+    await this.#ask(
+      Op.sync,
+      (writer) => writer.text('/'),
+      () => {},
+    );
+  }
+
   async children(path: string): Promise<string[] | undefined> {
     return this.#optional(Op.getChildren, path, (reader) => reader.texts());
   }

@@ -7,6 +7,7 @@ export const Op = {
   getData: 4,
   setData: 5,
   getChildren: 8,
+  sync: 9,
   check: 13,
   multi: 14,
   createWithStat: 15,

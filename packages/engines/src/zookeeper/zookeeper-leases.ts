@@ -155,6 +155,7 @@ export class ZooKeeperLeases implements Leases {
     const known = this.#places.get(token);
     if (known !== undefined) return known.name === name ? known.path : undefined;
     const line = this.#line(name);
+    await session.sync();
     const first = firstOf((await session.children(line)) ?? []);
     const path = `${line}/${first}`;
     return first !== undefined && (await session.stat(path))?.createdBy === token ? path : undefined;
@@ -171,6 +172,7 @@ export class ZooKeeperLeases implements Leases {
 
   held(prefix: string): Promise<readonly HeldLease[]> {
     return this.#sessions.on(ASKING_MS, async (session) => {
+      await session.sync();
       const names = ((await session.children(`${this.#prefix}/lock`)) ?? []).map(nameOf);
       const held: HeldLease[] = [];
       for (const name of names.filter((each) => each.startsWith(prefix)).sort()) {

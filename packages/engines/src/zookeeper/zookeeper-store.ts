@@ -63,6 +63,7 @@ export class ZooKeeperRecords implements Records {
   }
 
   async #find(session: Session, key: string): Promise<Found | undefined> {
+    await session.sync();
     const found = await session.data(this.#pathOf(key));
     if (found === undefined) return undefined;
     const { data, stat } = found;
@@ -112,6 +113,7 @@ export class ZooKeeperRecords implements Records {
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     return this.#place.sessions.on(SESSION_MS, async (session) => {
+      await session.sync();
       const keys = ((await session.children(this.#parent)) ?? []).map(nameOf).filter((key) => key.startsWith(prefix));
       const stats = await Promise.all(keys.map((key) => session.stat(this.#pathOf(key))));
       // Some may have been removed meanwhile.
@@ -145,6 +147,7 @@ export class ZooKeeperLogs implements Logs {
   read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
     const path = this.#pathOf(log);
     return this.#place.sessions.on(SESSION_MS, async (session) => {
+      await session.sync();
       const count = (await session.stat(path))?.childCount ?? 0;
       const length = Math.max(0, Math.min(limit, count - Number(from)));
       const positions = Array.from({ length }, (_, i) => from + BigInt(i));
@@ -157,6 +160,7 @@ export class ZooKeeperLogs implements Logs {
     const path = this.#pathOf(log);
     return this.#place.sessions.on(SESSION_MS, async (session) => {
       for (let isGone = false; !isGone; ) {
+        await session.sync();
         const entries = await session.children(path);
         const paths = entries === undefined ? [] : [...entries.map((entry) => `${path}/${entry}`), path];
         const changes = paths.map((each) => ({ op: 'delete', path: each, version: -1 }) as const);

@@ -2,6 +2,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import type { Coordinator } from '../coordinator.ts';
 import { zookeeper } from './index.ts';
+import { Op } from './wire.ts';
 
 const endpoints = ['127.0.0.1:2181'];
 
@@ -70,11 +71,29 @@ test.each([
 test('a value that is too large, at which servers cut the connection, is refused, and not tried for ever', async () => {
   const { shared, end } = await serve((socket, request) => {
     if (request.readInt32BE(0) > 1_048_575) socket.destroy();
-    else refuse(socket, request, -101); // no such node
+    else refuse(socket, request, request.readInt32BE(8) === Op.sync ? 0 : -101); // no such node
   });
   await expect(shared.engine.records.put('x', new Uint8Array(2_000_000), 0n)).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('keep less in one record'),
   });
+  await end();
+});
+
+test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
+  ['a record', ({ engine }) => engine.records.get('x')],
+  ['the revision of a record', ({ engine }) => engine.records.put('x', undefined, 5n)],
+  ['a list of records', ({ engine }) => engine.records.list('x')],
+  ['a log', ({ engine }) => engine.logs.read('x', 0n, 1)],
+  ['who has a lock', (shared) => shared.locks()],
+  ['a fence', ({ engine }) => engine.logs.append('x', 0n, Buffer.of(1), { name: 'x', token: 5n }).catch(() => {})],
+])('a server that may be behind catches up before it is asked for %s', async (_what, ask) => {
+  const asked: number[] = [];
+  const { shared, end } = await serve((socket, request) => {
+    asked.push(request.readInt32BE(8));
+    refuse(socket, request, asked.at(-1) === Op.sync ? 0 : -101); // no such node
+  });
+  await ask(shared);
+  expect(asked[0]).toBe(Op.sync);
   await end();
 });
