@@ -24,6 +24,18 @@ const READ_MAX = 200;
 const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
 export const decode = <T>(bytes: Uint8Array): T => JSON.parse(new TextDecoder().decode(bytes)) as T;
 
+/** All of a journal. `read`: gives at most `limit` entries. */
+export async function readJournal<I, R>(
+  read: (from: bigint, limit: number) => Promise<readonly Uint8Array[]>,
+): Promise<readonly SagaRecord<I, R>[]> {
+  const records: SagaRecord<I, R>[] = [];
+  for (;;) {
+    const entries = await read(BigInt(records.length), READ_MAX);
+    for (const entry of entries) records.push(decode(entry));
+    if (entries.length < READ_MAX) return records;
+  }
+}
+
 export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   readonly #engine: Engine<Tx>;
   readonly #env: EngineEnv;
@@ -36,13 +48,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   }
 
   async read(log: string): Promise<readonly SagaRecord<I, R>[]> {
-    const records: SagaRecord<I, R>[] = [];
-    for (;;) {
-      const from = BigInt(records.length);
-      const entries = await this.#insist(`reading ${log}`, () => this.#engine.logs.read(log, from, READ_MAX));
-      for (const entry of entries) records.push(decode(entry));
-      if (entries.length < READ_MAX) return records;
-    }
+    return readJournal((from, limit) => this.#insist(`reading ${log}`, () => this.#engine.logs.read(log, from, limit)));
   }
 
   async append(log: string, position: number, record: SagaRecord<I, R> | Begun<I>): Promise<boolean> {
@@ -67,8 +73,9 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     await this.#insist(`removing ${log}`, async () => this.#engine.logs.remove?.(log, this.#held));
   }
 
-  async has(key: string): Promise<boolean> {
-    return (await this.#insist(`reading ${key}`, () => this.#engine.records.get(key))) !== undefined;
+  async get<T>(key: string): Promise<T | undefined> {
+    const stored = await this.#insist(`reading ${key}`, () => this.#engine.records.get(key));
+    return stored && decode<T>(stored.value);
   }
 
   /** What follows `prefix` in the keys that begin so. */
@@ -77,9 +84,10 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     return found.map(({ key }) => key.slice(prefix.length));
   }
 
-  /** A record that is written once. */
-  async note(key: string, value: unknown): Promise<void> {
-    await this.#insist(`writing ${key}`, () => this.#engine.records.put(key, encode(value), 0n, this.#held));
+  /** A record that is written once. False when there is one already. */
+  async note(key: string, value: unknown): Promise<boolean> {
+    const { records } = this.#engine;
+    return (await this.#insist(`writing ${key}`, () => records.put(key, encode(value), 0n, this.#held))).stored;
   }
 
   async forget(key: string): Promise<void> {

@@ -149,6 +149,24 @@ describe('sagas', () => {
       expect(done).toEqual(['run', 'undo', 'run']);
     }));
 
+  test('results that are too large for one record only together are given to all who ask', () =>
+    simulated(async (shared, env, engine) => {
+      const put = engine.records.put.bind(engine.records);
+      engine.records.put = (key, value, ...rest) =>
+        (value?.length ?? 0) > 1000
+          ? Promise.reject(new EngineError('refused', 'too large'))
+          : put(key, value, ...rest);
+      const done: string[] = [];
+      const steps = ['a', 'b'].map((name) => ({ name, run: () => done.push(name) && name.repeat(600) }));
+      const books = shared.sagas('books', [...steps, { name: 'c', run() {} }], { keepMs: 1000 });
+      const results = [...steps.map(({ name }) => [name, name.repeat(600)]), ['c', undefined]];
+      expect(shown(await books.run('1', 'x'))).toEqual(results);
+      await pause(env, 5000);
+      expect(shown(await books.run('1', 'x'))).toEqual(results);
+      expect(shown(await books.retry('1'))).toEqual(results);
+      expect([done, await shared.openSagas()]).toEqual([['a', 'b'], []]);
+    }));
+
   test('what is no verdict does not let one go on', () =>
     simulated(async (shared) => {
       const sagas = shared.sagas('mail', [{ name: 'pay', attemptsMax: 1, run: () => Promise.reject(new Error('x')) }]);

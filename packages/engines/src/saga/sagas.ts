@@ -8,7 +8,7 @@ import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import type { Records } from '../ports.ts';
 import { orAborted, rest } from '../world.ts';
-import { type Begun, decode } from './journal.ts';
+import { type Begun, decode, readJournal } from './journal.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
 import { type Ended, type KeptEnd, type SagaKeys, type SagaParts, SagaWorker } from './worker.ts';
 
@@ -217,7 +217,16 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     if (stored === undefined) return undefined;
     const end = decode<KeptEnd<R>>(stored.value);
     if (end.kind !== 'completed') return end;
-    return { ...end, results: new Map(end.results.map(([step, result]) => [step, result as R])) };
+    const results = end.results ?? (await this.#resultsIn(keys.log(id)));
+    return { ...end, results: new Map(results.map(([step, result]) => [step, result as R])) };
+  }
+
+  async #resultsIn(log: string): Promise<readonly (readonly [string, R])[]> {
+    const logs = inTime(this.#place.env, this.#place.engine.logs);
+    const journal = await readJournal<I, R>((from, limit) => logs.read(log, from, limit));
+    return journal.flatMap((each) =>
+      each.kind === 'done' && each.direction === 'forward' ? [[each.step, each.result] as const] : [],
+    );
   }
 
   #go(id: string, input: I): Promise<Ended<R> | undefined> {

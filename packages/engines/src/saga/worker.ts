@@ -10,10 +10,10 @@ import { type Edition, planOf, type Step, type StepTools, strangeEdition } from 
 
 export type Ended<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
 
-/** Results as JSON can hold them: without a value, only the name. */
+/** Results as JSON can hold them: without a value, only the name. No `results`: they are too large for one record, and the journal has them. */
 export type KeptEnd<R> =
   | Exclude<Ended<R>, { readonly kind: 'completed' }>
-  | { readonly kind: 'completed'; readonly results: readonly (readonly [string, R?])[] };
+  | { readonly kind: 'completed'; readonly results?: readonly (readonly [string, R?])[] };
 
 /** Where things stand, by the name of the sagas. */
 export interface SagaKeys {
@@ -84,7 +84,7 @@ export class SagaWorker<Tx, I, R> {
     await this.#journal.note(open, {});
     const begun: Begun<I> = { kind: 'begun', input, by: drawId(place.env), at: place.env.clock.wall(), ...edition };
     const isNew = await this.#journal.append(keys.log(id), 0, begun);
-    const isEnded = isNew && (await this.#journal.has(keys.ended(id)));
+    const isEnded = isNew && (await this.#journal.get(keys.ended(id))) !== undefined;
     // Its journal was removed since this caller looked whether it had ended.
     if (isEnded) await this.#journal.remove(keys.log(id));
     if (!isNew || isEnded) await this.#journal.forget(open);
@@ -163,16 +163,11 @@ export class SagaWorker<Tx, I, R> {
     return end;
   }
 
-  /** The journal goes when the end is known, and only then. */
+  /** The journal goes when all of the end is known without it, and only then. */
   async #close(id: string, end: Ended<R>): Promise<void> {
     const { keys, keepMs, place } = this.#parts;
     if (end.kind === 'stuck') await this.#journal.note(keys.stuck(id), end);
-    else {
-      const kept: KeptEnd<R> =
-        end.kind === 'completed'
-          ? { ...end, results: [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value])) }
-          : end;
-      await this.#journal.note(keys.ended(id), kept);
+    else if (await this.#noteEnd(keys.ended(id), end)) {
       await this.#journal.remove(keys.log(id));
       // Should it fail, the end stays for ever, which does no harm.
       await inTime(place.env, place.engine.records)
@@ -180,6 +175,21 @@ export class SagaWorker<Tx, I, R> {
         .catch(() => {});
     }
     await this.#journal.forget(this.#open(id));
+  }
+
+  /** False when the record is without the results. */
+  async #noteEnd(key: string, end: Ended<R>): Promise<boolean> {
+    if (end.kind !== 'completed') return this.#journal.note(key, end).then(() => true);
+    const results = [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value]));
+    try {
+      if (await this.#journal.note(key, { ...end, results })) return true;
+    } catch (error) {
+      if (!(error instanceof EngineError && error.code === 'refused')) throw error;
+      await this.#journal.note(key, { kind: end.kind });
+    }
+    // A runner before may have written either.
+    const kept = await this.#journal.get<KeptEnd<R>>(key);
+    return kept?.kind === 'completed' && kept.results !== undefined;
   }
 
   planFor(saga: string, begun: Edition): SagaPlan<I, R> {
