@@ -1,5 +1,8 @@
+import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { memory } from './memory/index.ts';
+import { Coordinator } from './coordinator.ts';
+import { MemoryEngine, memory } from './memory/index.ts';
+import { type EngineEnv, pause } from './world.ts';
 
 /** Rejections that nobody handles while `act` runs, and in the turns after it. */
 async function unhandled(act: () => Promise<void>): Promise<unknown[]> {
@@ -42,3 +45,41 @@ test('what fails for another reason is heard of', async () => {
   });
   expect(found).toEqual([wrong]);
 });
+
+/** In one process, simulated. */
+function simulated(run: (shared: Coordinator, env: EngineEnv, engine: MemoryEngine) => Promise<void>): Promise<void> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const called = node.call((env) => {
+    const engine = new MemoryEngine(env);
+    return run(new Coordinator(engine, env), env, engine);
+  });
+  return world.settle(called, 60_000);
+}
+
+test.each([
+  ['what was on its way to a waiter is given back when close ends', 100, 0],
+  ['close does not wait long for an engine to hear that a waiter has gone', 4000, 1],
+])('%s', (_what, answerMs, left) =>
+  simulated(async (shared, env, { leases }) => {
+    const take = leases.take.bind(leases);
+    leases.take = (request) => take(request).finally(() => pause(env, answerMs));
+    const waiting = Promise.allSettled([shared.lock('x').take()]);
+    await pause(env, 10);
+    await shared.close();
+    expect(await leases.held!('x')).toHaveLength(left);
+    expect(await waiting).toMatchObject([{ reason: { code: 'closed' } }]);
+  }),
+);
+
+test('an instance is out of the registry after close, also where a record that is to expire gets another revision', () =>
+  simulated(async (shared, _env, { records }) => {
+    records.expire = async (key) => {
+      const { value, revision } = (await records.get(key))!;
+      await records.put(key, value, revision);
+    };
+    await shared.register('web', {});
+    await shared.close();
+    expect(await records.list('instances/')).toEqual([]);
+  }));

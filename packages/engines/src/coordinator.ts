@@ -29,7 +29,7 @@ import { Settings, type SettingsOptions } from './registry/settings.ts';
 import { type SagaOptions, Sagas } from './saga/sagas.ts';
 import type { Step } from './saga/steps.ts';
 import { holdingsIn } from './termination.ts';
-import { type EngineEnv, pause } from './world.ts';
+import { type EngineEnv, limited, pause } from './world.ts';
 
 export interface CloseOptions {
   /** Default 10,000. */
@@ -37,6 +37,8 @@ export interface CloseOptions {
 }
 
 const CLOSE: Names<CloseOptions> = { timeoutMs: true };
+/** How long `close` waits for the engine to hear that waiters have gone. */
+const LEAVING_MS = 1000;
 
 /** What all instances of an application share through one engine. Make one per process and keep it. */
 export class Coordinator<Tx = never> implements AsyncDisposable {
@@ -209,7 +211,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#stop();
     const until = Instant.add(this.#env.clock.monotonic(), checkAbove('timeoutMs', timeoutMs, 0));
     while (this.#holdings.size > 0 && this.#env.clock.monotonic() < until) await pause(this.#env, 20);
-    await Promise.allSettled([...this.#holdings].map((held) => held.release()));
+    // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
+    const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
+    await Promise.allSettled([left, ...[...this.#holdings].map((held) => held.release())]);
     this.#own?.[Symbol.dispose]();
   }
 

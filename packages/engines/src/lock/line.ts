@@ -21,6 +21,7 @@ export class Lines {
   /** Names of which the first in line knows that others have them. */
   readonly #refused = new Set<string>();
   readonly #closing = new AbortController();
+  readonly #leaving = new Set<Promise<void>>();
   /** When this process gave back what others want, too. */
   readonly #wanted = new LruMap<number>(WANTED_MAX);
 
@@ -32,6 +33,19 @@ export class Lines {
   /** All who wait are sent away, and whoever comes. */
   close(reason: unknown): void {
     this.#closing.abort(reason);
+  }
+
+  /** Who has stopped waiting gives up what the engine keeps for him: a place in its queue, or a lease that was on its way. */
+  leaves(giving: Promise<void>): void {
+    // The engine may not answer; then what it has of us ends by itself.
+    const over = (): void => void this.#leaving.delete(giving);
+    this.#leaving.add(giving);
+    giving.then(over, over);
+  }
+
+  /** When all who are leaving now have left, or have failed to. */
+  left(): Promise<unknown> {
+    return Promise.allSettled(this.#leaving);
   }
 
   isEmpty(name: string): boolean {

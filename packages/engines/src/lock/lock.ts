@@ -129,8 +129,7 @@ export class Lock<Tx = never> {
         abort = {
           handleEvent() {
             reject(signal?.aborted === true ? signal.reason : lines.closing.reason);
-            // The engine may not answer; then what it has of us ends by itself.
-            tenure.end().catch(() => {});
+            lines.leaves(tenure.end());
           },
         };
         onAbort(signal, abort);

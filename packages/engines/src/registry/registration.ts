@@ -58,7 +58,9 @@ class Shown {
   }
 
   async remove(records: Records, term: Held<unknown>): Promise<void> {
-    await records.put(this.key, undefined, this.#revision, term);
+    const { stored, revision } = await records.put(this.key, undefined, this.#revision, term);
+    // On etcd a record gets another revision when it is told to expire.
+    if (!stored && revision !== 0n) await records.put(this.key, undefined, revision, term);
   }
 }
 
