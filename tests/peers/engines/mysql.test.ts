@@ -5,6 +5,7 @@ import { createPool as createPromisePool, type PoolConnection, type RowDataPacke
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { outboxStoreOf } from './outbox-store.fixture.ts';
 
 const programs = mysqlPrograms();
 if (programs.length === 0)
@@ -93,6 +94,51 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [program.n
       await expect((async () => guard())()).rejects.toThrow('tx must be a connection within a transaction');
       expect(() => mysql({} as never)).toThrow('client must be a pool of mysql2 or mysql2/promise');
       await pool.promise().end();
+    });
+
+    test('a retry that the server undoes is repeated, and what is sent meanwhile neither overtakes it nor holds it up', async () => {
+      const pool = createPromisePool(settings(server.port));
+      const other = createPromisePool(settings(server.port));
+      let meanwhile: (() => Promise<unknown>) | undefined;
+      let deadlocks = 0;
+      const client = {
+        async query(asked: { sql: string }) {
+          const answer = await pool.query(asked);
+          if (asked.sql.startsWith('select seq')) await meanwhile?.();
+          return answer;
+        },
+        async getConnection() {
+          if (deadlocks-- > 0) throw Object.assign(new Error('Deadlock found'), { errno: 1213, sqlState: '40001' });
+          return pool.getConnection();
+        },
+      };
+      const shared = mysql(client as unknown as MysqlClient, { database: 'retried' });
+      await shared.prepare();
+      const outbox = shared.outbox('x');
+      const store = outboxStoreOf(shared);
+      const send = (body: number): Promise<void> => shared.once(`${body}`, (tx) => outbox.send(tx, { key: 'a', body }));
+      await shared.lock('x').run(async (held) => {
+        const read = () => store.read('x', 0, 10, held);
+        await send(1);
+        await store.park('x', (await read())[0]!.position, true, 'no', held);
+        await send(2);
+        meanwhile = async () => {
+          meanwhile = undefined;
+          deadlocks = 1;
+          expect(await outbox.retry('a')).toBe(1);
+        };
+        await read();
+        const again = await read();
+        expect(again.map(({ body }) => body)).toEqual(['1', '2']);
+        // Nor does it wait for a transaction that sends, which the server might undo for that.
+        await store.park('x', again[0]!.position, true, 'no', held);
+        await shared.once('open', async (tx) => {
+          await outbox.send(tx, { key: 'a', body: 3 });
+          expect(await mysql(other, { database: 'retried' }).outbox('x').drop('a')).toBe(1);
+        });
+        expect((await read()).map(({ body }) => body)).toEqual(['2', '3']);
+      });
+      await Promise.all([pool.end(), other.end()]);
     });
 
     test('a connection whose transaction has ended is refused: there a guard would protect nothing', async () => {

@@ -5,6 +5,7 @@ import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
+import { outboxStoreOf } from './outbox-store.fixture.ts';
 import { asked as askedOf, drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
@@ -76,6 +77,29 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     expect(await postgres(pool).once('typed one', (tx) => one(tx))).toBe(1);
     expect(await postgres(sql).once('typed two', async (tx) => (await two(tx))[0]?.two)).toBe(2);
     await Promise.all([pool.end(), sql.end()]);
+  });
+
+  test('a message that is sent while its key is retried does not overtake those before it', async () => {
+    const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+    const shared = postgres(pool);
+    await shared.prepare();
+    const store = outboxStoreOf(shared);
+    const send = (body: number): Promise<void> =>
+      shared.once(`retried ${body}`, (tx) => shared.outbox('retried').send(tx, { key: 'a', body }));
+    await shared.lock('retried').run(async (held) => {
+      const read = () => store.read('retried', 0, 10, held);
+      await send(1);
+      await store.park('retried', (await read())[0]!.position, true, 'no', held);
+      await asked(async (client) => {
+        await client.query('begin');
+        await postgres(client).outbox('retried').retry('a');
+        await send(2);
+        await read();
+        await client.query('commit');
+      });
+      expect((await read()).map(({ body }) => body)).toEqual(['1', '2']);
+    });
+    await pool.end();
   });
 
   test('work that ends the transaction itself is not taken for done, and nothing is sent outside of one', async () => {

@@ -162,6 +162,25 @@ export const outboxCases: readonly EngineCase[] = [
     },
   ),
   outboxCase(
+    'however many messages wait behind a parked one, those of other keys are read',
+    1,
+    async ({ outbox }, client) => {
+      const store = (client!.shared.engine as OutboxEngine<unknown>).outboxes!;
+      await send(client!, outbox, 'a1', 'a2', 'a3', 'b1');
+      await client!.shared.lock(outbox.name).run(async (held) => {
+        const [first] = await store.read(outbox.name, 0, 4, held, undefined);
+        await store.park(outbox.name, first!.position, true, 'no', held);
+        await send(client!, outbox, 'b2');
+        const read = await store.read(outbox.name, 0, 2, held, undefined);
+        expectEqual(
+          read.map(({ key, body }) => key + body),
+          ['b1', 'b2'],
+          'what the next relay begins with',
+        );
+      });
+    },
+  ),
+  outboxCase(
     'one relay at a time delivers, and another goes on when it is cut off or has ended',
     3,
     async ({ subject, outbox, open }, sender, ...relays) => {

@@ -59,12 +59,14 @@ export function queryOf(client: MysqlClient, what: string): Query {
   };
 }
 
-async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
+/** For a whole transaction, or a statement that is one. */
+export async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await ask();
     } catch (error) {
-      if (!UNDONE.has((error as { errno?: unknown } | undefined)?.errno) || attempt === ATTEMPTS_MAX) throw error;
+      const told = error instanceof EngineError ? error.cause : error;
+      if (!UNDONE.has((told as { errno?: unknown } | undefined)?.errno) || attempt === ATTEMPTS_MAX) throw error;
     }
   }
 }

@@ -11,6 +11,7 @@ import type {
   OutboxStore,
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
+import { untilDone } from './client.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 type Ask = (
@@ -67,7 +68,8 @@ export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
     key: string | undefined,
   ): Promise<readonly NumberedMessage[]> {
     const { tables, ask } = this.#parts;
-    const fresh = `select seq from ${tables.outbox} where name = ? and pos is null order by seq limit ?`;
+    const isFree = `not exists (select 1 from ${tables.outbox} h where h.name = o.name and h.holds = 1 and h.word = o.word)`;
+    const fresh = `select seq from ${tables.outbox} o where name = ? and pos is null and ${isFree} order by seq limit ?`;
     const { rows: found } = await ask(fresh, [bytes(outbox), limit]);
     if (found.length > 0)
       await this.#number(
@@ -77,7 +79,7 @@ export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
       );
     const ofKey = key === undefined ? '' : 'and word = ?';
     const next = `select pos, id, word, body from ${tables.outbox} o where name = ? and pos > ? and why is null ${ofKey}
-and not exists (select 1 from ${tables.outbox} h where h.name = o.name and h.holds = 1 and h.word = o.word) order by pos limit ?`;
+and ${isFree} order by pos limit ?`;
     const { rows } = await ask(next, [bytes(outbox), position, ...(key === undefined ? [] : [bytes(key)]), limit]);
     return rows.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
   }
@@ -129,19 +131,43 @@ from ${tables.outbox} group by name order by name`;
     return rows.map((row) => ({ ...messageOf(row), why: String(row['why']), holdsKey: Number(row['holds']) === 1 }));
   }
 
+  /** It may lock rows that the relay removes or numbers, in another order: the server undoes one of the two then. */
   unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+    return untilDone(() => this.#unpark(outbox, key, drops));
+  }
+
+  /** Rows are locked by `seq` alone. A search would lock the gaps between them, and make transactions of the application wait, or fail, when they send. */
+  async #unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const { tables, within, transactions } = this.#parts;
-    const ofKey = `from ${tables.outbox} where name = ? and word = ?`;
+    const ofKey = `select seq from ${tables.outbox} where name = ? and word = ?`;
     const values = [bytes(outbox), bytes(key)];
+    const { rows: found } = await this.#parts.ask(`${ofKey} and why is not null`, values);
+    if (found.length === 0) return 0;
     return transactions.run(async (tx) => {
       const ask = within(tx);
-      const { rows } = await ask(`select holds ${ofKey} and why is not null for update`, values);
-      if (drops) await ask(`delete ${ofKey} and why is not null`, values);
+      const table = `${tables.outbox} force index (primary)`;
+      const aside = await askAbout(
+        ask,
+        `select seq, holds from ${table} where seq in (?) and why is not null for update`,
+        found,
+      );
       // Those behind what was held were numbered and not read: they are numbered again.
-      const isHeld = rows.some(({ holds }) => Number(holds) === 1);
-      const again = `update ${tables.outbox} set pos = null, why = null, holds = 0 where name = ? and word = ? and pos is not null`;
-      if (isHeld || !drops) await ask(isHeld ? again : `${again} and why is not null`, values);
-      return rows.length;
+      const isHeld = aside.some(({ holds }) => Number(holds) === 1);
+      const again = isHeld ? (await ask(`${ofKey} and pos is not null`, values)).rows : aside;
+      await askAbout(ask, `update ${table} set pos = null, why = null, holds = 0 where seq in (?)`, again);
+      if (drops) for (const { seq } of aside) await ask(`delete from ${tables.outbox} where seq = ?`, [Number(seq)]);
+      return aside.length;
     });
   }
+}
+
+/** In one statement. */
+const ROWS_MAX = 500;
+
+/** `sql` takes a list of `seq`. */
+async function askAbout(ask: Ask, sql: string, rows: readonly Row[]): Promise<readonly Row[]> {
+  const answers: Row[] = [];
+  for (let at = 0; at < rows.length; at += ROWS_MAX)
+    answers.push(...(await ask(sql, [rows.slice(at, at + ROWS_MAX).map(({ seq }) => Number(seq))])).rows);
+  return answers;
 }

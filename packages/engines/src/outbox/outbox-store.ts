@@ -35,8 +35,8 @@ export interface OutboxStore<Tx> {
   /** In this order, when the transaction commits, and not at all when it rolls back. On an engine without transactions at once. */
   append(tx: Tx, outbox: string, messages: readonly OutboxMessage[]): Promise<void>;
   /**
-   * Numbers what has been committed since, and gives the first messages after `position`, of `key` or of all, in order. Not those of a key that is held. Rejects with
-   * `lease-lost` when there is something to number and that lease is not held.
+   * Numbers what has been committed since, and gives the first messages after `position`, of `key` or of all, in order. Those of a key that is held are neither given
+   * nor numbered: an `unpark` at the same moment would not see that number, and put the earlier ones behind it. Rejects with `lease-lost` when there is something to number and that lease is not held.
    */
   read(
     outbox: string,

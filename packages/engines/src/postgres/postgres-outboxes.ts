@@ -34,6 +34,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
     this.#query = query;
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
+    const isFree = `not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)`;
     this.#append = `insert into ${outbox} (name, id, key, body)
 select $1, one->>'id', one->>'key', body
 from rows from (json_array_elements($2::text::json), json_array_elements($3::text::json)) with ordinality as given (one, body, n) order by n`;
@@ -41,7 +42,7 @@ from rows from (json_array_elements($2::text::json), json_array_elements($3::tex
     // keeps the index of new messages out of it: a server that believes that there are few would go through all of them for each one. Numbers are given first, once: within
     // the join they would be given anew for each row, in the order in which the table has them.
     this.#read = `with fresh as materialized (
-  select seq from ${outbox} where name = $1 and pos is null order by seq limit $3::int
+  select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
 numbers as materialized (
   select seq, nextval('${number.replaceAll("'", "''")}') as pos from (select seq from fresh order by seq) f
@@ -51,13 +52,12 @@ numbers as materialized (
 ), found as (
   select * from numbered where pos > $2::bigint and ($6::text is null or key = $6)
   union all
-  (select pos, id, key, body from ${outbox} where name = $1 and pos > $2::bigint and why is null
-    and ($6::text is null or key = $6) order by pos limit $3::int)
+  (select pos, id, key, body from ${outbox} m where name = $1 and pos > $2::bigint and why is null
+    and ${isFree} and ($6::text is null or key = $6) order by pos limit $3::int)
 )
 select not exists (select from fresh) or exists (select from held) as may, next.*
 from (select) one left join (
   select pos::text as pos, id, key, body::text as body, pos as n from found
-  where not exists (select from ${outbox} o where o.name = $1 and o.key = found.key and o.why is not null and o.holds)
   order by found.pos limit $3::int
 ) next on true order by n`;
     this.#remove = `delete from ${outbox}
