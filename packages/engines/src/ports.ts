@@ -91,6 +91,8 @@ export interface Records {
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
+    /** What `expire` has said of the record goes on counting. Without this, an engine may forget it. */
+    expiry?: 'kept',
   ): Promise<{ readonly stored: boolean; readonly revision: bigint }>;
   /** All keys that begin so, in the order of their UTF-8 bytes. */
   list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;

@@ -56,6 +56,20 @@ describe.skipIf(path === undefined)('etcd', () => {
     await expect(leases.take({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
   });
 
+  test('the records of an instance expire, however often they were written', async () => {
+    const shared = etcd({ endpoints: [`127.0.0.1:${server.port}`], prefix: 'expiring' });
+    const { records } = shared.engine;
+    const registration = await shared.register('web', 'before', { id: 'a' });
+    registration.update('after');
+    while (!Buffer.from((await records.get('instances/web/value/a'))!.value).includes('after'));
+    for (const kind of ['value', 'sign']) {
+      const body = JSON.stringify({ key: btoa(`expiring/record/instances/web/${kind}/a`) });
+      const answer = await fetch(`http://127.0.0.1:${server.port}/v3/kv/range`, { method: 'POST', body });
+      expect(await answer.json()).toMatchObject({ kvs: [{ lease: expect.stringMatching(/[1-9]/) }] });
+    }
+    await shared.close();
+  });
+
   test('history that is gone costs a watch nothing but the steps in between', async () => {
     const link = await TcpLink.open(server);
     const { records } = etcd({ endpoints: [`127.0.0.1:${link.port}`] }).engine;

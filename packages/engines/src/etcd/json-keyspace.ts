@@ -112,8 +112,10 @@ function encodedCondition({ key, target, result, revision }: Condition): object 
 function encoded(step: Step): object {
   switch (step.kind) {
     case 'put': {
-      const { key, value, lease = 0n } = step;
-      return { request_put: { key: base64(key), value: base64(value), lease: String(lease) } };
+      const { key, value, lease = 0n, keepsLease = false } = step;
+      return {
+        request_put: { key: base64(key), value: base64(value), lease: String(lease), ignore_lease: keepsLease },
+      };
     }
     case 'delete':
       return { request_delete_range: { key: base64(step.key), ...rangeEnd(step.within) } };

@@ -55,11 +55,12 @@ export class KeyspaceRecords implements Records {
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
+    expiry?: 'kept',
   ): Promise<{ stored: boolean; revision: bigint }> {
     const own = this.#prefix + key;
     const condition = { key: own, target: 'mod', result: 'equal', revision: ifRevision } as const;
-    const step =
-      value === undefined ? ({ kind: 'delete', key: own } as const) : ({ kind: 'put', key: own, value } as const);
+    const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n } as const;
+    const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, value };
     const { succeeded, revision, present } = await write(this.#place, [condition], step, under);
     if (succeeded) return { stored: true, revision: value === undefined ? 0n : revision };
     return { stored: false, revision: present?.modRevision ?? 0n };

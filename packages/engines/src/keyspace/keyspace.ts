@@ -32,7 +32,14 @@ export interface Range {
 
 export type Step =
   | Range
-  | { readonly kind: 'put'; readonly key: string; readonly value: Uint8Array; readonly lease?: bigint }
+  /** `keepsLease`: the one that it has, if any; only for a key that is there. */
+  | {
+      readonly kind: 'put';
+      readonly key: string;
+      readonly value: Uint8Array;
+      readonly lease?: bigint;
+      readonly keepsLease?: boolean;
+    }
   /** `within`: this key, and all after it that begin so. */
   | { readonly kind: 'delete'; readonly key: string; readonly within?: string };
 

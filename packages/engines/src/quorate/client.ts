@@ -39,7 +39,13 @@ interface Compare {
 }
 
 type Operation =
-  | { readonly kind: 'put'; readonly key: Uint8Array; readonly value: Uint8Array; readonly lease: number }
+  | {
+      readonly kind: 'put';
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      readonly lease: number;
+      readonly ignoreLease: boolean;
+    }
   | { readonly kind: 'delete-range'; readonly key: Uint8Array; readonly rangeEnd: Uint8Array }
   | ({ readonly kind: 'range'; readonly key: Uint8Array; readonly rangeEnd: Uint8Array } & RangeOptions & {
         readonly sortOrder: 'none' | 'ascend';
@@ -188,7 +194,13 @@ function compared({ key, target, result, revision }: Condition): Compare {
 function operation(step: Step): Operation {
   switch (step.kind) {
     case 'put':
-      return { kind: 'put', key: bytes(step.key), value: step.value, lease: Number(step.lease ?? 0n) };
+      return {
+        kind: 'put',
+        key: bytes(step.key),
+        value: step.value,
+        lease: Number(step.lease ?? 0n),
+        ignoreLease: step.keepsLease === true,
+      };
     case 'delete':
       return { kind: 'delete-range', key: bytes(step.key), rangeEnd: rangeEnd(step.within) };
     case 'range': {

@@ -50,10 +50,10 @@ class Shown {
   /** False when it was not as this instance had left it. */
   async write(records: Records, term: Held<unknown>, value: unknown): Promise<boolean> {
     const bytes = new TextEncoder().encode(JSON.stringify(value));
-    const answer = await records.put(this.key, bytes, this.#revision, term);
+    const answer = await records.put(this.key, bytes, this.#revision, term, 'kept');
     this.#revision = answer.revision;
     if (answer.stored) return true;
-    this.#revision = (await records.put(this.key, bytes, answer.revision, term)).revision;
+    this.#revision = (await records.put(this.key, bytes, answer.revision, term, 'kept')).revision;
     return false;
   }
 
