@@ -33,7 +33,7 @@ function seed(text: string): string {
   try {
     return readSeed(text);
   } catch (error) {
-    throw new InvalidArgumentError(`${(error as Error).message}, or the hash of a commit.`);
+    throw new InvalidArgumentError(`${(error as Error).message}, or the whole hash of a commit.`);
   }
 }
 
@@ -56,7 +56,7 @@ export function simCommand(): Command {
       'run clusters of the core under faults, in simulated time, and check what they promise: exit 0 kept, 1 broken',
     )
     .option('--seeds <count>', 'how many runs, each from a seed of its own', wholeNumber(1, 1_000_000), 20)
-    .option('--seed <seed>', 'the first seed: a number, 0x…, or the hash of a commit (default random)', seed)
+    .option('--seed <seed>', 'the first seed: a number, 0x…, or the whole hash of a commit (default random)', seed)
     .option('--nodes <count>', 'how many nodes', wholeNumber(1, NODES_MAX), 3)
     .option('--faults <list>', `all, none, or some of ${FAULT_FAMILIES.join(',')}`, families, 'all')
     .option('--seconds <count>', 'simulated time with faults', wholeNumber(1, 3600), 10)
@@ -84,7 +84,7 @@ export function simCommand(): Command {
       'run processes that share data under faults, in simulated time, and check what they promise: exit 0 kept, 1 broken',
     )
     .option('--seeds <count>', 'how many runs, each from a seed of its own', wholeNumber(1, 1_000_000), 20)
-    .option('--seed <seed>', 'the first seed: a number, 0x…, or the hash of a commit (default random)', seed)
+    .option('--seed <seed>', 'the first seed: a number, 0x…, or the whole hash of a commit (default random)', seed)
     .option('--nodes <count>', 'how many processes', wholeNumber(2, NODES_MAX), 3)
     .option(
       '--faults <list>',
