@@ -26,6 +26,8 @@ export class MemberRegistration implements Disposable {
   readonly #parts: MemberRegistrationParts;
   #timer: Disposable | undefined;
   #stopped = false;
+  /** What the record says from then on, an operator has said: that is not to be undone. */
+  #hasTold = false;
 
   constructor(parts: MemberRegistrationParts) {
     this.#parts = parts;
@@ -56,9 +58,15 @@ export class MemberRegistration implements Disposable {
     const id = NodeId.of(self.id);
     const { voters, learners } = raft.configuration;
     if (raft.leader === undefined || (!voters.includes(id) && !learners.includes(id))) return async () => {};
-    if (!this.#isKnown()) return () => core.write({ kind: 'member-put', member: self }).then(() => {});
+    if (!this.#hasTold && !this.#isKnown()) return () => this.#tell();
     if (promote && learners.includes(id)) return () => core.promoteMember(self.id);
     return undefined;
+  }
+
+  async #tell(): Promise<void> {
+    const { core, self } = this.#parts;
+    await core.write({ kind: 'member-put', member: self });
+    this.#hasTold = true;
   }
 
   #isKnown(): boolean {
