@@ -25,6 +25,7 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   /** Why the holder is to stop, once it is. */
   #why: (() => unknown) | undefined;
   #ending: Promise<void> | undefined;
+  #onOver: (() => void) | undefined;
 
   constructor(parts: Parts<Tx>) {
     this.name = parts.name;
@@ -76,6 +77,11 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
     return this.#ending !== undefined;
   }
 
+  /** For the one who holds it, whose `signal` says nothing more once it has been asked to stop. @internal */
+  whenOver(listener: () => void): void {
+    this.#onOver = listener;
+  }
+
   /** Asks the holder to stop, while it still has the lock. @internal */
   interrupt(reason: unknown): void {
     this.#stop(() => reason);
@@ -97,6 +103,7 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
 
   async #end(why: () => EngineError, give: () => Promise<void>): Promise<void> {
     this.#stop(why);
+    this.#onOver?.();
     try {
       await give();
     } finally {

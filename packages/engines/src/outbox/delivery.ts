@@ -12,9 +12,12 @@ export interface Delivery<M = unknown> extends Message<M> {
   readonly position: number;
   /** From 1; counted by each relay for itself. */
   readonly attempt: number;
-  /** Aborts when the answer takes longer than `sendMs`, and when another instance takes over. */
+  /** Aborts when the answer takes longer than `sendMs`, when another instance takes over, and when `close()` has waited for it in vain. */
   readonly signal: AbortSignal;
 }
 
-/** Resolves when the receiver has the message. Rejects when it is to come again; with an error whose `retryable` is false when it never will be taken. */
+/**
+ * Resolves when the receiver has the message. Rejects when it is to come again, no sooner than the error's `retryAfterMs`, up to an hour; with an error whose `retryable` is
+ * false when it never will be taken.
+ */
 export type Deliver<M> = (delivery: Delivery<M>) => unknown;

@@ -58,6 +58,14 @@ function pauseOf(outbox: string, delayMs: (attempt: number) => number): (attempt
   };
 }
 
+/** A receiver's mistake must not keep its key waiting for longer. */
+const ASKED_PAUSE_MAX_MS = 3_600_000;
+
+function askedPauseMs(error: unknown): number {
+  const { retryAfterMs } = Object(error) as { readonly retryAfterMs?: unknown };
+  return typeof retryAfterMs === 'number' && retryAfterMs > 0 ? Math.min(retryAfterMs, ASKED_PAUSE_MAX_MS) : 0;
+}
+
 type Effect<Kind> = OutboxRelayEffect<NumberedMessage> & { readonly kind: Kind };
 
 export class RelayTerm<Tx, M> {
@@ -105,6 +113,8 @@ export class RelayTerm<Tx, M> {
     });
     const stop = (): void => this.#stop(signal.reason);
     signal.addEventListener('abort', stop, { once: true });
+    // Also when it is taken away while deliveries are waited for.
+    this.#term.whenOver(this.#settle);
     void this.#listen(bells.signal);
     try {
       if (signal.aborted) return;
@@ -216,7 +226,7 @@ export class RelayTerm<Tx, M> {
       // Anything may be thrown, and nothing too.
       const isPoison = (error as { retryable?: unknown } | undefined)?.retryable === false;
       const why = reasonOf(error);
-      answer = { kind: 'failed', position, isPoison, why, attempt };
+      answer = { kind: 'failed', position, isPoison, why, attempt, retryAfterMs: askedPauseMs(error) };
     }
     timer[Symbol.dispose]();
     this.#step(answer);

@@ -72,3 +72,13 @@ test('what cannot be used is refused at once, and no secret is told', () => {
   expect(told({ url: 'https://a.example' })).toThrow(/^secret must be/);
   expect(told({ url: 'https://a.example', secret, key: 1 })).toThrow('key');
 });
+
+test.each([
+  [{ 'retry-after': '120' }, 120_000],
+  [{ 'retry-after': 'Wed, 21 Oct 2015 07:28:30 GMT', date: 'Wed, 21 Oct 2015 07:28:00 GMT' }, 30_000],
+  [{ 'retry-after': 'soon' }, undefined],
+])('tells the relay when a receiver that answers with %o wants the message again', async (headers, retryAfterMs) => {
+  const fetch = async () => new Response(null, { status: 429, headers });
+  const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
+  await expect(delivered).rejects.toMatchObject({ retryable: true, retryAfterMs });
+});

@@ -1,6 +1,7 @@
 /** Delivers the messages of an outbox to web addresses, signed as Standard Webhooks has it: https://www.standardwebhooks.com, version 1.0. */
 import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
+import { retryAfterMs } from '@quorate/patterns/resilience';
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Deliver, Delivery } from '../outbox/delivery.ts';
@@ -19,13 +20,17 @@ export interface WebhookReceiver {
 export type WebhookFetch = (
   url: string,
   request: { method: string; headers: Record<string, string>; body: string; signal: AbortSignal; redirect: 'manual' },
-) => Promise<{ readonly status: number; readonly body?: { cancel(): Promise<void> } | null }>;
+) => Promise<{
+  readonly status: number;
+  readonly headers?: object;
+  readonly body?: { cancel(): Promise<void> } | null;
+}>;
 
 const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true };
 
 /**
  * For `outbox.relay`: posts the body of each message as JSON, with `webhook-id`, the same each time, `webhook-timestamp` and `webhook-signature`. It is delivered once the
- * receiver answers with 2xx; after 410, which says that it wants nothing more, it is parked at once. `to`: the receiver, or who finds out that of a message.
+ * receiver answers with 2xx; after 410, which says that it wants nothing more, it is parked at once; `Retry-After` is followed. `to`: the receiver, or who finds out that of a message.
  */
 export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
@@ -47,16 +52,19 @@ export function webhookTarget<M = unknown>(
     };
     const { host } = new URL(url);
     let status: number;
+    let pauseMs: number | undefined;
     try {
       // Whoever redirects has moved, and a signed message is for nobody else.
       const answer = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
       status = answer.status;
+      pauseMs = retryAfterMs(answer, () => ownEnv().clock.wall());
       await answer.body?.cancel();
     } catch (cause) {
       throw new EngineError('unavailable', `${host} did not take the message: ${reasonOf(cause)}`, { cause });
     }
     if (status >= 200 && status < 300) return;
-    throw new EngineError(status === 410 ? 'refused' : 'unavailable', `${host} answers ${status}`);
+    const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };
+    throw new EngineError(status === 410 ? 'refused' : 'unavailable', `${host} answers ${status}`, details);
   };
 }
 

@@ -55,6 +55,8 @@ export type OutboxRelayInput<M> =
       readonly isPoison: boolean;
       readonly why: string;
       readonly attempt?: number;
+      /** The receiver does not want it again before that. */
+      readonly retryAfterMs?: number;
     }
   /** What `Outbox.park` gave for a `park`. */
   | { readonly kind: 'parked'; readonly position: number; readonly isDone: boolean }
@@ -284,16 +286,17 @@ export class OutboxRelay<M> {
   }
 
   #failed(
-    { position, isPoison, why, attempt }: Omit<OutboxRelayInput<M> & { readonly kind: 'failed' }, 'kind'>,
+    failure: Omit<OutboxRelayInput<M> & { readonly kind: 'failed' }, 'kind'>,
     now: Instant,
     out: OutboxRelayEffect<M>[],
   ): void {
+    const { position, isPoison, why, attempt, retryAfterMs } = failure;
     const item = this.#items.get(position);
     if (item?.phase !== 'sending') return;
     // What will never be taken is so whichever attempt says it.
     if (!isPoison && attempt !== undefined && attempt !== item.attempt) return;
     this.#stop(item);
-    if (!isPoison && item.attempt < this.#attemptsMax) return this.#delay(item, now);
+    if (!isPoison && item.attempt < this.#attemptsMax) return this.#delay(item, now, retryAfterMs);
     item.phase = 'parking';
     item.why = why;
     this.#park(item, now, out);
@@ -323,12 +326,13 @@ export class OutboxRelay<M> {
     if (!this.#isEach) this.#advance(out);
   }
 
-  #delay(item: Item<M>, now: Instant): void {
+  #delay(item: Item<M>, now: Instant, atLeastMs: number = 0): void {
     const delayMs = this.#delayMs(item.attempt);
     assert(Number.isFinite(delayMs) && delayMs >= 0, `delayMs must give a number >= 0, not ${delayMs}`);
+    assert(Number.isFinite(atLeastMs), `retryAfterMs must be a finite number, not ${atLeastMs}`);
     item.phase = 'delayed';
     if (this.#isEach) this.#cutOff(item);
-    this.#setTimer(item, Instant.add(now, delayMs));
+    this.#setTimer(item, Instant.add(now, Math.max(delayMs, atLeastMs)));
   }
 
   /** What waits behind a message that fails must not take the room of others. */

@@ -1,0 +1,50 @@
+import type { Env } from '@quorate/env';
+import { World } from '@quorate/sim/world';
+import { expect, test } from 'vitest';
+import { memory } from '../memory/index.ts';
+import { pause } from '../world.ts';
+
+function simulated<T>(run: (env: Env) => Promise<T>): Promise<T> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  return world.settle(node.call(run), 7_200_000);
+}
+
+test('a delivery that close has waited for in vain is told to stop before another instance may begin it', () =>
+  simulated(async (env) => {
+    const shared = memory(env);
+    const outbox = shared.outbox();
+    await outbox.send(undefined, { key: 'a', body: 1 });
+    let told: AbortSignal | undefined;
+    const relaying = outbox.relay(({ signal }) => {
+      told = signal;
+      return new Promise(() => {});
+    });
+    await pause(env, 500);
+    await shared.close({ timeoutMs: 1000 });
+    expect(told?.reason).toMatchObject({ code: 'closed' });
+    await relaying;
+    expect(await shared.outboxes()).toMatchObject([{ waiting: 1 }]);
+  }));
+
+test.each([
+  [90_000, 90_000],
+  [10, 1000],
+  [Number.POSITIVE_INFINITY, 3_600_000],
+  [Number.NaN, 1000],
+  ['90000', 1000],
+])('after an error with a retryAfterMs of %o a message comes again in %d ms', (retryAfterMs, expectedMs) =>
+  simulated(async (env) => {
+    const outbox = memory(env).outbox();
+    await outbox.send(undefined, { key: 'a', body: 1 });
+    const controller = new AbortController();
+    const times: number[] = [];
+    const deliver = (): void => {
+      if (times.push(env.clock.monotonic()) === 1) throw Object.assign(new Error('busy'), { retryAfterMs });
+      controller.abort();
+    };
+    await outbox.relay(deliver, { signal: controller.signal });
+    expect(times[1]! - times[0]!).toBeCloseTo(expectedMs, -1);
+  }),
+);
