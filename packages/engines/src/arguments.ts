@@ -1,6 +1,7 @@
 /** What callers hand over, refused before it reaches an engine: the same on all of them, so that a program can change its engine. */
 import { objectionToNames } from '@quorate/patterns/base';
 import { invalid, shown } from './engine-error.ts';
+import { jsonOf, lossIn } from './json.ts';
 
 /** PostgreSQL, ZooKeeper and Consul have bounds of their own; this one fits in all of them. */
 export const NAME_MAX_BYTES = 512;
@@ -58,16 +59,10 @@ export function checkKnown(call: string, options: object | undefined, known: Rea
   }
 }
 
-/** The value as JSON. `undefined` is none. */
+/** The value as JSON. `undefined` is none. Refused where JSON would keep nothing of a part of it. */
 export function checkJson(what: string, value: unknown): string {
-  let text: string | undefined;
-  let cause: unknown;
-  try {
-    text = JSON.stringify(value);
-  } catch (error) {
-    cause = error;
-  }
-  if (text !== undefined) return text;
-  const why = cause instanceof Error ? `: ${cause.message}` : `, which ${shown(value)} is not`;
-  throw invalid(`${what} must be something that JSON can hold${why}`);
+  const text = jsonOf(what, value);
+  const loss = lossIn(what, value, text);
+  if (loss !== undefined) throw invalid(loss);
+  return text;
 }

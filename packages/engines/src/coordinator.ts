@@ -141,7 +141,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return once(this.#place, key, fn, options);
   }
 
-  /** What one instance fetches for all: see `CacheOptions`. `load` gets the key, and a signal that aborts when it has taken too long. */
+  /** What one instance fetches for all: see `CacheOptions`. `load` gets the key, and a signal that aborts when it has taken too long, and at `close`. */
   cache<V>(name: string, load: Load<V>, options: CacheOptions): Cache<V> {
     checkOptions('cache', options);
     return new Cache(this.#place, name, load, options);

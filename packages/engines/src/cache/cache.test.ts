@@ -32,6 +32,34 @@ async function simulated(count: number, run: (env: Env, ...instances: Instance[]
 }
 
 describe('a cache', () => {
+  test('tells its load to stop at close, and another instance that waits for the value fetches it at once', () =>
+    simulated(2, async (env, leaving, staying) => {
+      const errors: unknown[] = [];
+      const options = { freshMs: 1000, onError: (_key: string, error: unknown) => void errors.push(error) };
+      const untilTold = (_key: string, { signal }: { signal: AbortSignal }): Promise<string> =>
+        new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+      const cutOff = Promise.allSettled([leaving.shared.cache('rates', untilTold, options).get('EUR')]);
+      await pause(env, 100);
+      const waiting = staying.shared.cache('rates', () => 'fetched', options).get('EUR');
+      await pause(env, 100);
+      const closedAt = env.clock.monotonic();
+      await leaving.shared.close();
+      expect(await cutOff).toMatchObject([{ reason: { code: 'closed' } }]);
+      expect(await waiting).toBe('fetched');
+      expect(env.clock.monotonic() - closedAt).toBeLessThan(300);
+      expect(errors).toEqual([]);
+    }));
+
+  test('still answers who finishes its work while everything is closed', () =>
+    simulated(1, async (env, { shared }) => {
+      const load = (_key: string, { signal }: { signal: AbortSignal }) => pause(env, 500).then(() => signal.aborted);
+      const cache = shared.cache('told', load, { freshMs: 1000 });
+      const before = cache.get('before');
+      await pause(env, 100);
+      await shared.close();
+      expect([await before, await cache.get('after')]).toEqual([true, false]);
+    }));
+
   test('is filled once for all instances, and refreshed by one of them while all go on with the old value', () =>
     simulated(5, async (env, ...instances) => {
       let loads = 0;

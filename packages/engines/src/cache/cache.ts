@@ -3,12 +3,13 @@
  * said by a lease that nobody renews: it lasts as long as the value is fresh, by the engine's clock, and whoever gets it next fetches.
  */
 
-import { reasonOf } from '@quorate/patterns/base';
+import { offAbort, onAbort, reasonOf } from '@quorate/patterns/base';
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
-import { checkAbove, checkFrom, checkFunction, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
+import { checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineClock } from '../engine-clock.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
+import { checkResult } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Fence, Leases, Records, Stored, Taken } from '../ports.ts';
@@ -108,7 +109,11 @@ export class Cache<V> {
     this.#time = new EngineClock(place.env, place.engine);
     this.#load = load;
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
-    this.#onError = (key, error) => told(() => onError?.(key, error));
+    const { closing } = place.lines;
+    this.#onError = (key, error) => {
+      // No news to who closes it.
+      if (!closing.aborted || error !== closing.reason) told(() => onError?.(key, error));
+    };
     const { env } = place;
     this.#own = new StaleWhileRevalidate(env, {
       freshMs,
@@ -223,14 +228,23 @@ export class Cache<V> {
     const { freshMs, staleIfErrorMs } = this.#options;
     const by = { attempt: filler.attempt, token: String(filler.token) };
     const now = this.#time.now();
+    const { lines } = this.#place;
+    let isClosed = false;
+    // Another instance fetches it then, rather than wait for this one or be told of its end.
+    const giveUp = (): void => {
+      isClosed = true;
+      lines.leaves(this.#leases.release(filler.name, filler.attempt).then(() => {}));
+    };
     try {
-      const value = await this.#ask(key);
+      const value = await this.#ask(key, giveUp);
+      if (isClosed) return { value, ageMs: 0, revision: 0n };
       // That there is nothing is an answer, too.
-      if (value !== undefined) checkJson(`what load gives for ${key}`, value);
+      if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
       const kept = { value, at: this.#time.now(), ...by };
       const answer = await this.#keep(key, filler, kept, revision, freshMs);
       return { value, ageMs: answer === undefined ? freshMs : 0, revision: answer ?? 0n };
     } catch (error) {
+      if (isClosed) throw error;
       // It has grown older while the source was asked.
       const ageMs = (old?.ageMs ?? 0) + this.#time.now() - now;
       if (old === undefined || ageMs > freshMs + staleIfErrorMs) {
@@ -318,15 +332,23 @@ export class Cache<V> {
     }
   }
 
-  #ask(key: string): Promise<V> {
-    if (!FILL.isObserved) return this.#askSource(key);
-    return FILL.trace({ engine: this.#place.engine.name, name: this.name, key }, () => this.#askSource(key));
+  /** `onClose`: when everything is closed meanwhile. What is asked for after that is fetched as ever, for those who finish their work. */
+  #ask(key: string, onClose?: () => void): Promise<V> {
+    const ask = (): Promise<V> => this.#askSource(key, onClose);
+    return FILL.isObserved ? FILL.trace({ engine: this.#place.engine.name, name: this.name, key }, ask) : ask();
   }
 
-  async #askSource(key: string): Promise<V> {
-    const { env } = this.#place;
+  async #askSource(key: string, onClose: (() => void) | undefined): Promise<V> {
+    const { env, lines } = this.#place;
     const { loadMs } = this.#options;
     const controller = new AbortController();
+    const close = {
+      handleEvent(): void {
+        onClose?.();
+        controller.abort(lines.closing.reason);
+      },
+    };
+    if (!lines.closing.aborted) onAbort(lines.closing, close);
     try {
       const load = async (): Promise<V> => this.#load(key, { signal: controller.signal });
       return await limited(
@@ -337,6 +359,7 @@ export class Cache<V> {
         'its load takes longer than loadMs',
       );
     } finally {
+      offAbort(lines.closing, close);
       controller.abort();
     }
   }

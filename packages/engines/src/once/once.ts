@@ -1,5 +1,6 @@
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
+import { warnOfLoss } from '../json.ts';
 import type { LockOptions, Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfOnly } from '../pool.ts';
@@ -133,15 +134,15 @@ async function answered<Tx, T>(
     await claimed.drop();
     throw error;
   }
-  return answerIn<T>(key, await kept(claimed, key, answer));
+  return answerIn<T>(key, await kept(engine, claimed, key, answer));
 }
 
 /** The work is done, and must not be done again because its answer cannot be kept. */
-async function kept(claimed: Claim, key: string, answer: unknown): Promise<string> {
+async function kept(engine: object, claimed: Claim, key: string, answer: unknown): Promise<string> {
   let reply = UNKEPT;
   try {
     try {
-      reply = textOf(key, answer);
+      reply = textOf(engine, key, answer);
     } finally {
       await claimed.keep(reply, UNKEPT);
     }
@@ -176,7 +177,7 @@ async function onceWithin<Tx>(
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));
   if (latest !== undefined) return latest;
-  const reply = textOf(key, await fn(tx));
+  const reply = textOf(engine, key, await fn(tx));
   const { stored } = await records.put(name, encodeAnswer(fingerprint, reply), 0n).catch(endedItself(key));
   if (!stored) throw invalid(`${key} was done within its own work: use another key there`);
   if (keepMs !== undefined) await records.expire!(name, keepMs);
@@ -198,10 +199,12 @@ function checkBody(body: unknown): unknown {
   return body;
 }
 
-function textOf(key: string, answer: unknown): string {
+function textOf(engine: object, key: string, answer: unknown): string {
   try {
     // Of undefined it makes nothing.
-    return JSON.stringify(answer) ?? '';
+    const text = JSON.stringify(answer) ?? '';
+    warnOfLoss(engine, `the answer to ${key}`, answer, text);
+    return text;
   } catch (cause) {
     const message = `the answer to ${key} cannot be kept, give something that JSON can hold: ${(cause as Error).message}`;
     throw new EngineError('invalid-argument', message, { cause });

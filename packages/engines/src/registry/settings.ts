@@ -1,7 +1,8 @@
 import { hintFor } from '@quorate/patterns/base';
-import { checkAbove, checkName } from '../arguments.ts';
+import { checkAbove, checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
+import { partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import type { Records, Stored } from '../ports.ts';
 import { follow, tell } from './follow.ts';
@@ -146,9 +147,11 @@ export class Settings<T extends object> implements AsyncDisposable {
     if (value === undefined) return undefined;
     if (!isAlike(value, preset))
       throw invalid(`${setting} must be ${kindOf(preset)}, as its default is, not ${shown(value)}`);
-    const text = JSON.stringify(value);
-    const read: unknown = text === undefined ? undefined : JSON.parse(text);
+    const read: unknown = JSON.parse(checkJson(setting, value));
     if (!isAlike(read, preset)) throw invalid(`${setting} cannot be ${shown(value)}: others would read ${shown(read)}`);
+    const endless = partOf(value, (part) => typeof part === 'number' && !Number.isFinite(part));
+    if (endless !== undefined)
+      throw invalid(`${setting}${endless.path} cannot be ${endless.part}: others would read null`);
     return read;
   }
 }

@@ -1,7 +1,8 @@
 /** What an application says of its sagas, as a plan of the kernel. */
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
-import { checkAbove, checkFunction, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
+import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
+import { checkResult } from '../json.ts';
 import { Operation, type OperationCall } from '../operations/operation.ts';
 
 export interface StepTools<Tx> {
@@ -66,7 +67,11 @@ export type SagasNamed = Pick<OperationCall<'saga.step'>, 'engine' | 'name'>;
 const OPERATION = new Operation('saga.step');
 
 /** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */
-async function outcome<R>(name: string, signal: AbortSignal, work: () => R | Promise<R>): Promise<R> {
+async function outcome<R>(
+  step: { readonly name: string },
+  signal: AbortSignal,
+  work: () => R | Promise<R>,
+): Promise<R> {
   let result: R;
   try {
     result = await work();
@@ -75,7 +80,7 @@ async function outcome<R>(name: string, signal: AbortSignal, work: () => R | Pro
   }
   try {
     // Later steps get it as they would after a crash, and all who ask for the end as those who come later.
-    return result === undefined ? result : (JSON.parse(checkJson(`what step ${name} gives`, result)) as R);
+    return result === undefined ? result : (JSON.parse(checkResult(step, `what step ${step.name} gives`, result)) as R);
   } catch (cause) {
     // It has been done, and will not be better the next time.
     throw new EngineError('invalid-argument', (cause as Error).message, { cause, outcome: 'unknown' });
@@ -100,7 +105,7 @@ export function planOf<Tx, I, R>(
       name,
       run(scope: SagaScope<I, R>, call: SagaCall): Promise<R> {
         const tools = toolsOf(call.key);
-        const run = (): Promise<R> => outcome(name, tools.signal, () => step.run(scope, { ...call, ...tools }));
+        const run = (): Promise<R> => outcome(step, tools.signal, () => step.run(scope, { ...call, ...tools }));
         return observed(name, 'forward', call, run);
       },
       ...(attemptsMax === undefined ? {} : { attemptsMax }),
@@ -110,7 +115,7 @@ export function planOf<Tx, I, R>(
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
       const tools = toolsOf(call.key);
       const undo = async (): Promise<void> => void (await step.compensate!(scope, { ...call, ...tools }));
-      await observed(name, 'back', call, () => outcome(name, tools.signal, undo));
+      await observed(name, 'back', call, () => outcome(step, tools.signal, undo));
     };
     return { ...shared, kind: 'compensatable', compensate };
   });

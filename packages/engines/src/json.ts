@@ -1,0 +1,62 @@
+/** Values are kept as JSON, which makes `{}` of a `Map` or a promise without a word. */
+import { invalid, shown } from './engine-error.ts';
+
+/** The value as JSON. `undefined` is none. */
+export function jsonOf(what: string, value: unknown): string {
+  let text: string | undefined;
+  let cause: unknown;
+  try {
+    text = JSON.stringify(value);
+  } catch (error) {
+    cause = error;
+  }
+  if (text !== undefined) return text;
+  const why = cause instanceof Error ? `: ${cause.message}` : `, which ${shown(value)} is not`;
+  throw invalid(`${what} must be something that JSON can hold${why}`);
+}
+
+/** Says which part of `value` is empty in `text`, its JSON, for having no properties. Dates, and objects of the application's classes, are kept as they say. */
+export function lossIn(what: string, value: unknown, text: string): string | undefined {
+  const found = text.includes('{}') ? partOf(value, isEmptied) : undefined;
+  if (found === undefined) return undefined;
+  const where = found.path === '' ? what : `${found.path.replace(/^\./, '')} in ${what}`;
+  const advice = found.part instanceof Promise ? 'await it' : 'give an object, a list or text';
+  return `${where} is a ${kindOf(found.part)}, of which JSON keeps only {}: ${advice}`;
+}
+
+/** The first part that `matches`, as JSON comes to them, and the way to it. `value` has been written as JSON, so it has no circle. */
+export function partOf(
+  value: unknown,
+  matches: (part: unknown) => boolean,
+): { readonly part: unknown; readonly path: string } | undefined {
+  if (typeof (value as { toJSON?: unknown } | null | undefined)?.toJSON === 'function') return undefined;
+  if (matches(value)) return { part: value, path: '' };
+  if (typeof value !== 'object' || value === null) return undefined;
+  for (const [name, each] of Object.entries(value)) {
+    const found = partOf(each, matches);
+    if (found !== undefined) return { ...found, path: (Array.isArray(value) ? `[${name}]` : `.${name}`) + found.path };
+  }
+  return undefined;
+}
+
+const EMPTIED = new Set(['Map', 'Set', 'RegExp', 'Promise', 'ArrayBuffer', 'Blob', 'Headers', 'URLSearchParams']);
+
+const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
+const isEmptied = (value: unknown): boolean => typeof value === 'object' && EMPTIED.has(kindOf(value));
+
+const warned = new WeakSet<object>();
+
+/** For what work gives: that has been done, and often nobody reads the part that is lost. So it is a warning, one for each `owner`. */
+export function warnOfLoss(owner: object, what: string, value: unknown, text: string): void {
+  const loss = warned.has(owner) ? undefined : lossIn(what, value, text);
+  if (loss === undefined) return;
+  warned.add(owner);
+  globalThis.process?.emitWarning?.(loss, { code: 'QUORATE_JSON' });
+}
+
+/** What work gives, as JSON. */
+export function checkResult(owner: object, what: string, value: unknown): string {
+  const text = jsonOf(what, value);
+  warnOfLoss(owner, what, value, text);
+  return text;
+}
