@@ -80,6 +80,7 @@ export const WHAT_RUNS = {
   'packages/engines/src/': 'engines',
   'packages/adapters/src/': 'adapters',
   'packages/quorate/src/': 'command line',
+  'packages/scenarios/src/store/measure/': 'measurements',
 };
 
 /** Packages without any dependency but each other. */

@@ -2,3 +2,4 @@ export { Gathering, type ReadyOptions } from './gathering.ts';
 export { type MemberChange, Members, type MembersOptions, type MemberView, PACE } from './members.ts';
 export { checkedPackets, type PacketSeal } from './packet-seal.ts';
 export { type PacketContext, packetsOf } from './packets.ts';
+export { Suspicions } from './suspicions.ts';

@@ -1,5 +1,6 @@
 import type { Timers } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
+import type { Suspicions } from '../membership/index.ts';
 import type { Shares } from './disk/shares.ts';
 import type { Writers } from './gone.ts';
 import type { Records } from './records.ts';
@@ -9,6 +10,7 @@ import type { Replicator } from './replicator.ts';
 export interface DataHost {
   readonly records: Records;
   readonly replicator: Replicator;
+  readonly suspicions: Suspicions;
   /** Counts what is done with keys: see `inspection/heat.ts`. */
   readonly heat: { note(kind: 'read' | 'write', store: string, key: string): void };
   /** What this process has of data that not all have. */

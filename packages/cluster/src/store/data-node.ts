@@ -79,6 +79,7 @@ export class DataNode implements AsyncDisposable {
       replicator: this.#host.replicator,
       heat: this.#host.heat,
       isConnected: (member) => this.#isConnected(member),
+      suspicionOf: (member) => this.#host.suspicions.of(this.#idOf(member)),
       partitionFigures: () => this.#host.partitionFigures,
       ring: () => this.ring,
       drain: () => this.drain(),

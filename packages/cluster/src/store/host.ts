@@ -2,7 +2,7 @@
 import type { Env, Timers } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import type { Members } from '../membership/index.ts';
+import { type Members, Suspicions } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { NodeTransport } from '../transport/index.ts';
 import { Shares } from './disk/shares.ts';
@@ -34,6 +34,7 @@ export class Host implements StoreHost {
   readonly records: Records;
   readonly replicator: Replicator;
   readonly heat: Heat;
+  readonly suspicions: Suspicions;
   readonly shares: Shares;
   readonly actor: string;
   readonly writers: Writers;
@@ -55,6 +56,7 @@ export class Host implements StoreHost {
     this.#env = env;
     this.#disk = disk;
     this.heat = new Heat(env);
+    this.suspicions = new Suspicions(env, transport);
     this.records = disk?.records ?? new Records();
     this.shares = disk?.shares ?? new Shares(this.records);
     const random = env.random.stream('store/actor');
@@ -134,6 +136,7 @@ export class Host implements StoreHost {
   close(): void {
     this.#isClosed = true;
     this.replicator[Symbol.dispose]();
+    this.suspicions[Symbol.dispose]();
     for (const each of this.#ongoing.values()) each[Symbol.dispose]();
     this.#partitions?.[Symbol.dispose]();
     for (const feed of [...this.#feeds]) feed.end();

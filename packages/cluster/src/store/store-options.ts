@@ -14,7 +14,7 @@ export interface ReadOptions {
 export interface WriteOptions {
   /** How many processes must have it before the call resolves, this one included. Default: what the store says. */
   readonly copies?: number | undefined;
-  /** How long to wait for them. Default 2,000. */
+  /** How long to wait for them. Default 2,000, and 1,000 more for each 2 MiB of the value. */
   readonly timeoutMs?: number | undefined;
   /** The call sees all that this session has written and read of the key, in whichever process, or waits until it can. */
   readonly session?: Session | undefined;
@@ -36,6 +36,8 @@ export interface StoreOptions {
 }
 
 export const TIMEOUT_MS: number = 2000;
+/** A write has a second more for so much. */
+const BYTES_PER_SECOND = 2 * 1024 * 1024;
 const TIMEOUT_MAX_MS = 86_400_000;
 const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk'];
 const READ = ['answers', 'timeoutMs', 'session'];
@@ -45,6 +47,11 @@ export const CALLS: { readonly [call in 'read' | 'write' | 'expiring']: readonly
   write: WRITE,
   expiring: [...WRITE, 'ttlMs'],
 };
+
+/** What is added to the time that a write is given, unless it says how long it waits. Whole seconds: 0 for nearly all. */
+export function carryingMs(sizeBytes: number): number {
+  return 1000 * Math.floor(sizeBytes / BYTES_PER_SECOND);
+}
 
 /** Throws `TypeError` for an option that is misspelt. */
 export function expectStoreOptions(store: string, options: StoreOptions): void {

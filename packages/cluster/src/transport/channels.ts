@@ -12,4 +12,6 @@ export const Channels = {
   publications: 5,
   /** What those say to each other who keep partitions of that data: requests. */
   partitions: 6,
+  /** Whether a process is there, answered at once: requests. */
+  probes: 7,
 } as const;

@@ -13,13 +13,21 @@ const STATES: Readonly<Record<SeenMember['state'], string>> = {
   left: 'left',
 };
 
+/** It grows without end. */
+const SUSPICION_SHOWN = 99;
+
 export function membersText(members: readonly SeenMember[], nowMs: number): string {
-  const rows = members.map(({ address, state, sinceMs, startedMs, isConnected, isSelf }) => {
+  const rows = members.map(({ address, state, sinceMs, startedMs, isConnected, isSelf, suspicion = 0 }) => {
     const isThere = state === 'alive' || state === 'suspect';
-    const note = isSelf ? 'has answered' : isThere && !isConnected ? 'no connection for data' : '';
+    const note = isSelf ? 'has answered' : isThere && !isConnected ? 'no connection for data' : silenceText(suspicion);
     return [address, STATES[state], ageOf(sinceMs, nowMs), new Date(startedMs).toISOString().slice(0, 19), note];
   });
   return columns([['ADDRESS', 'STATE', 'FOR', 'STARTED (UTC)', 'NOTES'], ...rows]);
+}
+
+function silenceText(suspicion: number): string {
+  if (suspicion === 0) return '';
+  return `silent, suspicion ${suspicion > SUSPICION_SHOWN ? `above ${SUSPICION_SHOWN}` : suspicion}`;
 }
 
 export function ringText({ keepers, partitions }: SeenRing): string {

@@ -36,8 +36,10 @@ function talking(asker: Placement, asked: Placement) {
       done: (e: undefined, r: Uint8Array) => void,
     ) => answer(NodeId.of(1), payload, (reply) => done(undefined, reply)),
   } as unknown as PeerTransport;
+  const suspicions = { isSilent: () => false, expect: () => () => {}, heard: () => {}, ascertain: () => undefined };
   const [here, there] = rings.map(
-    (ring, i) => new Line({ transport, ring, idOf: () => NodeId.of(2), reachable: new Set(), self: 'ab'[i]! }),
+    (ring, i) =>
+      new Line({ transport, ring, idOf: () => NodeId.of(2), reachable: new Set(), suspicions, self: 'ab'[i]! }),
   );
   const heard: number[] = [];
   there!.listen(

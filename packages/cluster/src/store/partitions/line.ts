@@ -5,6 +5,7 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { sameBytes } from '@quorate/patterns/integrity';
+import type { Suspicions } from '../../membership/index.ts';
 import type { Outcome } from '../../protocol/errors.ts';
 import { Channels, type PeerTransport, TransportError } from '../../transport/index.ts';
 import { type Place, Placement } from './placement.ts';
@@ -62,6 +63,7 @@ export interface LineOptions {
   readonly ring: Ring;
   readonly idOf: (member: string) => NodeId;
   readonly reachable: ReadonlySet<NodeId>;
+  readonly suspicions: Pick<Suspicions, 'isSilent' | 'expect' | 'heard' | 'ascertain'>;
   readonly self: string;
 }
 
@@ -82,6 +84,16 @@ export class Line {
     return member === self || reachable.has(this.#idOf(member));
   }
 
+  /** It is up, and has just ceased to answer: others are asked first. */
+  isSilent(member: string): boolean {
+    return this.#options.suspicions.isSilent(this.#idOf(member));
+  }
+
+  /** Resolves when `isUp` and `isSilent` tell how it is now. Undefined when they do already. */
+  ascertain(member: string): Promise<void> | undefined {
+    return this.#options.suspicions.ascertain(this.#idOf(member));
+  }
+
   /** Never rejects. */
   async ask(member: string, asked: number, place: Place, body: Uint8Array, timeoutMs: number): Promise<Answer> {
     const writer = new ByteWriter(128 + body.length);
@@ -90,14 +102,18 @@ export class Line {
     writer.uint(place.partition);
     writer.bytes(this.#options.ring.at(place)?.bytes ?? NOTHING);
     writer.raw(body);
+    const over = this.#options.suspicions.expect(this.#idOf(member));
     const answer = await this.request(member, writer.take(), timeoutMs);
+    over();
     return answer instanceof Uint8Array ? this.#read(place, answer) : answer;
   }
 
   request(member: string, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array | Answer> {
-    const { transport } = this.#options;
+    const { transport, suspicions } = this.#options;
+    const peer = this.#idOf(member);
     return new Promise((resolve) =>
-      transport.request(this.#idOf(member), Channels.partitions, payload, timeoutMs, (error, reply) => {
+      transport.request(peer, Channels.partitions, payload, timeoutMs, (error, reply) => {
+        if (reply !== undefined) suspicions.heard(peer);
         const outcome = error instanceof TransportError ? error.outcome : 'unknown';
         resolve(reply ?? { kind: 'failed', outcome, why: error?.message ?? '' });
       }),
@@ -110,7 +126,7 @@ export class Line {
     unplaced: (body: ByteReader, asked: number) => Uint8Array | Promise<Uint8Array>,
     complain: (error: unknown) => void,
   ): void {
-    const { transport, ring } = this.#options;
+    const { transport, ring, suspicions } = this.#options;
     const answered = async (payload: Uint8Array): Promise<Uint8Array> => {
       const body = new ByteReader(payload);
       const asked = body.u8();
@@ -124,7 +140,10 @@ export class Line {
       return encoded(await answer({ asked, place, body }));
     };
     // One that cannot be answered is not: its asker waits, and takes it for lost.
-    transport.answer(Channels.partitions, (_from, payload, reply) => void answered(payload).then(reply, complain));
+    transport.answer(Channels.partitions, (from, payload, reply) => {
+      suspicions.heard(from);
+      answered(payload).then(reply, complain);
+    });
   }
 
   #idOf(member: string): NodeId {

@@ -98,7 +98,14 @@ export class Partitions implements Disposable {
     this.#shared = new SharedReads(env);
     const { self } = members;
     const ring = new Ring(host, self);
-    const line = new Line({ transport, ring, idOf, self, reachable: host.replicator.reachable });
+    const line = new Line({
+      transport,
+      ring,
+      idOf,
+      self,
+      reachable: host.replicator.reachable,
+      suspicions: host.suspicions,
+    });
     const warn = env.log.warn.bind(env.log);
     const { actor, shares, replicator } = host;
     const news = new News(env, actor);

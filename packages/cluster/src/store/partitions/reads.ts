@@ -2,8 +2,7 @@
 import type { Env } from '@quorate/env';
 import { ByteWriter, Instant } from '@quorate/patterns/base';
 import { decodeCrdt } from '@quorate/patterns/crdt';
-import { Rendezvous } from '@quorate/patterns/partitioning';
-import { sloppyQuorum } from '@quorate/patterns/quorum';
+import { readWriteFacts } from '@quorate/patterns/quorum';
 import { mergingVersions, ReadRepair, type ReadRepairInput } from '@quorate/patterns/replication';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
@@ -12,11 +11,13 @@ import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
 import { BEHIND, type Sight, seenOf } from '../seen.ts';
 import { pause } from '../within.ts';
+import { Attempts } from './attempts.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
 import { majority, type Place, type Placement } from './placement.ts';
 import type { Ring } from './ring.ts';
+import { sloppily, standingIn } from './standing-in.ts';
 
 /** Another owner is asked when one has not answered for so long. */
 const HEDGE_MS = 200;
@@ -26,6 +27,8 @@ const WAIT_MAX_MS = 320;
 export interface ReadSettings {
   /** So many owners must answer. */
   readonly answers: number;
+  /** So many owners must have what is written. */
+  readonly copies: number;
   readonly isSloppy: boolean;
   readonly until: Instant;
   /** Of a call that has a session. */
@@ -46,18 +49,22 @@ type Read<S> = { readonly state: S } | { readonly why: string; readonly isLastin
 
 export class Reads {
   readonly #options: QuorumOptions;
+  /** Of writes, too. */
+  readonly attempts: Attempts;
   #turn = 0;
   /** Copies that were found behind, and mended. */
   repairs = 0;
 
   constructor(options: QuorumOptions) {
     this.#options = options;
+    this.attempts = new Attempts(options.env);
   }
 
   /** Rejects with `CoreError`, `unavailable`, when too few owners answer. */
   async read<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<States[K]> {
     const { env, ring, gatheringUntil } = this.#options;
     let asked = settings;
+    this.attempts.begin(env.clock.monotonic());
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const placement = ring.at(target.place);
       const read: Read<States[K]> =
@@ -71,7 +78,9 @@ export class Reads {
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
         throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}`, { retryable: true });
-      await pause(env, waitMs);
+      // Nobody was asked, or all are only starting.
+      const isFree = placement === undefined || now < gatheringUntil;
+      await (isFree ? pause(env, waitMs) : this.attempts.pause(waitMs, settings.until));
     }
   }
 
@@ -83,15 +92,12 @@ export class Reads {
     return keeping.filter((member) => line.isUp(member)).length;
   }
 
-  #once<K extends KindName>(
-    target: Target<K>,
-    placement: Placement,
-    { answers, isSloppy, until, sight }: ReadSettings,
-  ): Promise<Read<States[K]>> {
+  #once<K extends KindName>(target: Target<K>, placement: Placement, settings: ReadSettings): Promise<Read<States[K]>> {
+    const { answers, isSloppy, until, sight } = settings;
     const { env, line } = this.#options;
     const keeping = isSloppy
-      ? standingIn(placement, target.place, this.#options)
-      : this.#inTurn(placement.owners, target.place, answers);
+      ? sloppily(placement, target.place, this.#options, answers)
+      : this.#inTurn(placement.owners, target.place, settings);
     const nodes = byNearness(keeping, line);
     const up = nodes.filter((member) => line.isUp(member)).length;
     if (up < answers)
@@ -99,7 +105,10 @@ export class Reads {
         why: `${answers} processes must answer, and ${up} of those that keep it are there`,
         isLasting: true,
       });
-    const left = Math.max(1, until - env.clock.monotonic());
+    const startedAt = env.clock.monotonic();
+    const left = Math.max(1, until - startedAt);
+    const end = Instant.add(startedAt, left);
+    const turnedTo: string[] = [];
     const answered: States[K][] = [];
     /** As any of those who keep it can take it. */
     const complete = (state: States[K]): States[K] =>
@@ -120,13 +129,26 @@ export class Reads {
     });
     return new Promise((resolve) => {
       let timer: Disposable | undefined;
+      const lookAt = (at: number): void => {
+        timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? env.clock.monotonic() + HEDGE_MS : end)), due);
+      };
+      const due = (): void => {
+        const now = env.clock.monotonic();
+        if (isSloppy && now < end && this.#hasOthers(target.place, answers, nodes))
+          return resolve({ why: 'those who keep it do not answer', isLasting: false });
+        if (now < kernel.deadline!) return lookAt(kernel.deadline!);
+        // To go round one that says nothing adds to nobody's load.
+        const mayGoOn = now >= end || turnedTo.some((member) => line.isSilent(member)) || this.attempts.take();
+        return mayGoOn ? step({ kind: 'tick' }) : lookAt(Math.min(end, now + HEDGE_MS));
+      };
       const step = (input: ReadRepairInput<string, States[K]>): void => {
         if (input.kind === 'state' && input.state !== undefined) answered.push(input.state);
         const out: Parameters<typeof kernel.step>[2] = [];
-        kernel.step(input, env.clock.monotonic(), out);
+        kernel.step(input, input.kind === 'start' ? startedAt : env.clock.monotonic(), out);
         for (const effect of out)
           switch (effect.kind) {
             case 'read':
+              turnedTo.push(effect.to);
               void this.#ask(effect.to, target, isSloppy ? 0 : answers, left).then(step);
               break;
             case 'repair':
@@ -141,15 +163,21 @@ export class Reads {
           }
         timer?.[Symbol.dispose]();
         const { deadline } = kernel;
-        timer = deadline === undefined ? undefined : env.timers.at(deadline, () => step({ kind: 'tick' }));
+        if (deadline !== undefined) lookAt(deadline);
       };
       step({ kind: 'start' });
     });
   }
 
+  /** Whether somebody stands in by now who did not when a read began. */
+  #hasOthers(place: Place, answers: number, before: readonly string[]): boolean {
+    const there = sloppily(this.#options.ring.at(place)!, place, this.#options, answers);
+    return there.some((member) => !before.includes(member));
+  }
+
   /** Others first each time, so that not the same ones answer for all. But where so few are heard that a write may be missed, always the same: else it would come and go. */
-  #inTurn(owners: readonly string[], { replicas }: Place, answers: number): readonly string[] {
-    if (answers + majority(replicas) <= replicas) return owners;
+  #inTurn(owners: readonly string[], { replicas }: Place, { answers, copies }: ReadSettings): readonly string[] {
+    if (!readWriteFacts(replicas, Math.min(answers, replicas), copies).readsSeeWrites) return owners;
     // This process answers itself in any case.
     const others = owners.filter((owner) => owner !== this.#options.line.self);
     this.#turn = (this.#turn + 1) % Math.max(1, others.length);
@@ -203,30 +231,18 @@ export class Reads {
   }
 }
 
-/** As many as there are owners: those who are there, and whoever takes the part of the others. */
-export function standingIn(
-  { owners }: Placement,
-  { partition }: Place,
-  { ring, line }: Pick<QuorumOptions, 'ring' | 'line'>,
-  isUp: (member: string) => boolean = (member) => line.isUp(member),
-): string[] {
-  if (owners.every(isUp)) return [...owners];
-  const others = ring.keepers.flatMap(({ name, ...about }) =>
-    owners.includes(name) || !isUp(name) ? [] : [{ id: name, ...about }],
-  );
-  // For each partition others, and the same ones whoever else comes or goes.
-  const ranked = others.length === 0 ? [] : Rendezvous.of(others).preferenceList(String(partition), owners.length);
-  return sloppyQuorum([...owners, ...ranked], owners.length, isUp).targets.map(({ node }) => node);
-}
-
 /** Why nobody keeps a partition. */
 export function unplaced({ keepers }: Ring, { replicas }: Place): string {
   const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
   return `it is not known yet who keeps it${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
 }
 
-/** This process first, and those who cannot be reached last. */
+/** This process first; those who are silent, and then those who cannot be reached, last. */
 export function byNearness(members: readonly string[], line: Line): string[] {
-  const distance = (member: string): number => (member === line.self ? 0 : line.isUp(member) ? 1 : 2);
+  const distance = (member: string): number => {
+    if (member === line.self) return 0;
+    if (!line.isUp(member)) return 3;
+    return line.isSilent(member) ? 2 : 1;
+  };
   return [...members].sort((a, b) => distance(a) - distance(b));
 }

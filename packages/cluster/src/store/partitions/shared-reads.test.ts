@@ -66,6 +66,7 @@ test('reads are spread over those who keep a key, but where a write may be misse
   const line = {
     self: 'x',
     isUp: () => true,
+    isSilent: () => false,
     ask: async (member: string) => {
       asked.push(member);
       return { kind: 'done', body: new Uint8Array(0) };
@@ -73,14 +74,16 @@ test('reads are spread over those who keep a key, but where a write may be misse
   };
   const holdings = { state: () => new Uint8Array(0) };
   const reads = new Reads({ env, ring: { at: () => placement }, line, holdings } as never);
-  const counts = async (answers: number): Promise<number[]> => {
-    const settings = { answers, isSloppy: false, until: Instant.of(1000) };
+  const counts = async (answers: number, copies: number = 2): Promise<number[]> => {
+    const settings = { answers, copies, isSloppy: false, until: Instant.of(1000) };
     for (let i = 0; i < 30; i++) await reads.read(targetOf(3, 'names', 'register', 'ann'), settings);
     const said = asked.splice(0);
     return owners.map((owner) => said.filter((member) => member === owner).length);
   };
   expect(await counts(2)).toEqual([20, 20, 20]);
   expect(await counts(1)).toEqual([30, 0, 0]);
+  expect(await counts(2, 1)).toEqual([30, 30, 0]);
+  expect(await counts(1, 3)).toEqual([10, 10, 10]);
   line.self = 'b';
   expect(await counts(2)).toEqual([15, 0, 15]);
 });

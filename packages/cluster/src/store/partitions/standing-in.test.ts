@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Line } from './line.ts';
 import { Placement } from './placement.ts';
-import { standingIn } from './reads.ts';
 import { PARTITIONS, type Ring } from './ring.ts';
+import { standingIn } from './standing-in.ts';
 
 const owners = ['a', 'b', 'c'];
 const placement = new Placement(1, 'a', { owners, next: owners });
@@ -27,4 +27,12 @@ test('all others stand in for some partitions, and go on when one of them has go
 test('where too few are left, those stand in who are there', () => {
   expect(standIns('abcd')[0]).toEqual(['d']);
   expect(standIns('abc')[0]).toEqual([]);
+});
+
+test('one of another zone than that of the copy that is left stands in first', () => {
+  const keepers = [...'abcdefgh'].map((name) => ({ name, zone: 'cdef'.includes(name) ? 'east' : 'west' }));
+  const ring = { keepers } as unknown as Ring;
+  const line = { isUp: (name: string) => name > 'b' } as unknown as Line;
+  for (let partition = 0; partition < PARTITIONS; partition++)
+    expect(standingIn(placement, { replicas: 3, partition }, { ring, line }).join('')).toMatch(/[gh]/);
 });

@@ -13,20 +13,19 @@ import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
 import type { Change } from '../records.ts';
 import { Sight, seenOf } from '../seen.ts';
-import { pause } from '../within.ts';
+import { carryingMs } from '../store-options.ts';
+import { pause, within } from '../within.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
-import { byNearness, type QuorumOptions, type ReadSettings, type Reads, standingIn, unplaced } from './reads.ts';
+import { byNearness, type QuorumOptions, type ReadSettings, type Reads, unplaced } from './reads.ts';
+import { sloppily, standingIn } from './standing-in.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 /** After which somebody else is given what an owner has not answered for, where that is allowed. */
 const PATIENCE_MS = 500;
 
-export interface WriteSettings extends ReadSettings {
-  /** So many owners must have it. */
-  readonly copies: number;
-}
+export type WriteSettings = ReadSettings;
 
 export class Writes {
   readonly #options: QuorumOptions;
@@ -39,13 +38,16 @@ export class Writes {
 
   /** Rejects with `CoreError`: `not-applied` when nobody was asked to do it, `unknown` when somebody was. */
   async write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
-    const { env } = this.#options;
-    if (env.clock.monotonic() >= settings.until) throw notWritten(target, 'its time went by behind earlier writes');
+    const { env, gatheringUntil } = this.#options;
+    const { attempts } = this.#reads;
+    const startedAt = env.clock.monotonic();
+    if (startedAt >= settings.until) throw notWritten(target, 'its time went by behind earlier writes');
+    attempts.begin(startedAt);
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const failure = await this.#attempt(target, edit, settings);
       if (failure === undefined) return;
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
-      await pause(env, waitMs);
+      await (env.clock.monotonic() < gatheringUntil ? pause(env, waitMs) : attempts.pause(waitMs, settings.until));
     }
   }
 
@@ -97,8 +99,12 @@ export class Writes {
       return undefined;
     }
     if (up.length === 0) throw notWritten(target, 'none of those who keep it can be reached');
-    let why = '';
+    let why: string | undefined;
     for (const owner of up) {
+      // What it is given cannot be given to another one when it stays silent: it may have made the change.
+      const unsure = line.ascertain(owner);
+      if (unsure !== undefined) await within(env, settings.until - env.clock.monotonic(), unsure);
+      if (line.isSilent(owner)) continue;
       const leftMs = Math.ceil(settings.until - env.clock.monotonic());
       if (leftMs <= 0) break;
       const answer = await line.ask(owner, Asked.edit, target.place, asked(target, edit, settings, leftMs), leftMs);
@@ -110,14 +116,17 @@ export class Writes {
       if (answer.kind === 'failed' && answer.outcome !== 'not-applied') throw uncertain(target, answer.why);
       why = answer.why;
     }
-    throw notWritten(target, why);
+    if (why !== undefined) throw notWritten(target, why);
+    if (!settings.isSloppy || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
+    await this.#make(target, edit, settings);
+    return undefined;
   }
 
   async #make<K extends KindName>(target: Target<K>, edit: Edit, settings: WriteSettings): Promise<void> {
     const { ring, line, holdings, news } = this.#options;
     const { place, namespace, kind, key } = target;
-    const within = keysIn(kind, edit);
-    const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within }, settings) : undefined;
+    const keys = keysIn(kind, edit);
+    const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
     const placement = ring.at(place)!;
     const { copies, isSloppy } = settings;
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));
@@ -144,6 +153,8 @@ export class Writes {
     const writer = new ByteWriter(256);
     writeChanges([change], writer);
     const payload = writer.take();
+    const { attempts } = this.#reads;
+    const patienceMs = PATIENCE_MS + carryingMs(payload.length);
     const written = holdings.written();
     const has = new Set(written === undefined ? [line.self] : []);
     const asked = new Set([line.self]);
@@ -162,13 +173,15 @@ export class Writes {
         waiting += 1;
         const leftMs = Math.max(1, until - env.clock.monotonic());
         const question = ring.at(place)!.writers.includes(member) ? Asked.changes : Asked.lent;
+        const isImpatient = isSloppy && attempts.hasSpare;
         const answer = await line.ask(
           member,
           question,
           place,
           payload,
-          isSloppy ? Math.min(leftMs, PATIENCE_MS) : leftMs,
+          isImpatient ? Math.min(leftMs, patienceMs) : leftMs,
         );
+        if (isImpatient && answer.kind === 'failed' && !line.isSilent(member)) attempts.take();
         waiting -= 1;
         if (answer.kind === 'done' && answer.body[0] !== Taken.refused) has.add(member);
         else if (answer.kind === 'moved') asked.delete(member);
@@ -179,7 +192,7 @@ export class Writes {
         const placement = ring.at(place)!;
         const isUp = (member: string): boolean => line.isUp(member) && !failed.has(member);
         const to = isSloppy
-          ? [...standingIn(placement, place, this.#options, isUp), ...placement.next]
+          ? [...sloppily(placement, place, this.#options, copies, isUp), ...placement.next]
           : placement.writers;
         for (const member of to) if (!asked.has(member)) void give(member);
         const isDone = isSloppy ? has.size >= copies : placement.isWritten(has, copies);
