@@ -84,7 +84,8 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal | undefine
   if (signal === undefined) return promise;
   return new Promise<T>((resolve, reject) => {
     const end = { handleEvent: () => reject(signal.reason) };
-    onAbort(signal, end);
+    if (signal.aborted) end.handleEvent();
+    else onAbort(signal, end);
     promise.then(resolve, reject).finally(() => offAbort(signal, end));
   });
 }

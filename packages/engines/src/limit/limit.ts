@@ -133,6 +133,7 @@ export class Limit {
     }
     if (waitMaxMs === Number.POSITIVE_INFINITY)
       return this.#wait(amount, priority, { signal, stop: signal }, waitMaxMs);
+    signal?.throwIfAborted();
     const stop = new AbortController();
     const abort = { handleEvent: () => stop.abort(signal?.reason) };
     const giveUpAt = Instant.add(this.#env.clock.monotonic(), waitMaxMs);

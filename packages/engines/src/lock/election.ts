@@ -36,6 +36,8 @@ export class Election<Tx = never> {
     for (;;) {
       let end: 'never elected' | 'in office' | 'lost' = 'never elected';
       const serve = async (term: Held<Tx>): Promise<T> => {
+        // Aborted since the lock was won: a listener would hear nothing.
+        signal?.throwIfAborted();
         const stop = { handleEvent: () => term.interrupt(signal?.reason) };
         onAbort(signal, stop);
         try {

@@ -97,6 +97,7 @@ export class ReadWriteLock<Tx = never> {
       };
       const signals = [options.signal, gate.signal];
       for (const each of signals) onAbort(each, abort);
+      if (signals.some((each) => each?.aborted)) abort.handleEvent();
       let entered: Held<Tx> | undefined;
       let isIn = false;
       try {

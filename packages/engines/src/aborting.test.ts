@@ -1,0 +1,42 @@
+import type { Env } from '@quorate/env';
+import { World } from '@quorate/sim/world';
+import { test } from 'vitest';
+import type { Coordinator } from './coordinator.ts';
+import { memory } from './memory/index.ts';
+import { pause } from './world.ts';
+
+const untilTold = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
+  new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)));
+
+/** None of them ends by itself. */
+const calls: Record<string, (shared: Coordinator, signal: AbortSignal) => Promise<unknown>> = {
+  'an election': (shared, signal) => shared.election('x').run(untilTold, { signal }),
+  'a relay': (shared, signal) => shared.outbox().relay(() => {}, { signal }),
+  recover: (shared, signal) => shared.sagas('x', []).recover({ signal }),
+  'who waits for a saga': (shared, signal) =>
+    shared.sagas('x', [{ name: 'a', run: (_, call) => untilTold(call) }]).run('1', 1, { signal }),
+  'a writer behind a reader': (shared, signal) => shared.readWriteLock('read').write.take({ signal }),
+  'who waits for a limit': (shared, signal) => shared.limit('used', QUOTA).take({ signal, waitMaxMs: 1e9 }),
+};
+const QUOTA = { max: 1, windowMs: 1e8 };
+
+test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', async (name) => {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const abortEach = async (env: Env): Promise<void> => {
+    for (let turns = 0; turns < 30; turns++) {
+      const shared = memory(env);
+      await shared.readWriteLock('read').read.take();
+      await shared.limit('used', QUOTA).take();
+      await pause(env, 1);
+      const controller = new AbortController();
+      const ended = calls[name]!(shared, controller.signal).catch(() => {});
+      for (let turn = 0; turn < turns; turn++) await undefined;
+      controller.abort();
+      await ended;
+      await shared.close({ timeoutMs: 10 });
+    }
+  };
+  await world.settle(node.call(abortEach), 60_000);
+});
