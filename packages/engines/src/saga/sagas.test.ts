@@ -44,6 +44,34 @@ describe('sagas', () => {
       expect([...ends, await sagas.run('1', 'd')].map(shown)).toEqual(Array(4).fill([['add', 'a 1']]));
     }));
 
+  test('a second once of a step is not left out in silence; one that has failed may come again', () =>
+    simulated(async (shared) => {
+      const done: string[] = [];
+      const sagas = shared.sagas('move', [
+        {
+          name: 'both',
+          async run(_, { once }) {
+            await once(() => Promise.reject(new Error('deadlock'))).catch(() => {});
+            await once(() => done.push('debit'));
+            await once(() => done.push('credit'));
+          },
+          compensate: (_, { once }) => once(() => done.push('undone')),
+        },
+      ]);
+      expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: expect.stringContaining('a second time') });
+      expect(done).toEqual(['debit', 'undone']);
+    }));
+
+  test('steps have once, however long the id and their names are', () =>
+    simulated(async (shared) => {
+      const steps = ['a', 'b'].map((last) => `${'é'.repeat(200)}${last}`);
+      const sagas = shared.sagas(
+        'long',
+        steps.map((name) => ({ name, run: (_, { once }) => once(() => name) })),
+      );
+      expect(shown(await sagas.run('x'.repeat(500), 0))).toEqual(steps.map((name) => [name, name]));
+    }));
+
   test('a program that has nothing left to do can end: the place in which they ran is given back', () =>
     simulated(async (shared, env) => {
       const sagas = shared.sagas('mail', [{ name: 'post', run: () => 'sent' }]);

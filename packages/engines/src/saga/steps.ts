@@ -10,7 +10,7 @@ export interface StepTools<Tx> {
   readonly signal: AbortSignal;
   /**
    * For what the step does in the engine's own database: `fn` is done once for this attempt, in a transaction with the record of its answer, and not at all once another
-   * instance has taken over.
+   * instance has taken over. A step has one: put all that it writes into that.
    */
   once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T>;
 }

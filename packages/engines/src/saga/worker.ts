@@ -3,10 +3,10 @@ import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
-import { once } from '../once/once.ts';
 import { drawId, rest } from '../world.ts';
 import { type Begun, SagaJournal } from './journal.ts';
-import { type Edition, planOf, type Step, type StepTools, strangeEdition } from './steps.ts';
+import { stepTools } from './step-tools.ts';
+import { type Edition, planOf, type Step, strangeEdition } from './steps.ts';
 
 export type Ended<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
 
@@ -197,22 +197,7 @@ export class SagaWorker<Tx, I, R> {
     const isSame = steps?.length === begun.steps.length && steps.every(({ name }, i) => name === begun.steps[i]);
     if (!isSame) throw strangeEdition(saga, begun);
     const { name, place } = this.#parts;
-    return planOf(steps, (key) => this.#toolsOf(key), { engine: place.engine.name, name });
-  }
-
-  #toolsOf(key: string): StepTools<Tx> {
-    const { place } = this.#parts;
-    const held = this.#held;
-    return {
-      signal: held.signal,
-      once: (fn) => {
-        const guarded = async (tx: Tx): Promise<Awaited<ReturnType<typeof fn>>> => {
-          if (place.engine.joined !== undefined) await held.guard(tx);
-          return await fn(tx);
-        };
-        return once(place, key, guarded, {});
-      },
-    };
+    return planOf(steps, (key) => stepTools(place, this.#held, key), { engine: place.engine.name, name });
   }
 }
 
