@@ -107,6 +107,17 @@ export const shareCases: readonly EngineCase[] = [
         await Promise.all(Array.from({ length: 20 }, (_, i) => limits[i % 2]!.take()));
         const tookMs = subject.env.clock.monotonic() - before;
         expectThat(tookMs >= 740, `15 beyond the burst take 750 ms at 20 a second, not ${tookMs}`);
+        for (const [i, options] of [
+          { perSecond: 0.01, burst: 8 },
+          { max: 8, windowMs: 600_000 },
+        ].entries()) {
+          const ask = (j: number) => [first!, second!][j % 2]!.shared.limit(`new ${i}`, options).tryTake();
+          const verdicts = await Promise.all([0, 1, 2, 3, 4, 5].map(ask));
+          expectThat(
+            verdicts.every(({ taken }) => taken),
+            'a new limit of 8 refuses none of 6 who come at once',
+          );
+        }
         // However slow the machine is, nothing comes back meanwhile.
         const slow = limits.map((_, i) => [first!, second!][i]!.shared.limit('slow', { perSecond: 0.01, burst: 5 }));
         await slow[0]!.take({ amount: 5 });

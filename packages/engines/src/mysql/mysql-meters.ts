@@ -14,6 +14,9 @@ export const meterStatements = ({ meter, quota }: MeterTables): string[] => [
   name varbinary(600), place int, free_at bigint not null, primary key (name, place), index free (name, free_at)) engine = InnoDB`,
 ];
 
+/** How often a statement is repeated that took nothing though there is enough: others were just making the rows, or had them locked. */
+const RACES_MAX = 10;
+
 export class MysqlMeters implements Meters {
   readonly #query: Query;
   readonly #tables: MeterTables;
@@ -33,7 +36,7 @@ export class MysqlMeters implements Meters {
     const [cost, most] = [amount, burst].map((units) => (units / perSecond) * 1_000_000) as [number, number];
     const spent = `greatest(tat - ${NOW}, 0)`;
     const spend = `update ${meter} set tat = ${NOW} + last_insert_id(${spent} + ?) where name = ? and ${spent} + ? <= ?`;
-    for (let isCorrected = false; ; ) {
+    for (let isCorrected = false, races = 0; ; ) {
       const { count, id } = await this.#query(spend, [
         Math.ceil(cost),
         key,
@@ -47,6 +50,7 @@ export class MysqlMeters implements Meters {
         await this.#query(`insert ignore into ${meter} values (?, 0)`, [key]);
         continue;
       }
+      if (Number(row['spent']) + Math.floor(cost) <= Math.ceil(most) && races++ < RACES_MAX) continue;
       const furthest = 2 * Math.ceil(most);
       if (isCorrected || Number(row['spent']) <= furthest)
         return { waitMs: Math.max(1, (Number(row['spent']) + cost - most) / 1000) };
@@ -70,11 +74,12 @@ export class MysqlMeters implements Meters {
 ) s join ${quota} q on q.name = ? and q.place = s.place set q.free_at = ${NOW} + ? where s.found = ?`;
     const wait = `select exists (select 1 from ${quota} where name = ? and place = ? - 1) as is_whole, max(free_at) - ${NOW} as wait
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
-    for (let isKnown = false; ; isKnown = true) {
+    for (let isKnown = false, races = 0; ; isKnown = true) {
       const { count } = await this.#query(take, [key, max, amount, key, window, amount]);
       if (count > 0) return { waitMs: 0 };
       const [row] = (await this.#query(wait, [key, max, key, max, amount])).rows;
       if (isKnown || Number(row?.['is_whole']) === 1) {
+        if (Number(row?.['wait'] ?? 0) <= 0 && races++ < RACES_MAX) continue;
         const waitMs = Math.max(1, Number(row?.['wait'] ?? 0) / 1000);
         // The server's clock was set back, or the window was longer before.
         if (waitMs > windowMs + 1) await this.#correct(key, window);
