@@ -72,6 +72,13 @@ describe.skipIf(programs === undefined)('the command line shows what application
     expect(objects(await ask('outbox', '--json'))).toMatchObject([{ name: 'mail', waiting: 1, parked: 0 }]);
     expect(await ask('outbox', 'mail')).toMatchObject({ status: 0, out: expect.not.stringContaining('private') });
     expect((await ask('sagas')).out).toMatch(/\norders +7 +stuck +send +\S+Z +no stamps\n$/);
+
+    const hooks = shared.outbox('hooks');
+    const messages = Array.from({ length: 101 }, (_, i) => ({ key: String(i), body: i }));
+    await shared.once('hooks', (tx) => hooks.send(tx, ...messages));
+    void hooks.relay(() => Promise.reject(new Error('gone')), { attemptsMax: 1 });
+    while ((await hooks.parked({ limit: 101 })).length < 101) await new Promise((wake) => setTimeout(wake, 50));
+    expect(objects(await ask('outbox', 'hooks', '--json'))).toHaveLength(101);
     await shared.close({ timeoutMs: 1 });
   });
 

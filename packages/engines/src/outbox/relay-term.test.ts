@@ -48,3 +48,21 @@ test.each([
     expect(times[1]! - times[0]!).toBeCloseTo(expectedMs, -1);
   }),
 );
+
+test('a slow key with more messages than are read ahead holds up no other, and keeps its order', () =>
+  simulated(async (env) => {
+    const outbox = memory(env).outbox<number>();
+    const slow = Array.from({ length: 5200 }, (_, body) => ({ key: 'slow', body }));
+    await outbox.send(undefined, ...slow, { key: 'other', body: -1 });
+    const controller = new AbortController();
+    const bodies: number[] = [];
+    await outbox.relay(
+      async ({ body }) => {
+        if (bodies.push(body) < 10) await pause(env, 100);
+        if (bodies.length > slow.length) controller.abort();
+      },
+      { signal: controller.signal },
+    );
+    expect(bodies.indexOf(-1)).toBe(1);
+    expect(bodies.filter((body) => body >= 0)).toEqual(slow.map(({ body }) => body));
+  }));

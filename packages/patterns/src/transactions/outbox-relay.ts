@@ -34,7 +34,7 @@ export interface OutboxRelayOptions {
   /**
    * What an `acknowledge` speaks of. `up-to`: everything up to that position, which suits a log. `each`: that message alone, which suits a table: what one receiver does
    * not take keeps nothing else, neither there nor from being read. Of a key that fails only the first message is kept here, and the rest is read again, by its key, when
-   * that has been taken. What was parked is not acknowledged. Default `up-to`.
+   * that has been taken; likewise the first few of a key that fills `aheadMax`. What was parked is not acknowledged. Default `up-to`.
    */
   readonly acknowledges?: 'up-to' | 'each';
 }
@@ -191,8 +191,10 @@ export class OutboxRelay<M> {
   }
 
   #read(now: Instant, out: OutboxRelayEffect<M>[]): void {
+    if (this.#reading !== undefined) return;
+    if (this.#isEach && this.#items.size >= this.#aheadMax) this.#makeRoom();
     const room = this.#aheadMax - this.#items.size;
-    if (this.#reading !== undefined || room <= 0) return;
+    if (room <= 0) return;
     const [key] = this.#wanted;
     if (key === undefined && !this.#hasMore) return;
     this.#reads += 1;
@@ -208,6 +210,14 @@ export class OutboxRelay<M> {
       this.#reading = { id, until, limit, key, isStale: false };
       out.push({ kind: 'read', after: this.#cut.get(key)!, limit, id, key });
     }
+  }
+
+  /** The messages of a few slow keys must not fill the room while more could be sent. Leaves at most half of it to those that wait behind others. */
+  #makeRoom(): void {
+    const behind = this.#items.size - this.#queues.size;
+    if (this.#sending >= this.#sendingMax || 2 * behind <= this.#aheadMax) return;
+    const keep = Math.max(1, Math.floor(this.#aheadMax / (2 * this.#sendingMax)));
+    for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 
   #take(entries: readonly OutboxEntry<M>[], id: number | undefined): void {
@@ -331,14 +341,15 @@ export class OutboxRelay<M> {
     assert(Number.isFinite(delayMs) && delayMs >= 0, `delayMs must give a number >= 0, not ${delayMs}`);
     assert(Number.isFinite(atLeastMs), `retryAfterMs must be a finite number, not ${atLeastMs}`);
     item.phase = 'delayed';
-    if (this.#isEach) this.#cutOff(item);
+    if (this.#isEach) this.#cutOff(item.entry.key, 1);
     this.#setTimer(item, Instant.add(now, Math.max(delayMs, atLeastMs)));
   }
 
-  /** What waits behind a message that fails must not take the room of others. */
-  #cutOff({ entry }: Item<M>): void {
-    for (const each of this.#queues.get(entry.key)!.splice(1)) this.#items.delete(each.entry.position);
-    this.#cut.set(entry.key, entry.position);
+  /** What waits behind a message that fails, or is slow, must not take the room of others. */
+  #cutOff(key: string, keep: number): void {
+    const queue = this.#queues.get(key)!;
+    for (const each of queue.splice(keep)) this.#items.delete(each.entry.position);
+    this.#cut.set(key, queue.at(-1)!.entry.position);
   }
 
   #tick(now: Instant, out: OutboxRelayEffect<M>[]): void {

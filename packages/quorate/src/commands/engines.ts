@@ -131,13 +131,16 @@ const outbox: Listing = {
         const since = each.since === undefined ? undefined : new Date(each.since);
         return [each.name, each.waiting, each.parked, since];
       });
+    const limit = (await shared.outboxes()).find(({ name }) => name === only)?.parked ?? 0;
     // What is in a message is nobody's business here.
-    const parked = (await shared.outbox(only).parked()).map(({ id, key, why, holdsKey }) => ({
-      id,
-      key,
-      why,
-      holdsKey,
-    }));
+    const parked = (await shared.outbox(only).parked({ limit: Math.max(1, limit) })).map(
+      ({ id, key, why, holdsKey }) => ({
+        id,
+        key,
+        why,
+        holdsKey,
+      }),
+    );
     return listed(['ID', 'KEY', 'HOLDS UP ITS KEY', 'WHY'], parked, ({ id, key, why, holdsKey }) => [
       ...[id, key, holdsKey ? 'yes' : 'no', why],
     ]);
