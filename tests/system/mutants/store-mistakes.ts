@@ -63,8 +63,8 @@ export const storeMistakes: readonly StoreMistake[] = [
   {
     name: 'trees that differ are taken for equal',
     file: 'cluster/dist/store/comparing.js',
-    find: 'if (diff.buckets.length === 0)',
-    replace: 'if (diff.buckets.length >= 0)',
+    find: 'if (buckets.length === 0)',
+    replace: 'if (buckets.length >= 0)',
     run: { ...byAll, faults: ['partition', 'kill'] },
     checks: ['convergence'],
   },

@@ -148,6 +148,16 @@ export class CellStore extends Store<'cells'> {
     return this.held;
   }
 
+  /** How many keys hold something. O(1). */
+  get size(): number {
+    return this.heldCount;
+  }
+
+  /** About `count` of their names from a place on: 0, or `next` of the page before, of whichever process. A key that is there all the while is on one of the pages. */
+  page(place: number, count: number): Page<string> {
+    return this.heldPage(place, count);
+  }
+
   /** Here it counts at once; resolves like every write. */
   async edit(key: string, make: (edit: CellEdit) => void, options?: WriteOptions): Promise<void> {
     await this.change(key, options, (state, actor) => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { Change } from './records.ts';
 import { Replica } from './replica.fixture.ts';
 
 const keys = (count: number, name: string): string[] => Array.from({ length: count }, (_, i) => `${name} ${i}`);
@@ -19,4 +20,30 @@ test('a comparison ends, with everything, although more than fits into a message
     for (const key of keys(2, 'large')) there.edit('register', key, 'set', 'x'.repeat(1_100_000));
   });
   expect(here.records.namespace('set', 'set').held).toBe(50);
+});
+
+test('one that has nothing gets each key about once, although it compares with three at the same time', async () => {
+  const [fresh, ...others] = ['a', 'b', 'c', 'd'].map((run) => new Replica(run, { levels: 2 }));
+  const changes = keys(1000, 'old').map((key) => others[0]!.edit('register', key, 'set', 1));
+  for (const other of others) other.take(changes);
+  await Promise.all(others.map((other) => fresh!.compareWith(other)));
+  expect(fresh!.digest).toBe(others[0]!.digest);
+  expect(fresh!.received).toBeLessThan(1500);
+});
+
+test('of much data, keys that differ only while their change is on its way are hardly fetched, and one that was lost is', async () => {
+  const [here, there] = [new Replica('a', { levels: 2 }), new Replica('b', { levels: 2 })];
+  const all = keys(1000, 'key');
+  here.take(all.map((key) => there.edit('register', key, 'set', 'x'.repeat(600))));
+  there.edit('set', 'lost', 'add', 'tea');
+  let onItsWay: Change[] = [];
+  let turn = 0;
+  here.received = 0;
+  await here.compareWith(there, () => {
+    for (const change of onItsWay) here.records.receive(change);
+    const written = Array.from({ length: 60 }, () => all[turn++ % all.length]!);
+    onItsWay = written.map((key) => there.edit('register', key, 'set', 'y'.repeat(600)));
+  });
+  expect(here.records.namespace('set', 'set').held).toBe(1);
+  expect(here.received).toBeLessThan(25);
 });

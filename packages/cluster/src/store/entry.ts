@@ -1,6 +1,6 @@
-/** One key, in one of two forms: open, as objects that can be read and merged at once; or packed, as one text, in a tenth of the memory. */
-import { BytesError, ByteWriter, binaryFromBytes, bytesFromBinary, InvariantError } from '@quorate/patterns/base';
-import { decodeCrdt, encodeCrdt } from '@quorate/patterns/crdt';
+/** One key, in one of two forms: open, as objects that can be read and merged at once; or packed, as bytes, in a tenth of the memory. */
+import { BytesError, ByteWriter, InvariantError } from '@quorate/patterns/base';
+import { decodeCrdt, StateWriter, writeCrdt } from '@quorate/patterns/crdt';
 import { MERKLE_HASH_BYTES, SHA256 } from '@quorate/patterns/integrity';
 import { type KindName, kinds, type States } from './kinds.ts';
 
@@ -27,6 +27,7 @@ export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
   readonly namespace: string;
   readonly key: string;
   readonly kind: K;
+  readonly hash: number;
   readonly bucket: number;
   state: States[K];
   fingerprint: Uint8Array | undefined;
@@ -34,13 +35,16 @@ export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
   bytes = 0;
   /** Whether it then had several values that were set at once. */
   hasSiblings = false;
+  /** False for one that is only looked at, and lies packed all the while. */
+  isOpen = false;
   /** Whether it stands in line to be packed. */
   isInLine = false;
 
-  constructor(namespace: string, kind: K, key: string, bucket: number) {
+  constructor(namespace: string, kind: K, key: string, { hash, bucket }: Pick<OpenEntry, 'hash' | 'bucket'>) {
     this.namespace = namespace;
     this.kind = kind;
     this.key = key;
+    this.hash = hash;
     this.bucket = bucket;
     this.state = kinds[kind].crdt.empty as States[K];
   }
@@ -52,22 +56,32 @@ export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
   get isHeld(): boolean {
     return !kinds[this.kind].isNothing(this.state as never);
   }
+
+  /** Nothing of `packed` is kept. */
+  unpack(packed: Packed): this {
+    this.state = decoded(this.kind, packed.subarray(STATE_AT));
+    this.fingerprint = packed.slice(1, STATE_AT);
+    this.bytes = packed.length - STATE_AT;
+    return this;
+  }
 }
 
-/** A text of bytes: whether the key holds something, its fingerprint, its state. */
-export type Packed = string;
+/** Whether the key holds something, its fingerprint, its state. */
+export type Packed = Uint8Array;
+
+export const isHeldIn = (packed: Packed): boolean => packed[0] === 1;
 
 const STATE_AT = 1 + MERKLE_HASH_BYTES;
 /** For what is small, and used at once: an array of its own would cost more than all else. */
 const SMALL_BYTES = 1024;
 const writer: ByteWriter = new ByteWriter(SMALL_BYTES);
 
-/** `encoded`: that of the entry, of which its fingerprint was taken. */
+/** `encoded`: that of the entry, of which its fingerprint was taken. Good until the next call. */
 export function pack({ isHeld, fingerprint }: OpenEntry, encoded: Uint8Array): Packed {
   writer.boolean(isHeld);
   writer.raw(fingerprint!);
   writer.raw(encoded);
-  return binaryFromBytes(writer.lend());
+  return writer.lend();
 }
 
 export class PackedEntry<K extends KindName = KindName> implements Entry<K> {
@@ -88,23 +102,15 @@ export class PackedEntry<K extends KindName = KindName> implements Entry<K> {
   }
 
   get encoded(): Uint8Array {
-    return bytesFromBinary(this.#packed.slice(STATE_AT));
+    return this.#packed.subarray(STATE_AT);
   }
 
   get fingerprint(): Uint8Array {
-    return bytesFromBinary(this.#packed.slice(1, STATE_AT));
+    return this.#packed.subarray(1, STATE_AT);
   }
 
   get isHeld(): boolean {
-    return this.#packed.charCodeAt(0) === 1;
-  }
-
-  opened(bucket: number): OpenEntry<K> {
-    const entry = new OpenEntry(this.namespace, this.kind, this.key, bucket);
-    entry.state = this.state;
-    entry.fingerprint = this.fingerprint;
-    entry.bytes = this.#packed.length - STATE_AT;
-    return entry;
+    return isHeldIn(this.#packed);
   }
 }
 
@@ -117,8 +123,17 @@ export function fingerprintOf({ namespace, key }: RecordName, encoded: Uint8Arra
   return SHA256.of(to.lend()).slice(0, MERKLE_HASH_BYTES);
 }
 
+/** States lie behind one another in its memory, which is kept as long as one of them is: they are on their way somewhere. */
+let states: StateWriter = new StateWriter();
+const SHARED_BYTES_MAX = 65_536;
+
 export function stateOf<K extends KindName>({ kind, state }: Pick<Entry<K>, 'kind' | 'state'>): Uint8Array {
-  return encodeCrdt(kinds[kind].crdt as never, state as never);
+  // One that could not be written has left its beginning.
+  states.reset();
+  writeCrdt(kinds[kind].crdt as never, state as never, states);
+  const bytes = states.take();
+  if (bytes.length > SHARED_BYTES_MAX) states = new StateWriter();
+  return bytes;
 }
 
 /** Throws `TypeError` for what cannot be read. */

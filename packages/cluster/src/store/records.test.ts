@@ -61,7 +61,7 @@ test('what is packed differs in nothing from what stays open, whenever it is pac
     const changes = [change, ...(random.chance(0.2) ? late.splice(0) : [])];
     if (random.chance(0.2)) late.push(change);
     for (const each of changes) expect(often.receive(each)).toBe(seldom.receive(each));
-    void often.tree;
+    if (random.chance(0.3)) void often.tree;
   }
   expect(often.tree.hash(0, 0)).toEqual(seldom.tree.hash(0, 0));
   const all = (records: Records): Change[] =>
@@ -90,14 +90,48 @@ test('few keys are open, and all are there: but for those that are large or have
   records.receive(set(records, 'large', 'x'.repeat(2000)));
   for (const change of [set(records, 'twice', 'a'), set(records, 'twice', 'b')]) records.receive(change);
   for (const key of keys) records.receive(set(records, key, key));
-  expect([...names.open.keys()]).toEqual(['large', 'twice', ...keys.slice(-4)]);
+  expect([...names.open.keys()]).toEqual(['large', 'twice', ...keys.slice(0, 3)]);
   expect(names.keys.sort()).toEqual(['large', 'twice', ...keys].sort());
 
   records.receive(set(records, 'twice', 'a'));
   void records.tree;
   for (const key of keys) expect(registerType.value(records.state(names, key))).toEqual([{ atMs: 1, value: key }]);
-  expect([...names.open.keys()]).toEqual(['large', ...keys.slice(-4)]);
+  for (const key of keys.slice(-4)) for (const used of [key, 'key 20', key]) records.state(names, used);
+  expect([...names.open.keys()]).toEqual(expect.arrayContaining(['large', 'key 20']));
+  expect([names.open.size, names.open.has('twice')]).toEqual([5, false]);
   expect([names.held, names.size, records.withSiblings]).toEqual([52, 52, 0]);
+});
+
+test('keys that are used once each push out none that is used often', () => {
+  const records = new Records({ openMax: 8 });
+  const names = records.namespace('names', 'register');
+  const keys = Array.from({ length: 100 }, (_, i) => `key ${i}`);
+  for (const key of keys) records.receive(set(records, key, 'a'));
+  for (const actor of ['b', 'c']) records.receive(set(records, 'busy', actor));
+  const open = [...names.open.keys()];
+  for (const key of keys) records.receive(set(records, key, 'a'));
+  expect(open).toContain('busy');
+  expect([...names.open.keys()]).toEqual(open);
+});
+
+test('pages have each key that stays once, and are the same whichever keys are packed', () => {
+  const pages = (records: Records): (readonly string[])[] => {
+    const names = records.namespace('names', 'register');
+    for (let i = 0; i < 200; i++) records.receive(set(records, `key ${i}`, 'a'));
+    const found = [];
+    for (let place = 0, i = 0; i === 0 || place !== 0; i++) {
+      records.receive(clear(records, `key ${i}`));
+      const { keys, next } = names.page(place, 7);
+      found.push(keys);
+      place = next;
+    }
+    return found;
+  };
+  const found = pages(new Records({ levels: 2, openMax: 10 }));
+  expect(found).toEqual(pages(new Records()));
+  expect(Math.max(...found.map(({ length }) => length))).toBe(7);
+  const staying = (key: string): boolean => Number(key.slice(4)) >= found.length;
+  expect(found.flat().filter(staying)).toHaveLength(200 - found.length);
 });
 
 test('a change counts although its key was packed while it was made', () => {

@@ -2,12 +2,11 @@
  * What this process holds of the data that needs no leader: a state for each key of each namespace, and a hash tree over all of them, by which two processes find out in
  * what they differ.
  *
- * The tree is brought up to date when it is asked for: a write marks its record, and costs no digest. Keys are open while they are used, and packed when so many others have been
- * opened since. One that holds nothing any more is dropped where its writes can be marked as gone (`gone.ts`), and packed elsewhere.
+ * The tree is brought up to date when it is asked for: a write marks its record, and costs no digest. Keys are open until there are many. From then on one is opened
+ * when it is used for the second time within a short while, and packed when so many others have been opened since; the rest is read and changed where it lies packed. One that holds nothing any more is dropped where its writes can be marked as gone (`gone.ts`), and packed elsewhere.
  */
 import { listOf } from '@quorate/patterns/crdt';
 import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
-import { hashKey } from '@quorate/patterns/partitioning';
 import type { DotContext } from '@quorate/patterns/time';
 import { decoded, type Entry, fingerprintOf, nameOf, type OpenEntry, pack, type RecordName, stateOf } from './entry.ts';
 import { Gone, marksOf, mayBeMarked } from './gone.ts';
@@ -70,6 +69,10 @@ export class Records {
   readonly #stale: Set<OpenEntry> = new Set();
   /** To be packed, the first ones first. */
   readonly #line: OpenEntry[] = [];
+  /** Hashes of packed keys that were used lately. Undefined while there has been room for all. */
+  #lately: Int32Array | undefined;
+  /** The last packed key that was used: one call looks at it several times. */
+  #passing: { readonly entry: OpenEntry; isWritten: boolean } | undefined;
   readonly #emptied: RecordName[] = [];
   /** Of which another process has shown that it lacks them, by namespace and key. */
   readonly #corrections: Map<string, Omit<Change, 'state'>> = new Map();
@@ -87,7 +90,7 @@ export class Records {
   namespace<K extends KindName>(name: string, kind: K): Namespace<K> {
     const found = this.#namespaces.get(name);
     if (found === undefined) {
-      const made = new Namespace(name, kind);
+      const made = new Namespace(name, kind, this.buckets);
       this.#namespaces.set(name, made as unknown as Namespace);
       return made;
     }
@@ -104,7 +107,7 @@ export class Records {
   }
 
   state<K extends KindName>(namespace: Namespace<K>, key: string): States[K] {
-    return this.#opened(namespace, key)?.state ?? (kinds[namespace.kind].crdt.empty as States[K]);
+    return this.#entry(namespace, key)?.state ?? (kinds[namespace.kind].crdt.empty as States[K]);
   }
 
   /** Merges a change that was made from a state of that key. False when it says nothing new. `bytes`: the change as it travels, where that is known. */
@@ -122,13 +125,14 @@ export class Records {
   ): boolean {
     if (merged === before) return false;
     const { isNothing } = kinds[namespace.kind];
-    const found = this.#opened(namespace, key);
+    const found = this.#entry(namespace, key);
     // Who makes a change may have made another one within, or opened so many others that this one was packed.
     if (found !== undefined && found.state !== before) return this.merge(namespace, key, change, bytes);
-    const entry = found ?? this.#putInLine(namespace.add(this.#bucketOf(namespace, key), key));
+    const entry = found ?? this.#admit(namespace.add(key));
     entry.state = merged;
     namespace.held += Number(isNothing(before as never)) - Number(isNothing(merged as never));
-    this.#stale.add(entry);
+    if (entry.isOpen) this.#stale.add(entry);
+    else this.#putBack(entry);
     const { name, kind } = namespace;
     this.keep?.({ namespace: name, kind, key, state: bytes ?? stateOf({ kind, state: change }) });
     for (const listener of this.#listeners.get(namespace.name) ?? []) listener(key, before, change);
@@ -176,7 +180,7 @@ export class Records {
     for (const entry of this.#stale) {
       if (entry.isHeld) this.#refresh(entry, entry.encoded);
       else this.#pack(entry);
-      if (this.#isOpen(entry) && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
+      if (entry.isOpen && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
     }
     return this.#tree;
   }
@@ -201,8 +205,7 @@ export class Records {
   }
 
   find({ namespace: name, key }: RecordName): Entry | undefined {
-    const namespace = this.#namespaces.get(name);
-    return namespace?.open.get(key) ?? namespace?.find(this.#bucketOf(namespace, key), key);
+    return this.#namespaces.get(name)?.find(key);
   }
 
   #correct(name: RecordName, kind: KindName): void {
@@ -219,11 +222,12 @@ export class Records {
     const contexts: DotContext[] = [];
     for (const { namespace: name, key } of this.#emptied.splice(0)) {
       const namespace = this.#namespaces.get(name)!;
-      const entry = isCausal(namespace.kind) ? this.#opened(namespace, key) : undefined;
+      const entry = isCausal(namespace.kind) ? this.#entry(namespace, key) : undefined;
       if (entry === undefined || entry.isHeld) continue;
       const { context } = entry.state as States['set'];
       if (!mayBeMarked(context)) continue;
       contexts.push(context);
+      if (!entry.isOpen) this.#open(entry);
       this.#stale.delete(entry);
       this.#bytes -= entry.bytes;
       this.#withSiblings -= Number(entry.hasSiblings);
@@ -233,32 +237,57 @@ export class Records {
     for (const [page, marks] of marksOf(contexts)) this.merge(this.namespace(GONE, 'marks'), page, marks);
   }
 
-  #bucketOf({ name }: Pick<Namespace, 'name'>, key: string): number {
-    return this.#tree.bucketOf(hashKey(key, hashKey(name)));
-  }
-
   /** Undefined when there has never been such a key. */
-  #opened<K extends KindName>(namespace: Namespace<K>, key: string): OpenEntry<K> | undefined {
+  #entry<K extends KindName>(namespace: Namespace<K>, key: string): OpenEntry<K> | undefined {
+    const last = this.#passing?.entry;
+    if (last?.key === key && last.namespace === namespace.name) return last as OpenEntry<K>;
     const open = namespace.open.get(key);
     if (open !== undefined || namespace.open.size === namespace.size) return open;
-    const unpacked = namespace.unpack(this.#bucketOf(namespace, key), key);
-    return unpacked && this.#putInLine(unpacked);
+    const unpacked = namespace.unpack(key);
+    return unpacked && this.#admit(unpacked);
   }
 
-  #isOpen(entry: OpenEntry): boolean {
-    return this.#namespaces.get(entry.namespace)!.open.get(entry.key) === entry;
+  /** To open every key that is used once in a long while would cost more than all else: the collector copies it twice before it is packed again. */
+  #admit<E extends OpenEntry>(entry: E): E {
+    const lately = this.#lately;
+    if (lately === undefined || lately[entry.hash % lately.length] === (entry.hash | 0)) this.#open(entry);
+    else {
+      lately[entry.hash % lately.length] = entry.hash;
+      this.#passing = { entry, isWritten: false };
+    }
+    return entry;
+  }
+
+  /** The one that is passing has changed. */
+  #putBack(entry: OpenEntry): void {
+    const passing = this.#passing!;
+    if (!passing.isWritten && entry.isHeld) {
+      const { encoded } = entry;
+      this.#refresh(entry, encoded);
+      passing.isWritten = true;
+      if (mayBePacked(entry)) return this.#namespaces.get(entry.namespace)!.pack(entry, pack(entry, encoded));
+    }
+    this.#open(entry);
+    this.#stale.add(entry);
+  }
+
+  #open(entry: OpenEntry): void {
+    if (this.#passing?.entry === entry) this.#passing = undefined;
+    this.#namespaces.get(entry.namespace)!.keepOpen(entry);
+    this.#putInLine(entry);
   }
 
   /** Others make room for it: it stays open until the next one comes, at least. */
-  #putInLine<E extends OpenEntry>(entry: E): E {
+  #putInLine(entry: OpenEntry): void {
     if (this.#line.length >= this.#openMax)
       for (const first of this.#line.splice(0, Math.ceil(this.#openMax * PACKED_SHARE))) {
         first.isInLine = false;
-        if (this.#isOpen(first) && first.bytes <= PACKED_BYTES_MAX) this.#pack(first);
+        if (!first.isOpen || first.bytes > PACKED_BYTES_MAX) continue;
+        this.#lately ??= new Int32Array(this.#openMax);
+        this.#pack(first);
       }
     entry.isInLine = true;
     this.#line.push(entry);
-    return entry;
   }
 
   /** Unless it turns out that it may not be. */

@@ -10,10 +10,14 @@ import type { KindName } from './kinds.ts';
 import { type Change, changeOf, Records, type RecordsOptions } from './records.ts';
 
 export class Replica {
+  readonly run: string;
   readonly records: Records;
+  /** Changes that have come, new or not. */
+  received = 0;
   readonly #writers: Writers;
 
   constructor(run: string, options?: RecordsOptions) {
+    this.run = run;
     this.records = new Records(options);
     this.#writers = new Writers(run);
   }
@@ -37,6 +41,7 @@ export class Replica {
   }
 
   take(changes: readonly Change[]): number {
+    this.received += changes.length;
     return changes.filter((change) => this.records.receive(change)).length > 0 ? Taken.new : Taken.known;
   }
 
@@ -48,7 +53,7 @@ export class Replica {
       if (question === Question.buckets) return difference(differenceFrom(other.records, new ByteReader(payload)));
       return Uint8Array.of(other.take(readChanges(new ByteReader(payload))));
     };
-    await settle(this.records, { ask }, (changes) => this.take(changes), 8);
+    await settle(this.records, { name: other.run, ask }, (changes) => this.take(changes), 8);
     other.take(this.records.takeCorrections());
     this.take(other.records.takeCorrections());
   }

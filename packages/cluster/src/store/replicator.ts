@@ -230,7 +230,10 @@ export class Replicator implements Disposable {
   }
 
   async #settle(peer: NodeId): Promise<boolean> {
-    const other = { ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload) };
+    const other = {
+      name: `${this.#options.transport.self} ${peer}`,
+      ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload),
+    };
     try {
       const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
       this.counts.comparisons += 1;

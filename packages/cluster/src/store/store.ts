@@ -1,6 +1,6 @@
 /** Data that processes of an application share: what stores of all types have in common. */
 import { wellFormedKey } from '@quorate/patterns/base';
-import type { Json } from '@quorate/patterns/crdt';
+import type { Json, Page } from '@quorate/patterns/crdt';
 import { catchUp } from './catch-up.ts';
 import { deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
@@ -78,6 +78,14 @@ export abstract class Store<K extends KindName> {
   /** The keys that hold something, of those that this process has. */
   protected get held(): string[] {
     return this.#namespace.keys;
+  }
+
+  protected get heldCount(): number {
+    return this.#namespace.held;
+  }
+
+  protected heldPage(place: number, count: number): Page<string> {
+    return this.#namespace.page(place, count);
   }
 
   /** What this process has of a key. */

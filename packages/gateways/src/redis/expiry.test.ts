@@ -14,7 +14,7 @@ class World {
 
   readonly keyspace: Keyspace = Object.defineProperty(
     {
-      keys: [],
+      review: () => {},
       onChange: (listener: World['change']) => {
         this.#change = listener;
         return { [Symbol.dispose]: () => {} };

@@ -33,7 +33,7 @@ export class Expiry implements Disposable {
     this.#keyspace = keyspace;
     this.#wheel = new TimingWheel(Instant.of(keyspace.nowMs));
     this.#listening = keyspace.onChange((key, { expiresAt }) => this.#note(key, expiresAt));
-    for (const key of keyspace.keys) this.#note(key, keyspace.read(key).expiresAt);
+    keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt));
     this.#timer = this.#lookIn(LOOK_MS);
   }
 

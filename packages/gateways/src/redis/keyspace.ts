@@ -1,6 +1,6 @@
 import type { CellStore } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
-import { type Page, PersistentMap } from '@quorate/patterns/crdt';
+import type { Page } from '@quorate/patterns/crdt';
 import { Orders } from './orders.ts';
 import { ValueEdit } from './value-edit.ts';
 import { Value } from './values.ts';
@@ -8,7 +8,7 @@ import { Value } from './values.ts';
 type KeyListener = (key: string, value: Value) => void;
 
 /** What a keyspace needs of its store. */
-export type KeyCells = Pick<CellStore, 'names' | 'read' | 'get' | 'edit' | 'onChange'>;
+export type KeyCells = Pick<CellStore, 'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange'>;
 
 /** The keys of one store, as commands see them. */
 export class Keyspace implements Disposable {
@@ -19,20 +19,19 @@ export class Keyspace implements Disposable {
   readonly #orders: Orders = new Orders();
   readonly #listeners: Set<KeyListener> = new Set();
   readonly #listening: Disposable;
-  /** Those that are there, or have expired a moment ago. */
-  #keys: PersistentMap<true>;
+  /** Keys of the store that were nothing when they last changed: all that is left is an expiry, or it was over. */
+  readonly #void: Set<string> = new Set();
 
   constructor(store: KeyCells, wallMs: () => number, { decides = false }: { readonly decides?: boolean } = {}) {
     this.decides = decides;
     this.#store = store;
     this.#wallMs = wallMs;
-    this.#keys = PersistentMap.of(store.names.map((key) => [key, true]));
     this.#listening = store.onChange((key, change) => {
       const cells = store.read(key);
       this.#orders.follow(key, change, cells);
       const value = this.#valueOf(key, cells);
-      if (value.type === 'none') this.#keys = this.#keys.delete(key);
-      else if (!this.#keys.has(key)) this.#keys = this.#keys.set(key, true);
+      if (value.type === 'none' && cells.size > 0) this.#void.add(key);
+      else this.#void.delete(key);
       for (const listener of this.#listeners) listener(key, value);
     });
   }
@@ -64,18 +63,28 @@ export class Keyspace implements Disposable {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
+  /** Calls `listener` with each key that the store has now, also those that have expired. */
+  review(listener: KeyListener): void {
+    for (const key of this.#store.names) {
+      const value = this.#valueOf(key, this.#store.read(key));
+      if (value.type === 'none') this.#void.add(key);
+      listener(key, value);
+    }
+  }
+
+  /** With those that have expired a moment ago. */
   get size(): number {
-    return this.#keys.size;
+    return this.#store.size - this.#void.size;
   }
 
   /** In no order that means anything. */
   get keys(): string[] {
-    return this.#keys.keys().filter((key) => this.has(key));
+    return this.#store.names.filter((key) => this.has(key));
   }
 
-  /** Some of them: see `PersistentMap.page`. */
+  /** Some of them: see `CellStore.page`. */
   page(place: number, count: number): Page<string> {
-    const { keys, next } = this.#keys.page(place, count);
+    const { keys, next } = this.#store.page(place, count);
     return { keys: keys.filter((key) => this.has(key)), next };
   }
 

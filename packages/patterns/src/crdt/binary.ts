@@ -12,13 +12,18 @@ export const CRDT_FORMAT_VERSION: number = 3;
 export function encodeCrdt<S>(crdt: Crdt<S>, state: S): Uint8Array {
   const writer = spare ?? new StateWriter();
   spare = undefined;
+  writeCrdt(crdt, state, writer);
+  const bytes = writer.copy();
+  if (bytes.length <= SPARE_BYTES_MAX) spare = writer;
+  return bytes;
+}
+
+/** The same bytes, behind what `writer` has: for who makes many, and does not keep them. */
+export function writeCrdt<S>(crdt: Crdt<S>, state: S, writer: StateWriter): void {
+  writer.forget();
   writer.u8(CRDT_FORMAT_VERSION);
   writer.u8(crdt.code);
   crdt.write(state, writer);
-  const bytes = writer.copy();
-  writer.forget();
-  if (bytes.length <= SPARE_BYTES_MAX) spare = writer;
-  return bytes;
 }
 
 /** Most deltas take a few bytes, for which a new writer would cost more than the writing. Not kept after a large state. */

@@ -1,4 +1,4 @@
-export { CRDT_FORMAT_VERSION, decodeCrdt, encodeCrdt } from './binary.ts';
+export { CRDT_FORMAT_VERSION, decodeCrdt, encodeCrdt, writeCrdt } from './binary.ts';
 export { type BoundedCounter, type BoundedCounterType, boundedCounter } from './bounded-counter.ts';
 export {
   type Causal,

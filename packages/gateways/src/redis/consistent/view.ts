@@ -38,6 +38,8 @@ export class View {
     this.#cells = new Map(this.#before);
     const store: KeyCells = {
       names: [...held.keys()],
+      size: held.size,
+      page: () => ({ keys: [...held.keys()], next: 0 }),
       read: (key) => this.#of(key),
       get: (key) => this.#of(key),
       edit: async (key, make) => void this.#cells.set(key, this.#of(key).changed(make)),

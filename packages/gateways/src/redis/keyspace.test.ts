@@ -1,0 +1,22 @@
+import { DataNode } from '@quorate/cluster/store';
+import { createNodeEnv } from '@quorate/env/node';
+import { bytesFromBinary } from '@quorate/patterns/base';
+import { expect, test } from 'vitest';
+import { Expiry } from './expiry.ts';
+import { Keyspace } from './keyspace.ts';
+
+test('a key that has expired while no node ran is not counted, and gives its memory back', async () => {
+  using env = createNodeEnv({ log: { level: 'error' } });
+  await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
+  const store = node.cells('keys');
+  await store.edit('stays', (edit) => edit.set('s', bytesFromBinary('ada')));
+  await store.edit('over', (edit) => {
+    edit.set('s', bytesFromBinary('bob'));
+    edit.set('x', bytesFromBinary('1000'));
+  });
+  using keyspace = new Keyspace(store, () => env.clock.wall());
+  using _expiry = new Expiry(env, keyspace);
+  expect(keyspace.size).toBe(1);
+  await expect.poll(() => store.names, { timeout: 10_000 }).toEqual(['stays']);
+  expect(keyspace.size).toBe(1);
+});
