@@ -16,7 +16,8 @@ export default defineConfig({
         // One process for all their files, which halves their time: no module here keeps anything that a test could leave behind.
         test: { ...suite('packages', 'packages/*/src/**/*.test.ts'), isolate: false },
       },
-      { extends: true, test: suite('whole', 'tests/**/*.test.ts', 'tools/**/*.test.ts') },
+      { extends: true, test: suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts') },
+      { extends: true, test: suite('kernels', 'tests/kernels/**/*.test.ts') },
     ],
   },
 });
