@@ -23,7 +23,7 @@ export interface SharedStore<V = unknown> {
   /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
   scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]>;
   /** All keys that hold something, sorted; those that begin with `prefix`. */
-  keys(prefix?: string): Promise<string[]>;
+  keys(prefix?: string, options?: SessionOption): Promise<string[]>;
   /** Takes away all that a key holds. */
   delete(key: string, options?: SessionOption): Promise<unknown>;
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */

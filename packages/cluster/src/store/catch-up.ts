@@ -12,6 +12,11 @@ export interface AwaitedKey extends RecordName {
   readonly timeoutMs: number | undefined;
 }
 
+/** Whether all those writes have come here, to one of these states or to a key that is dropped. */
+export function hasCome({ records }: DataHost, { context: wanted }: Seen, here: readonly Seen[]): boolean {
+  return here.reduce((all, { context }) => all.merge(context), records.gone.of(wanted.actors)).includes(wanted);
+}
+
 /** Of data that all processes have: resolves when what is `here` of a key is enough for a session. As a rule the rest is on its way. Undefined when it is enough already. */
 export function catchUp(
   host: DataHost,

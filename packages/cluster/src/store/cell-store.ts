@@ -161,7 +161,7 @@ export class CellStore extends Store<'cells'> {
   /** Here it counts at once; resolves like every write. */
   async edit(key: string, make: (edit: CellEdit) => void, options?: WriteOptions): Promise<void> {
     await this.change(key, options, (state, actor) => {
-      const edit = new CellEdit(state, actor, this.wallMs);
+      const edit = new CellEdit(state, actor, this.timeOf(options));
       make(edit);
       return { change: edit.delta, merged: edit.merged };
     });

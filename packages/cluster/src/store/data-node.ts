@@ -72,7 +72,7 @@ export class DataNode implements AsyncDisposable {
     this.#disk = config.disk;
     this.#host = new Host(env, transport, members, (member) => this.#idOf(member), config);
     this.#presences = new Presences(this.#host, members);
-    this.#publications = new Publications(this.#host, transport);
+    this.#publications = new Publications(this.#host, { env, transport, others: () => members.others.size });
     this.#inspector = new Inspector({
       members,
       records: this.#host.records,
@@ -237,6 +237,7 @@ export class DataNode implements AsyncDisposable {
     this.#gathering[Symbol.dispose]();
     await this.#presences.leaveAll();
     await this.#host.flush();
+    this.#publications[Symbol.dispose]();
     this.#host.close();
     this.#members.close();
     await this.#transport.close();

@@ -16,7 +16,7 @@ import type { Scope } from './partitions/key-order.ts';
 export interface Edit {
   readonly name: string;
   readonly args: readonly Json[];
-  /** What the clock of its author showed. */
+  /** When its author made it: see `write-times.ts`. Of a sweep, by the wall clock. */
   readonly atMs: number;
 }
 
@@ -119,6 +119,15 @@ export function deltaOf<K extends KindName>(
 export function keysIn(kind: KindName, { name, args }: Edit): readonly string[] | undefined {
   if (kind !== 'cells') return undefined;
   return (name === 'sweep' ? args : args.slice(0, 1)) as string[];
+}
+
+/** About how large it is. O(values). */
+export function sizeOf(value: Json): number {
+  if (typeof value === 'string') return value.length;
+  if (typeof value !== 'object' || value === null) return 8;
+  let size = 0;
+  for (const each of Array.isArray(value) ? value : Object.entries(value)) size += sizeOf(each as Json);
+  return size;
 }
 
 export function isReplacing(kind: KindName, { name }: Edit): boolean {

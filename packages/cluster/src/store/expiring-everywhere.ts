@@ -6,13 +6,16 @@
  */
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
+import { sameBytes } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { catchUp } from './catch-up.ts';
+import { catchUp, hasCome } from './catch-up.ts';
 import { type CellEdit, CellStore, type Cells } from './cell-store.ts';
 import { excerptOf } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 import type { States } from './kinds.ts';
+import type { Follower } from './partitions/following.ts';
 import { type Seen, seenOf } from './seen.ts';
+import type { KeySource } from './session-keys.ts';
 import type { StoreHost } from './store-host.ts';
 import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
 
@@ -30,6 +33,11 @@ const decoder: TextDecoder = new TextDecoder();
 /** Keys are counted by their own names. */
 class SharedRecords extends CellStore {
   protected override note(): void {}
+
+  /** Which writes a record has had. */
+  seen(record: string): Seen {
+    return seenOf('cells', this.state(record));
+  }
 
   /** What the record of a key says of that key. */
   excerpt(key: string): States['cells'] {
@@ -89,7 +97,26 @@ export class ExpiringEverywhere implements ExpiringValues {
     });
   }
 
-  async keys(): Promise<string[]> {
+  listing(): Pick<KeySource, 'list' | 'isDeleted'> {
+    return {
+      list: () => this.#keys(),
+      isDeleted: ({ hash, wanted }) => hasCome(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
+    };
+  }
+
+  follow({ changed }: Follower): Disposable {
+    return this.#cells.onChange((record, { before, names }) => {
+      const after = this.#cells.read(record);
+      const touched = names ?? [...before.names, ...after.names].filter((name) => !isSame(before, after, name));
+      for (const key of new Set(touched.map((name) => name.slice(1)))) changed(key);
+    });
+  }
+
+  describe(): string[] {
+    return this.#cells.describe();
+  }
+
+  #keys(): string[] {
     const nowMs = this.#host.wallMs();
     const found: string[] = [];
     for (const record of this.#cells.names) {
@@ -111,8 +138,14 @@ export class ExpiringEverywhere implements ExpiringValues {
     if (behind !== undefined) await behind;
     const done = call();
     sight.saw(seen());
+    this.#host.times.saw('cells', this.#cells.excerpt(key), options?.session);
     return done;
   }
+}
+
+function isSame(before: Cells, after: Cells, name: string): boolean {
+  const [was, is] = [before.get(name), after.get(name)];
+  return was === undefined || is === undefined ? was === is : sameBytes(was, is);
 }
 
 const endOf = (endMs: number): Uint8Array => (endMs === NEVER ? new Uint8Array(0) : encoder.encode(String(endMs)));

@@ -70,6 +70,9 @@ export function correctionOf(merged: State, excerpts: readonly State[]): State {
 
 const NOTHING: State = cellsType.remove(cellsType.empty, '');
 
+/** The keys that a record or a change of it is about. */
+export const namedIn = ({ store }: State): Set<string> => new Set(store.entries.keys().map((name) => name.slice(1)));
+
 const allIn = (state: State): Set<string> => new Set(cellsType.keys(state).map((name) => name.slice(1)));
 
 function write(state: State, actor: string, atMs: number, name: string, value: Uint8Array): State {

@@ -4,11 +4,11 @@ import type { Json } from '@quorate/patterns/crdt';
 import { valueOf } from './expiring-record.ts';
 import type { ExpiringValues } from './expiring-values.ts';
 import type { States } from './kinds.ts';
+import type { Follower } from './partitions/following.ts';
+import type { KeySource } from './session-keys.ts';
 import { Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
-import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
-
-const LIST_MS = 10_000;
+import { type ListOptions, type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
 
 export class ExpiringSpread implements ExpiringValues {
   readonly #host: StoreHost;
@@ -39,16 +39,24 @@ export class ExpiringSpread implements ExpiringValues {
     return this.#act('delete', [key], options);
   }
 
-  keys(): Promise<string[]> {
+  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
     this.#host.expectOpen();
-    return this.#spread.keys(LIST_MS);
+    return this.#spread.listing(options);
+  }
+
+  follow(follower: Follower): Disposable {
+    return this.#spread.follow(follower);
+  }
+
+  describe(): string[] {
+    return this.#spread.describe();
   }
 
   /** All but `set` are done only when something is there, and say whether it was. */
   async #act(name: string, args: [key: string, ...Json[]], options?: WriteOptions): Promise<boolean> {
     this.#host.expectOpen();
     const [key] = args;
-    const edit = { name, args, atMs: Math.floor(this.#host.wallMs()) };
+    const edit = { name, args, atMs: this.#host.times.ofWrite(options?.session) };
     const write = { ...options, sight: sightOf(options, this.#name, key) };
     const condition = (state: States['cells']): boolean => valueOf(state, key, this.#host.wallMs()) !== undefined;
     return this.#spread.write(key, edit, name === 'set' ? write : { ...write, condition });

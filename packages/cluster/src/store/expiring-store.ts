@@ -5,8 +5,18 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { ExpiringEverywhere } from './expiring-everywhere.ts';
 import { ExpiringSpread } from './expiring-spread.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
+import { keysOf } from './session-keys.ts';
+import type { StoreChange } from './store.ts';
 import type { StoreHost } from './store-host.ts';
-import { CALLS, expectCallOptions, type ReadOptions, type StoreOptions, type WriteOptions } from './store-options.ts';
+import {
+  CALLS,
+  expectCallOptions,
+  type ListOptions,
+  listOptionsOf,
+  type ReadOptions,
+  type StoreOptions,
+  type WriteOptions,
+} from './store-options.ts';
 
 export interface ExpiringOptions extends WriteOptions {
   /** From now on. Default: it does not end. */
@@ -57,8 +67,26 @@ export class ExpiringStore<T = Json> {
   }
 
   /** All keys that hold something, sorted; those that begin with `prefix`. */
-  async keys(prefix: string = ''): Promise<string[]> {
-    return (await this.#values.keys()).filter((key) => key.startsWith(prefix)).sort();
+  async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
+    expectCallOptions(this.name, options, CALLS.list);
+    const holds = async (key: string): Promise<boolean> => (await this.#values.get(key, options)) !== undefined;
+    return keysOf(this.#host, { store: this.name, ...this.#values.listing(options), holds }, prefix, options);
+  }
+
+  /** Keys as they are set, touched and deleted, by whichever process, from this call on. One whose time is over is told when it is taken away, within some minutes. */
+  changes(): AsyncIterableIterator<StoreChange> {
+    this.#host.expectOpen();
+    const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());
+    const listening = this.#values.follow({
+      changed: (key) => feed.push({ key }),
+      failed: (error) => feed.fail(error),
+    });
+    return feed;
+  }
+
+  /** What its `replicas`, `copies` and `answers` promise, tolerate and cost, a sentence each. */
+  describe(): string[] {
+    return this.#values.describe();
   }
 
   /** In the order of the keys. */
@@ -69,7 +97,7 @@ export class ExpiringStore<T = Json> {
   /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
   scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<T, undefined>]> {
     return scan(
-      () => this.keys(prefix),
+      () => this.keys(prefix, listOptionsOf(options)),
       (key) => this.get(key, options) as Promise<Exclude<T, undefined> | undefined>,
     );
   }

@@ -1,6 +1,8 @@
 /** Where values are that end by themselves: in all processes, or in some of them each. */
 import type { Json } from '@quorate/patterns/crdt';
-import type { ReadOptions, WriteOptions } from './store-options.ts';
+import type { Follower } from './partitions/following.ts';
+import type { KeySource } from './session-keys.ts';
+import type { ListOptions, ReadOptions, WriteOptions } from './store-options.ts';
 
 /** Instead of the end of a value. */
 export const NEVER: number = 0;
@@ -13,5 +15,8 @@ export interface ExpiringValues {
   putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean>;
   /** Whether there was something. */
   delete(key: string, options?: WriteOptions): Promise<boolean>;
-  keys(): Promise<string[]>;
+  /** For one call. */
+  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'>;
+  follow(follower: Follower): Disposable;
+  describe(): string[];
 }

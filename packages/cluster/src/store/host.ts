@@ -15,6 +15,7 @@ import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
 import type { StoreHost } from './store-host.ts';
 import { within } from './within.ts';
+import { WriteTimes } from './write-times.ts';
 
 export interface HostConfig {
   /** What this process has on its disk, opened by the caller and closed with the node. Default: everything is in memory only. */
@@ -34,6 +35,7 @@ export class Host implements StoreHost {
   readonly records: Records;
   readonly replicator: Replicator;
   readonly heat: Heat;
+  readonly times: WriteTimes;
   readonly suspicions: Suspicions;
   readonly shares: Shares;
   readonly actor: string;
@@ -61,6 +63,7 @@ export class Host implements StoreHost {
     this.shares = disk?.shares ?? new Shares(this.records);
     const random = env.random.stream('store/actor');
     this.actor = random.uint32().toString(36) + random.uint32().toString(36);
+    this.times = new WriteTimes(env, this.actor);
     this.writers = new Writers(this.actor);
     this.replicator = new Replicator({
       env,

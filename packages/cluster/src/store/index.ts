@@ -25,7 +25,7 @@ export type { Presence } from './presence.ts';
 export type { Channel } from './publications.ts';
 export type { Session } from './session.ts';
 export type { Store, StoreChange } from './store.ts';
-export type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+export type { ListOptions, ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 export type {
   CounterStore,
   MapStore,

@@ -1,8 +1,8 @@
 /** What is published goes once to every process that can be reached, and is kept nowhere. */
-import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
+import { ByteReader, BytesError, Instant } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { CoreError } from '../protocol/errors.ts';
-import { Channels, type PeerTransport } from '../transport/index.ts';
+import { Broadcast, type BroadcastOptions } from './broadcast/broadcast.ts';
 import type { Feed } from './feed.ts';
 import type { StoreHost } from './store-host.ts';
 
@@ -11,46 +11,33 @@ const QUEUED_BYTES = 4 * 1024 * 1024;
 const QUEUED_BYTES_MAX = 48 * 1024 * 1024;
 const LOOK_MS = 2;
 
-export class Publications {
+export class Publications implements Disposable {
   readonly #host: StoreHost;
-  readonly #transport: PeerTransport;
+  readonly #broadcast: Broadcast;
   readonly #listeners: Map<string, Set<(message: Json) => void>> = new Map();
   readonly #toAll: Set<(message: Json, channel: string) => void> = new Set();
 
-  constructor(host: StoreHost, transport: PeerTransport) {
+  constructor(host: StoreHost, ways: Omit<BroadcastOptions, 'deliver'>) {
     this.#host = host;
-    this.#transport = transport;
-    transport.receive(Channels.publications, (_from, payload) => this.#receive(payload));
+    this.#broadcast = new Broadcast({ ...ways, deliver: (payload) => this.#receive(payload) });
   }
 
   publish(channel: string, message: Json): void {
     this.#host.expectOpen();
-    const writer = new ByteWriter(64);
-    writer.text(channel);
-    writer.text(JSON.stringify(message));
-    const payload = writer.take();
-    for (const peer of this.#host.replicator.reachable)
-      this.#transport.send(peer, Channels.publications, 'bulk', payload);
+    this.#broadcast.send(channel, JSON.stringify(message));
     this.#tell(channel, message);
   }
 
-  /** Like `publish`, for who can wait: resolves when the connections have room for more. Rejects, with nothing sent, when one has none. */
+  /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
   async publishInTurn(channel: string, message: Json): Promise<void> {
-    if (this.#queuedBytes > QUEUED_BYTES_MAX)
+    if (this.#broadcast.behindBytes > QUEUED_BYTES_MAX)
       throw new CoreError('unavailable', `channel "${channel}": another process does not keep up; await each publish`, {
         retryable: true,
       });
     this.publish(channel, message);
     const { timers } = this.#host;
-    while (this.#queuedBytes > QUEUED_BYTES)
+    while (this.#broadcast.behindBytes > QUEUED_BYTES)
       await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), resolve));
-  }
-
-  /** To the slowest. One that takes nothing is soon cut off. */
-  get #queuedBytes(): number {
-    let most = 0;
-    for (const peer of this.#host.replicator.reachable) most = Math.max(most, this.#transport.queuedBytes(peer));
-    return most;
   }
 
   subscribe(channel: string, listener: (message: Json) => void): Disposable {
@@ -75,6 +62,10 @@ export class Publications {
     return this.#host.feed(what, ended);
   }
 
+  [Symbol.dispose](): void {
+    this.#broadcast[Symbol.dispose]();
+  }
+
   #receive(payload: Uint8Array): void {
     const reader = new ByteReader(payload);
     try {
@@ -91,7 +82,7 @@ export class Publications {
   }
 }
 
-/** Messages from any process to all that listen at that time. One whose connection is cut misses what is published meanwhile. */
+/** Messages from any process to all that listen at that time. Those of one publisher arrive in their order; one that is cut off misses what is published meanwhile. */
 export class Channel<T = Json> {
   readonly #publications: Publications;
   readonly name: string;

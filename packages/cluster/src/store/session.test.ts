@@ -44,6 +44,49 @@ describe.each(KINDS)('with %j', (options) => {
     expect(await inB(login, session.token)).toBeUndefined();
   });
 
+  test('which keys there are follows a session: one that it has made, and one that it has deleted', async () => {
+    const apps = await gathered(options);
+    for (const store of [carts, logins]) {
+      const put = (node: DataNode, key: string, session?: Session) =>
+        store === carts ? carts(node).add(key, 'tea', { session }) : logins(node).set(key, true, { session });
+      const inB = (token?: string, timeoutMs?: number): Promise<string[]> =>
+        apps.within('b', (node) => store(node).keys('', { session: node.session(token), timeoutMs }));
+      await apps.within('a', (node) => put(node, 'old'));
+      await apps.world.run({ forMs: 100 });
+      const cut = apps.world.net.partition(['a'], ['b', 'c']);
+      await apps.world.run({ forMs: 4000 });
+      const [maker, deleter] = [new Session(), new Session()];
+      await apps.within('a', (node) => put(node, 'new', maker));
+      await apps.within('a', async (node) => store(node).delete('old', { session: deleter }));
+      expect(await inB()).toEqual(['old']);
+      for (const { token } of [maker, deleter]) await expect(inB(token)).rejects.toMatchObject({ code: 'unavailable' });
+
+      cut[Symbol.dispose]();
+      expect(await inB(deleter.token, 60_000)).not.toContain('old');
+      expect(await inB(maker.token, 60_000)).toContain('new');
+      await apps.within('b', async (node) => store(node).delete('new', { session: node.session(maker.token) }));
+      await apps.world.run({ forMs: 12_000 });
+      expect(await inB(maker.token)).toEqual([]);
+    }
+  });
+
+  test('changes of values that end by themselves are heard', async () => {
+    const apps = await gathered(options);
+    const heard: string[] = [];
+    apps.begin('b', async (node) => {
+      for await (const { key } of logins(node).changes()) heard.push(key);
+    });
+    const after = async (call: (store: ReturnType<typeof logins>) => Promise<unknown>): Promise<string[]> => {
+      await apps.world.run({ forMs: 100 });
+      await apps.within('a', (node) => call(logins(node)));
+      await apps.world.run({ forMs: 100 });
+      return heard.splice(0);
+    };
+    expect(await after((store) => store.set('ann', true, { ttlMs: 5000 }))).toEqual(['ann']);
+    expect(await after((store) => store.touch('ann', { ttlMs: 9000 }))).toEqual(['ann']);
+    expect(await after((store) => store.delete('ann'))).toEqual(['ann']);
+  });
+
   test('calls of a session that wait keep their order, and a count that it has deleted stays so', async () => {
     const apps = await gathered(options);
     const counts = (node: DataNode) => node.store('counts', { ...options, type: 'counter' });

@@ -1,6 +1,7 @@
 /** What one user has written and read, whichever processes served him: Terry and others, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. */
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { enableWinsFlag, StateReader, StateWriter } from '@quorate/patterns/crdt';
+import { hashKey } from '@quorate/patterns/partitioning';
 import { bytesOfText, textOfBytes } from './bytes-in-json.ts';
 import { fingerprintOf } from './entry.ts';
 import { type Seen, Sight } from './seen.ts';
@@ -11,11 +12,30 @@ const TOKEN_VERSION = 1;
 /** Of a digest, which stands for the name of a key: the token shows no names. */
 const NAME_BYTES = 8;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
+/** Its time and its marks stand in the token as one more key, under this name: so a build that knows neither takes it, and hands it on. */
+const NOTES = '\0'.repeat(NAME_BYTES);
+/** Of hashes: of the name of a key, of its store and of itself. */
+const HASH_DIGITS = 5;
+const HASHES = 32 ** HASH_DIGITS;
+const TIME_DIGITS = 11;
+
+/** One of the keys that a session follows. */
+export interface FollowedKey {
+  /** The lower 25 bits of its `hashKey`. */
+  readonly hash: number;
+  readonly wanted: Seen;
+  /** It held something when the session saw it last. */
+  readonly wasHeld: boolean;
+  is(key: string): boolean;
+}
 
 /** Calls that are given the same session, or one that was made of its token, see all that those before them have written and read, of the last 16 keys. */
 export class Session {
   /** The one that was used last is the last. */
   readonly #seen: Map<string, Seen> = new Map();
+  /** By the hash of a name: those of its store and of its key. */
+  readonly #marks: Map<string, string> = new Map();
+  #time = 0;
 
   /** Throws `TypeError` for what is no token. */
   constructor(token?: string | null) {
@@ -32,6 +52,8 @@ export class Session {
     if (this.#seen.size === 0) return '';
     const writer = new StateWriter();
     writer.u8(TOKEN_VERSION);
+    writer.raw(bytesFromBinary(NOTES));
+    enableWinsFlag.write(enableWinsFlag.enable(enableWinsFlag.empty, this.#notes), writer);
     for (const [name, seen] of this.#seen) {
       writer.raw(bytesFromBinary(name));
       enableWinsFlag.write(seen, writer);
@@ -41,8 +63,44 @@ export class Session {
 
   /** For stores: of a call that begins now. */
   sight(store: string, key: string): Sight {
-    const name = binaryFromBytes(fingerprintOf({ namespace: store, key }, NO_BYTES), 0, NAME_BYTES);
-    return new Sight(this.#seen.get(name) ?? enableWinsFlag.empty, (seen) => this.#note(name, seen));
+    const name = nameOf(store, key);
+    return new Sight(this.#seen.get(name) ?? enableWinsFlag.empty, (seen) => {
+      this.#note(name, seen);
+      if (this.#seen.has(name)) this.#marks.set(hashOf(name), hashOf(store) + hashOf(key));
+    });
+  }
+
+  /** For stores: its keys in one of them. */
+  followedIn(store: string): FollowedKey[] {
+    return [...this.#seen].flatMap(([name, wanted]) => {
+      const mark = this.#marks.get(hashOf(name));
+      if (mark?.startsWith(hashOf(store)) !== true) return [];
+      const hash = Number.parseInt(mark.slice(HASH_DIGITS), 32);
+      const is = (key: string): boolean => hashKey(key) % HASHES === hash && nameOf(store, key) === name;
+      return [{ hash, wanted, wasHeld: enableWinsFlag.value(wanted), is }];
+    });
+  }
+
+  /** For stores: the latest of all that it has written and read; see `write-times.ts`. */
+  get time(): number {
+    return this.#time;
+  }
+
+  reach(time: number): void {
+    if (time > this.#time && Number.isSafeInteger(time)) this.#time = time;
+  }
+
+  get #notes(): string {
+    const names = [...this.#seen.keys()].map(hashOf).filter((name) => this.#marks.has(name));
+    return (
+      this.#time.toString(32).padStart(TIME_DIGITS, '0') + names.map((name) => name + this.#marks.get(name)).join('')
+    );
+  }
+
+  #readNotes(notes: string): void {
+    this.reach(Number.parseInt(notes.slice(0, TIME_DIGITS), 32));
+    const marks = notes.slice(TIME_DIGITS).match(new RegExp(`.{${3 * HASH_DIGITS}}`, 'g')) ?? [];
+    for (const mark of marks.slice(0, KEYS_MAX)) this.#marks.set(mark.slice(0, HASH_DIGITS), mark.slice(HASH_DIGITS));
   }
 
   #note(name: string, seen: Seen): void {
@@ -50,11 +108,26 @@ export class Session {
     if (all.context.actors.length === 0) return;
     this.#seen.delete(name);
     this.#seen.set(name, all);
-    if (this.#seen.size > KEYS_MAX) this.#seen.delete(this.#seen.keys().next().value!);
+    if (this.#seen.size <= KEYS_MAX) return;
+    const oldest = this.#seen.keys().next().value!;
+    this.#seen.delete(oldest);
+    this.#marks.delete(hashOf(oldest));
   }
 
   #read(reader: StateReader): void {
     if (reader.u8() !== TOKEN_VERSION) throw new TypeError('it is of another version');
-    while (reader.remaining > 0) this.#note(binaryFromBytes(reader.raw(NAME_BYTES)), enableWinsFlag.read(reader));
+    while (reader.remaining > 0) {
+      const [name, seen] = [binaryFromBytes(reader.raw(NAME_BYTES)), enableWinsFlag.read(reader)];
+      if (name === NOTES) this.#readNotes(seen.context.actors[0] ?? '');
+      else this.#note(name, seen);
+    }
   }
+}
+
+function nameOf(store: string, key: string): string {
+  return binaryFromBytes(fingerprintOf({ namespace: store, key }, NO_BYTES), 0, NAME_BYTES);
+}
+
+function hashOf(text: string): string {
+  return (hashKey(text) % HASHES).toString(32).padStart(HASH_DIGITS, '0');
 }

@@ -1,16 +1,29 @@
 /** A store whose keys are kept by some processes each. */
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
-import { deltaOf, type Edit, scopeOf } from './edits.ts';
+import { describeReadWrite, type ReadWriteFacts, readWriteFacts } from '@quorate/patterns/quorum';
+import { deltaOf, type Edit, scopeOf, sizeOf } from './edits.ts';
 import { nameOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Follower } from './partitions/following.ts';
 import { type Partitions, type QuorumCall, targetOf } from './partitions/partitions.ts';
 import { majority } from './partitions/placement.ts';
 import type { Sight } from './seen.ts';
+import type { KeySource } from './session-keys.ts';
 import type { StoreHost } from './store-host.ts';
-import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
+import {
+  carryingMs,
+  type ListOptions,
+  type ReadOptions,
+  type StoreOptions,
+  TIMEOUT_MS,
+  type WriteOptions,
+} from './store-options.ts';
+import type { WriteTimes } from './write-times.ts';
 
 const REPLICAS_MAX = 100;
+const LIST_MS = 10_000;
+const SLOPPY =
+  'With sloppy, others stand in for copies that are down: then calls go on with more of them down, and a read can miss acknowledged writes.';
 
 export interface SpreadWrite<S> extends WriteOptions {
   readonly sight: Sight | undefined;
@@ -20,6 +33,7 @@ export interface SpreadWrite<S> extends WriteOptions {
 
 export class Spread<K extends KindName> {
   readonly #partitions: Partitions;
+  readonly #times: WriteTimes;
   readonly #namespace: string;
   readonly #kind: K;
   readonly #replicas: number;
@@ -27,6 +41,7 @@ export class Spread<K extends KindName> {
 
   private constructor(host: StoreHost, namespace: string, kind: K, replicas: number, options: StoreOptions) {
     this.#partitions = host.partitions;
+    this.#times = host.times;
     this.#namespace = namespace;
     this.#kind = kind;
     this.#replicas = replicas;
@@ -52,12 +67,14 @@ export class Spread<K extends KindName> {
     return new Spread(host, namespace, kind, replicas, options);
   }
 
-  async read(key: string, { answers, timeoutMs }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
+  async read(key: string, { answers, timeoutMs, session }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
     if (answers !== undefined) expectCount('answers', answers, this.#replicas);
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
     const written = this.#partitions.order.written(this.#nameOf(key));
     if (written !== undefined) await written;
-    return this.#partitions.read(target, { ...this.#call({ answers, timeoutMs }), sight });
+    const state = await this.#partitions.read(target, { ...this.#call({ answers, timeoutMs }), sight });
+    this.#times.saw(this.#kind, state, session);
+    return state;
   }
 
   /** False when its condition did not hold. */
@@ -72,7 +89,9 @@ export class Spread<K extends KindName> {
     // Their owner may change them before it is their turn.
     const edit = { ...given, args: frozenJson(given.args, 'a value') as readonly Json[] };
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
-    const call = { ...this.#call({ copies, timeoutMs }), sight };
+    const moreMs = carryingMs(sizeOf(edit.args));
+    const waitMs = timeoutMs ?? (moreMs === 0 ? undefined : TIMEOUT_MS + moreMs);
+    const call = { ...this.#call({ copies, timeoutMs: waitMs }), sight };
     const settings = this.#partitions.settings(call);
     const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
     return this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), async () => {
@@ -82,8 +101,27 @@ export class Spread<K extends KindName> {
     });
   }
 
-  keys(timeoutMs: number): Promise<string[]> {
-    return this.#partitions.keys(this.#replicas, this.#namespace, this.#kind, this.#call({ timeoutMs }));
+  /** For one call. Where a list may miss a write, and lacks a key that a session has seen, all owners are heard. */
+  listing({ timeoutMs = LIST_MS }: ListOptions = {}): Pick<KeySource, 'list' | 'isDeleted'> {
+    let isWhole = this.#facts.readsSeeWrites;
+    return {
+      list: (missed) => {
+        isWhole ||= missed.length > 0;
+        const call = this.#call({ timeoutMs, answers: missed.length > 0 ? this.#replicas : undefined });
+        return this.#partitions.keys(this.#replicas, this.#namespace, this.#kind, call);
+      },
+      isDeleted: () => isWhole,
+    };
+  }
+
+  describe(): string[] {
+    const strict = describeReadWrite(this.#facts);
+    return this.#options.sloppy === true ? [...strict, SLOPPY] : strict;
+  }
+
+  get #facts(): ReadWriteFacts {
+    const { answers, copies } = this.#call({ timeoutMs: undefined });
+    return readWriteFacts(this.#replicas, answers, copies);
   }
 
   follow(follower: Follower): Disposable {
@@ -109,6 +147,14 @@ export class Spread<K extends KindName> {
       timeoutMs: given.timeoutMs,
     };
   }
+}
+
+/** Of a store that says no `replicas`. */
+export function describeEverywhere(copies: number): string[] {
+  return [
+    'Every process has all, and reads its own copy: a read can miss what another has just written, unless both have one session.',
+    `A write is acknowledged when ${copies === 1 ? 'this process has' : `${copies} processes have`} it.`,
+  ];
 }
 
 export function expectCount(name: string, count: number, max: number = Number.MAX_SAFE_INTEGER): number {

@@ -1,9 +1,12 @@
 import type { DataHost } from './data-host.ts';
 import type { Feed } from './feed.ts';
 import type { Partitions } from './partitions/partitions.ts';
+import type { WriteTimes } from './write-times.ts';
 
 /** What stores, presences and channels take from the process that they are in. */
 export interface StoreHost extends DataHost {
+  /** For values of which the last one counts. */
+  readonly times: WriteTimes;
   /** What not all processes have. */
   readonly partitions: Partitions;
   /** Throws when the process has left. */

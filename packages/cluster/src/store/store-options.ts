@@ -11,6 +11,8 @@ export interface ReadOptions {
   readonly session?: Session | undefined;
 }
 
+export type ListOptions = Omit<ReadOptions, 'answers'>;
+
 export interface WriteOptions {
   /** How many processes must have it before the call resolves, this one included. Default: what the store says. */
   readonly copies?: number | undefined;
@@ -42,8 +44,9 @@ const TIMEOUT_MAX_MS = 86_400_000;
 const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk'];
 const READ = ['answers', 'timeoutMs', 'session'];
 const WRITE = ['copies', 'timeoutMs', 'waitForDisk', 'session'];
-export const CALLS: { readonly [call in 'read' | 'write' | 'expiring']: readonly string[] } = {
+export const CALLS: { readonly [call in 'read' | 'list' | 'write' | 'expiring']: readonly string[] } = {
   read: READ,
+  list: ['timeoutMs', 'session'],
   write: WRITE,
   expiring: [...WRITE, 'ttlMs'],
 };
@@ -67,6 +70,11 @@ export function expectCallOptions(store: string, options: ReadOptions | undefine
     throw new TypeError(`timeoutMs must be a number of milliseconds above 0, and at most a day, not ${timeoutMs}`);
   if (session !== undefined && !(session instanceof Session))
     throw new TypeError(`session must be what node.session(token) gives, not ${JSON.stringify(session)}`);
+}
+
+/** Of those of a read, those that are for a list of keys too. */
+export function listOptionsOf(options: ReadOptions | undefined): ListOptions | undefined {
+  return options && { timeoutMs: options.timeoutMs, session: options.session };
 }
 
 export function sightOf(options: ReadOptions | undefined, store: string, key: string): Sight | undefined {

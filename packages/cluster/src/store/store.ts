@@ -1,26 +1,28 @@
 /** Data that processes of an application share: what stores of all types have in common. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json, Page } from '@quorate/patterns/crdt';
-import { catchUp } from './catch-up.ts';
+import { catchUp, hasCome } from './catch-up.ts';
 import { deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
 import type { ChangeListener, Merged } from './records.ts';
 import { expectSeeable, type Sight, seenOf } from './seen.ts';
-import { expectCount, Spread } from './spread.ts';
+import type { FollowedKey } from './session.ts';
+import { keysOf } from './session-keys.ts';
+import { describeEverywhere, expectCount, Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
 import {
   CALLS,
+  carryingMs,
   expectCallOptions,
+  type ListOptions,
   type ReadOptions,
   type StoreOptions,
   sightOf,
   TIMEOUT_MS,
   type WriteOptions,
 } from './store-options.ts';
-
-const LIST_MS = 10_000;
 
 export interface StoreChange {
   readonly key: string;
@@ -46,12 +48,28 @@ export abstract class Store<K extends KindName> {
     this.#copies = expectCount('copies', options.copies ?? 1);
     this.#waitForDisk = options.waitForDisk ?? true;
     this.#namespace = host.records.namespace(name, kind);
+    // To look through all cells of a key would make each read as dear as the key is large.
+    if (kind === 'cells')
+      host.whileThere(`\0times of ${name}`, () => this.listen((_key, _before, change) => host.times.saw(kind, change)));
   }
 
   /** All keys that hold something, sorted; those that begin with `prefix`. */
-  async keys(prefix: string = ''): Promise<string[]> {
-    const held = this.#spread === undefined ? this.held : await this.#spread.keys(LIST_MS);
-    return held.filter((key) => key.startsWith(prefix)).sort();
+  async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
+    const { kind } = this.#namespace;
+    expectCallOptions(this.name, options, CALLS.list);
+    if (options?.session !== undefined) expectSeeable(this.name, kind);
+    const listing = this.#spread?.listing(options) ?? {
+      list: () => this.held,
+      isDeleted: (followed: FollowedKey) => this.#isDeleted(followed),
+    };
+    const holds = async (key: string): Promise<boolean> =>
+      !kinds[kind].isNothing((await this.look(key, options)) as never);
+    return keysOf(this.#host, { store: this.name, ...listing, holds }, prefix, options);
+  }
+
+  /** What its `replicas`, `copies` and `answers` promise, tolerate and cost, a sentence each. */
+  describe(): string[] {
+    return this.#spread?.describe() ?? describeEverywhere(this.#copies);
   }
 
   /** Takes away all that a key holds. What another process writes there at the same time stays. */
@@ -102,9 +120,12 @@ export abstract class Store<K extends KindName> {
       this.#host.expectOpen();
       return this.#spread.read(key, options, sight);
     }
-    if (sight === undefined) return this.state(key);
-    const behind = this.#catchUp(key, options, sight);
-    if (behind === undefined) return this.state(key);
+    const behind = sight && this.#catchUp(key, options, sight);
+    if (behind === undefined) {
+      const state = this.state(key);
+      this.#host.times.saw(this.#namespace.kind, state, options?.session);
+      return state;
+    }
     await behind;
     // It may have changed once more.
     return this.look(key, options);
@@ -115,8 +136,9 @@ export abstract class Store<K extends KindName> {
     this.#host.heat.note(kind, this.name, key);
   }
 
-  protected get wallMs(): number {
-    return Math.floor(this.#host.wallMs());
+  /** Of a write that is made now. */
+  protected timeOf(options: WriteOptions | undefined): number {
+    return this.#host.times.ofWrite(options?.session);
   }
 
   /** Makes a change that has a name (see `edits.ts`), here or where the key is kept. */
@@ -124,7 +146,7 @@ export abstract class Store<K extends KindName> {
     const { kind } = this.#namespace;
     const key = wellFormedKey(given, 'a key');
     const sight = this.#sight(key, options, CALLS.write);
-    const edit: Edit = { name, args, atMs: this.wallMs };
+    const edit: Edit = { name, args, atMs: this.timeOf(options) };
     if (this.#spread !== undefined) {
       this.#host.expectOpen();
       this.note('write', key);
@@ -148,7 +170,7 @@ export abstract class Store<K extends KindName> {
     options: WriteOptions | undefined,
     make: (state: States[K], actor: string) => Pick<Merged<States[K]>, 'change' | 'merged'>,
   ): Promise<void> {
-    const { copies = this.#copies, timeoutMs = TIMEOUT_MS, waitForDisk = this.#waitForDisk } = options ?? {};
+    const { copies = this.#copies, timeoutMs, waitForDisk = this.#waitForDisk } = options ?? {};
     expectCount('copies', copies);
     this.#host.expectOpen();
     this.note('write', key);
@@ -157,7 +179,8 @@ export abstract class Store<K extends KindName> {
     const { change, merged } = make(before, this.#host.writers.of(kind, before));
     const bytes = stateOf({ kind, state: change });
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
-    const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, timeoutMs);
+    const waitMs = timeoutMs ?? TIMEOUT_MS + carryingMs(bytes.length);
+    const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, waitMs);
     const written = waitForDisk ? this.#host.written() : undefined;
     await (spread && written ? this.#both(spread, written) : (spread ?? written));
   }
@@ -167,6 +190,12 @@ export abstract class Store<K extends KindName> {
     if (options?.session === undefined) return undefined;
     expectSeeable(this.name, this.#namespace.kind);
     return sightOf(options, this.name, key);
+  }
+
+  #isDeleted({ wanted, is }: FollowedKey): boolean {
+    const emptied = [...this.#namespace].find(({ key }) => is(key));
+    const here = emptied === undefined ? [] : [seenOf(this.#namespace.kind, this.state(emptied.key))];
+    return hasCome(this.#host, wanted, here);
   }
 
   #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {

@@ -13,7 +13,7 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
     super(host, name, 'register', options);
   }
 
-  /** Of values that were set by processes that did not know of each other's, the one whose clock showed more. */
+  /** Of values that were set by processes that did not know of each other's, the one that was set later. */
   override async get(key: string, options?: ReadOptions): Promise<T | undefined> {
     return (await this.getAll(key, options))[0];
   }

@@ -1,7 +1,7 @@
 import { deleteMany, getMany, scan } from '@quorate/patterns/channels';
 import type { KindName } from './kinds.ts';
 import { Store } from './store.ts';
-import type { ReadOptions, WriteOptions } from './store-options.ts';
+import { listOptionsOf, type ReadOptions, type WriteOptions } from './store-options.ts';
 
 /** A store whose keys an application reads as values of type `V`. */
 export abstract class ValueStore<K extends KindName, V> extends Store<K> {
@@ -15,7 +15,7 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
   /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
   scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
     return scan(
-      () => this.keys(prefix),
+      () => this.keys(prefix, listOptionsOf(options)),
       (key) => this.get(key, options) as Promise<Exclude<V, undefined>>,
     );
   }

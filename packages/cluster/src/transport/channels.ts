@@ -14,4 +14,6 @@ export const Channels = {
   partitions: 6,
   /** Whether a process is there, answered at once: requests. */
   probes: 7,
+  /** What is published, where it is passed on from process to process. */
+  trees: 8,
 } as const;

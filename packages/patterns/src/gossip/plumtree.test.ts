@@ -172,3 +172,17 @@ describe('single steps', () => {
     expect(() => new Plumtree({ graftAfterMs: 1, regraftAfterMs: 0 })).toThrow(/regraftAfterMs/);
   });
 });
+
+test('a body that is forgotten is not given to who asks for it', () => {
+  const node = new Plumtree<string>({ graftAfterMs: 200, regraftAfterMs: 50 });
+  const step = (input: PlumtreeInput<string>): PlumtreeEffect<string>[] => {
+    const out: PlumtreeEffect<string>[] = [];
+    node.step(input, Instant.of(0), out);
+    return out;
+  };
+  const graft = { kind: 'message', from: 'b', message: { kind: 'graft', id: '1', round: 0 } } as const;
+  step({ kind: 'broadcast', id: '1', body: 'news' });
+  expect(step(graft)).toHaveLength(1);
+  step({ kind: 'forget', id: '1' });
+  expect(step(graft)).toEqual([]);
+});

@@ -34,6 +34,8 @@ export type PlumtreeMessage<Body> =
 export type PlumtreeInput<Body> =
   /** `id` is unique for all time. */
   | { readonly kind: 'broadcast'; readonly id: string; readonly body: Body }
+  /** Its body is dropped, for a driver that bounds them by size or age. It is not recognised as a duplicate any more. */
+  | { readonly kind: 'forget'; readonly id: string }
   | { readonly kind: 'peer-up' | 'peer-down'; readonly peer: string }
   | { readonly kind: 'message'; readonly from: string; readonly message: PlumtreeMessage<Body> }
   | { readonly kind: 'tick' };
@@ -89,6 +91,9 @@ export class Plumtree<Body> {
     switch (input.kind) {
       case 'broadcast':
         if (!this.#bodies.has(input.id)) this.#passOn(input.id, input.body, 0, '', out);
+        return;
+      case 'forget':
+        this.#bodies.delete(input.id);
         return;
       case 'peer-up':
         if (!this.#lazy.has(input.peer)) this.#eager.add(input.peer);

@@ -5,6 +5,8 @@
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import { crc32c } from '@quorate/patterns/integrity';
+import { decoded } from '../entry.ts';
+import { namedIn } from '../expiring-record.ts';
 import type { Change } from '../records.ts';
 
 /** Changes that are remembered. */
@@ -53,9 +55,12 @@ export class News implements Disposable {
   }
 
   note(replicas: number, { namespace, key, kind, state }: Change): void {
-    if (!this.#isFollowed || kind === 'cells') return;
-    this.#held.push({ replicas, namespace, key, mark: crc32c(0, state) });
-    this.#count += 1;
+    if (!this.#isFollowed) return;
+    const mark = crc32c(0, state);
+    for (const each of kind === 'cells' ? namedIn(decoded(kind, state)) : [key]) {
+      this.#held.push({ replicas, namespace, key: each, mark });
+      this.#count += 1;
+    }
     if (this.#held.length > 2 * HELD_MAX) this.#held.splice(0, HELD_MAX);
     this.#wake();
   }

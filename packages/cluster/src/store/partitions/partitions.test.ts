@@ -160,3 +160,20 @@ test('others take the place of one that has stopped, and of one that has died, o
   for (let i = 0; i < 20; i++)
     expect(await apps.within('d', (node) => sessions(node).get(`user ${i}`))).toBe(`session ${i}`);
 });
+
+test('a store says what its numbers promise', async () => {
+  const node = (await started('a')).node('a');
+  expect(node.store('x', { replicas: 3 }).describe()[0]).toContain('A read sees the latest acknowledged write');
+  expect(node.store('y', { replicas: 3, answers: 1, type: 'expiring' }).describe()[0]).toContain('A read can miss');
+  expect(node.store('z', { copies: 2 }).describe()[1]).toContain('when 2 processes have it');
+});
+
+test.each([{ copies: 2 }, { replicas: 2 }])('with %j a large write is given more time', async (options) => {
+  const apps = await started('ab');
+  for (const name of apps.names) apps.begin(name, async (node) => node.store('large', options));
+  await apps.world.run({ forMs: 11_000 });
+  apps.world.net.degrade({ bytesPerMs: 1000 });
+  const startedMs = apps.world.nowMs;
+  await apps.within('a', (node) => node.store('large', options).set('k', 'x'.repeat(2_200_000)));
+  expect(apps.world.nowMs - startedMs).toBeGreaterThan(2000);
+});

@@ -21,6 +21,7 @@ import { sloppily, standingIn } from './standing-in.ts';
 
 /** Another owner is asked when one has not answered for so long. */
 const HEDGE_MS = 200;
+const LARGE = ' in time; for a value of many megabytes say a longer timeoutMs';
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 
@@ -159,7 +160,10 @@ export class Reads {
               resolve(resultOf(effect.state));
               break;
             case 'failed':
-              resolve({ why: `${effect.answers} of ${answers} processes have answered`, isLasting: false });
+              resolve({
+                why: `${effect.answers} of ${answers} processes have answered${effect.why === 'timed-out' ? LARGE : ''}`,
+                isLasting: false,
+              });
           }
         timer?.[Symbol.dispose]();
         const { deadline } = kernel;
