@@ -8,6 +8,7 @@ const RUNS: readonly { readonly run: Omit<StoreSeedOptions, 'seed'>; readonly se
   { run: { nodes: 4, seconds: 40, replicas: 3, onDisk: false }, seeds: 1 },
   { run: { nodes: 4, seconds: 40, replicas: 3, onDisk: true }, seeds: 1 },
   { run: { nodes: 5, seconds: 40, replicas: 3, sloppy: true, onDisk: false }, seeds: 2 },
+  { run: { nodes: 4, seconds: 30, replicas: 3, core: true, onDisk: false }, seeds: 1 },
 ];
 
 describe('processes that share data', () => {

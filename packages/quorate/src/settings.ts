@@ -37,6 +37,8 @@ export interface NodeSettings extends TlsSettings {
   readonly dataKey: readonly string[];
   /** A file with such keys, one a line. Default: `data.key` in the directory `tls`, if it is there. */
   readonly dataKeyFile: string | undefined;
+  /** For stores with `replicas`: how long a process must be away until others take its place. */
+  readonly replaceMs: number;
   /** For clients of Redis; needs `dataPort`. */
   readonly redisPort: number | undefined;
   /** What those of its keys begin with that the core keeps: only one client changes them at a time. Must be the same on all nodes. */
@@ -126,6 +128,11 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
     help: 'file of the keys that encrypt on the data port, the same on all nodes (quorate data-key makes one)',
     fallback: undefined,
     optional: true,
+  },
+  replaceMs: {
+    kind: 'count',
+    help: 'how long a process is away until others get its part of stores with replicas, in milliseconds',
+    fallback: 60_000,
   },
   redisPort: { kind: 'port', help: 'port for clients of Redis; needs dataPort', fallback: undefined, optional: true },
   redisConsistent: {

@@ -163,7 +163,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       started.push(etcd);
       addresses.etcd ??= formatAddress(etcd.address);
     }
-    sharing = await startSharing(plainEnv, settings, found);
+    sharing = await startSharing(plainEnv, settings, { reachable: found, core: node.core });
     if (sharing !== undefined) started.push(sharing);
     const data = sharing?.node;
     const { redisPort } = settings;

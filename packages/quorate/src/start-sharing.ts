@@ -1,6 +1,7 @@
 /** A node's part in the data that needs no leader. */
 import { resolve } from 'node:path';
 import { parseAddress } from '@quorate/cluster/client';
+import type { Core } from '@quorate/cluster/core';
 import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveData } from '@quorate/gateways/http';
@@ -23,9 +24,9 @@ export interface NodeSharing extends LiveData {
 export async function startSharing(
   plainEnv: NodeEnv,
   settings: NodeSettings,
-  reachable: string,
+  { reachable, core }: { readonly reachable: string; readonly core: Core },
 ): Promise<NodeSharing | undefined> {
-  const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster } = settings;
+  const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster, replaceMs } = settings;
   if (port === undefined) {
     if (redisPort !== undefined)
       throw new SettingsError('redisPort needs dataPort: what Redis clients write is kept there');
@@ -42,7 +43,8 @@ export async function startSharing(
   try {
     disk = await StoreDisk.open(env, { cluster, directories: [resolve(settings.dataDir, SHARED)] });
     const advertise = { host: reachable, port };
-    const node = await DataNode.start(env, { cluster, listen: { host, port }, advertise, seeds, disk, seal: keys });
+    const addresses = { listen: { host, port }, advertise, seeds };
+    const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, replaceMs });
     const askOther: LiveData['askOther'] = async (address) => {
       using client = await DataClient.connect(env, parseAddress(address), ASK_MS);
       const [figures, siblings] = await Promise.all([client.ask({ ask: 'figures' }), client.ask({ ask: 'siblings' })]);

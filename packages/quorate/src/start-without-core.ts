@@ -18,7 +18,7 @@ const PORTS = 16;
 const PLACES = 64;
 
 export interface SharingNodeSettings
-  extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'logLevel' | 'logFormat'>> {
+  extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'replaceMs' | 'logLevel' | 'logFormat'>> {
   /** No leader, and nobody who must be there before it. */
   readonly core: false;
   /** Processes with the same name share their data. Default `quorate`. */
@@ -55,7 +55,7 @@ export interface SharingNode extends AsyncDisposable, Sharing {
 
 const KNOWN = [
   ...['core', 'cluster', 'dataDir', 'host', 'port', 'seeds', 'advertise', 'zone', 'key', 'keyFile'],
-  ...['insecure', 'logLevel', 'logFormat'],
+  ...['replaceMs', 'insecure', 'logLevel', 'logFormat'],
 ];
 
 export async function startWithoutCore(given: SharingNodeSettings): Promise<SharingNode> {
@@ -67,11 +67,14 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     given.seeds ?? ports.map((port) => formatAddress({ host: isLoopback(host) ? host : '127.0.0.1', port }));
   if (!Array.isArray(seeds) || !seeds.every((seed) => typeof seed === 'string' && findAddress(seed) !== undefined))
     throw new SettingsError(`seeds: expected a list such as ['10.0.0.6:7600'], got ${JSON.stringify(seeds)}`);
+  const { replaceMs } = given;
+  if (replaceMs !== undefined && !(Number.isSafeInteger(replaceMs) && replaceMs > 0))
+    throw new SettingsError(`replaceMs: expected a whole number above 0, got ${JSON.stringify(replaceMs)}`);
   const { env, seal } = await surroundings(given, host);
   let disk: StoreDisk | undefined;
   try {
     disk = await openDisk(env, cluster, given.dataDir);
-    const common = { cluster, seeds, seal, disk, zone: given.zone };
+    const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );

@@ -126,8 +126,8 @@ export const storeMistakes: readonly StoreMistake[] = [
   },
   {
     name: 'what is held for others is dropped before they have it',
-    file: 'cluster/dist/store/partitions/exchange.js',
-    find: 'if (isSafe && holding.isGivenTo(placement.writers))',
+    file: 'cluster/dist/store/partitions/hand-over.js',
+    find: 'if (isSafe && open.length === 0)',
     replace: 'if (isSafe)',
     run: { ...bySome, sloppy: true, faults: ['partition', 'pause', 'kill'] },
     checks: lost,
@@ -135,11 +135,20 @@ export const storeMistakes: readonly StoreMistake[] = [
   {
     name: 'an owner of the past does not believe that it is none any more',
     file: 'cluster/dist/store/partitions/ring.js',
-    find: 'if (!placement.isLaterThan(known))',
+    find: 'if (table === before)',
     replace:
-      'if (!placement.isLaterThan(known) || (known?.writers.includes(this.#self) && !placement.writers.includes(this.#self)))',
+      'if (table === before || (known?.writers.includes(this.#self) && !placement.writers.includes(this.#self)))',
     run: { ...bySome, faults: ['partition', 'pause', 'suspend', 'join', 'leave'] },
     checks: [...lost, 'convergence'],
+  },
+  {
+    name: 'the core commits a second placement of the same epoch',
+    file: 'cluster/dist/commands/advance.js',
+    find: 'known.epoch < record.epoch',
+    replace: 'known.epoch <= record.epoch',
+    run: { ...bySome, seconds: 1, core: true, faults: ['partition'] },
+    from: 6,
+    checks: ['placement'],
   },
   {
     name: 'a write of which nobody knows whether it was made is made again',

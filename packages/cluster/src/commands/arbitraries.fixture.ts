@@ -92,6 +92,8 @@ export const txn: fc.Arbitrary<TxnRequest> = fc.letrec<{ txn: TxnRequest; operat
     depthIdentifier: 'txn',
   }),
 })).txn;
+const epochRecords = fc.array(fc.record({ name, epoch: uint, value: key }), { maxLength: 3 });
+
 const memberRecord = fc.record({ id: uint, name, peerAddress: name, clientUrls: fc.array(name, { maxLength: 3 }) });
 const alarm = fc.record({ alarm: fc.constantFrom(...alarmKinds), memberId: uint });
 
@@ -115,6 +117,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('lease-epoch' as const), term: uint }),
   fc.record({ kind: fc.constant('common-version' as const), version: uint, members: fc.array(uint, { maxLength: 3 }) }),
   fc.record({ kind: fc.constant('add' as const), key, by: int }),
+  fc.record({ kind: fc.constant('advance' as const), records: epochRecords }),
   fc.record({
     kind: fc.constant('users' as const),
     action: fc.constantFrom(...userActions),
@@ -170,6 +173,7 @@ export const response: fc.Arbitrary<Response | CoreError> = fc.oneof(
   fc.record({ kind: fc.constant('session' as const), revision: uint, session: uint }),
   fc.record({ kind: fc.constant('lease-epoch' as const), revision: uint, term: uint }),
   fc.record({ kind: fc.constant('common-version' as const), revision: uint, version: uint }),
+  fc.record({ kind: fc.constant('advance' as const), revision: uint, records: epochRecords }),
   fc.record({ kind: fc.constant('add' as const), revision: uint, value: int }),
   fc.record({ kind: fc.constant('users' as const), revision: uint, authRevision: uint }),
   fc

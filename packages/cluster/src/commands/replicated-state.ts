@@ -2,6 +2,7 @@ import type { KeySpace } from '../core/machine/key-space.ts';
 import type { ReplicatedLeases } from '../core/machine/replicated-leases.ts';
 import type { ReplicatedUsers } from '../core/machine/replicated-users.ts';
 import type { KeyedPut } from '../protocol/codec/key-requests.ts';
+import type { EpochRecord } from '../protocol/epoch-records.ts';
 import type { CoreError } from '../protocol/errors.ts';
 import type {
   Alarm,
@@ -24,6 +25,8 @@ export interface ReplicatedState {
   readonly users: ReplicatedUsers;
   readonly members: Map<number, MemberRecord>;
   readonly alarms: Alarm[];
+  /** By name. */
+  readonly epochs: Map<string, EpochRecord>;
   readonly sessions: { open(id: number): void; close(id: number): void; closeAllOf(owner: string): void };
   /** The number of this command among all of the log: what ids are made from. */
   readonly ordinal: number;

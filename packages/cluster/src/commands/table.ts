@@ -4,6 +4,7 @@ import { coreError } from '../protocol/messages.ts';
 import type { RangeResponse, TxnOperationResponse, WriteRequest, WriteResponse } from '../protocol/requests.ts';
 import type { UsersCommand, UsersResponse } from '../protocol/users.ts';
 import { add } from './add.ts';
+import { type AdvanceCommand, type AdvanceResponse, advance } from './advance.ts';
 import { alarm } from './alarm.ts';
 import type { AnswerDefinition, Answered, CommandDefinition, Kinded } from './command.ts';
 import { type CommonVersionCommand, type CommonVersionResponse, commonVersion } from './common-version.ts';
@@ -30,6 +31,7 @@ export type Command =
   | SessionCloseCommand
   | LeaseEpochCommand
   | CommonVersionCommand
+  | AdvanceCommand
   | UsersCommand;
 /** The answer to any command, or to a range. */
 export type Response =
@@ -38,6 +40,7 @@ export type Response =
   | SessionResponse
   | LeaseEpochResponse
   | CommonVersionResponse
+  | AdvanceResponse
   | UsersResponse;
 
 type AnyCommand = CommandDefinition<Kinded, Answered>;
@@ -59,6 +62,7 @@ const byKind: { readonly [K in Command['kind']]: CommandDefinition<Extract<Comma
   'lease-epoch': leaseEpoch,
   'common-version': commonVersion,
   users,
+  advance,
 };
 
 /** Codes are less than this: the highest bit of the byte is taken. */

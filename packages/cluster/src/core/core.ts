@@ -1,4 +1,5 @@
 import type { Histogram } from '@quorate/env';
+import type { EpochRecord } from '../protocol/epoch-records.ts';
 import type { CoreError } from '../protocol/errors.ts';
 import type {
   LeaseGrantRequest,
@@ -79,6 +80,8 @@ export interface Core {
    * is nothing to keep.
    */
   keepPlaces?(): Promise<void>;
+  /** For the cluster itself: see `AdvanceCommand`. Resolves with the records that count now, in the same order. Absent for clients. */
+  advance?(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]>;
   /** The state as a stream that `quorate snapshot restore` reads. With `serializable` that of this node, whether or not there is a leader. */
   snapshot(options?: { readonly serializable?: boolean }): AsyncIterable<Uint8Array>;
   /** What this node has at this moment. Absent where the state is not in this process. */

@@ -10,6 +10,7 @@ import type { StoreDisk } from './disk/store-disk.ts';
 import { Feed } from './feed.ts';
 import { Writers } from './gone.ts';
 import { Heat } from './inspection/heat.ts';
+import { CoreLine, type OwnCore } from './partitions/core-line.ts';
 import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
@@ -26,6 +27,8 @@ export interface HostConfig {
   readonly zone?: string | undefined;
   /** For stores with `replicas`: how long a process must be away until others take its place. Default 60,000. */
   readonly replaceMs?: number | undefined;
+  /** The consistent core that this process is a node of. It commits who keeps which partition, for all that share data with this one. */
+  readonly core?: OwnCore | undefined;
 }
 
 /** How long a process that stops waits for others to take what they lack. */
@@ -53,7 +56,7 @@ export class Host implements StoreHost {
     transport: NodeTransport,
     members: Members,
     idOf: (member: string) => NodeId,
-    { compareMs, disk, zone, replaceMs }: HostConfig,
+    { compareMs, disk, zone, replaceMs, core: own }: HostConfig,
   ) {
     this.#env = env;
     this.#disk = disk;
@@ -72,8 +75,9 @@ export class Host implements StoreHost {
       compareMs,
       written: () => this.written(),
     });
+    const core = new CoreLine(transport, own);
     this.#makePartitions = () =>
-      new Partitions({ env, transport, host: this, members, idOf, zone, compareMs, replaceMs });
+      new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });
     // Others may need what is on the disk, whether or not this process ever asks for it.
     if (this.shares.run !== undefined) void this.partitions;
   }

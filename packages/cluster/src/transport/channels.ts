@@ -16,4 +16,6 @@ export const Channels = {
   probes: 7,
   /** What is published, where it is passed on from process to process. */
   trees: 8,
+  /** Who is a node of a consistent core, and what that is asked about the owners of partitions: messages and requests. */
+  placements: 9,
 } as const;

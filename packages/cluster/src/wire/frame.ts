@@ -17,8 +17,9 @@ export const PREFACE: Uint8Array = new Uint8Array([0x51, 0x55, 0x4f, 0x52, 0x41,
  * 4: sessions belong to users.
  * 5: leases with ids up to 2^63 − 1.
  * 6: the order of changes within a revision outlives compaction.
+ * 7: the command `advance`.
  */
-export const PROTOCOL_VERSION = 6;
+export const PROTOCOL_VERSION = 7;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const FRAME_HEADER_BYTES = 5;

@@ -69,9 +69,9 @@ test('fields that a later version adds behind the known ones are skipped', () =>
 });
 
 test('a caller that speaks only later versions is told which ones are spoken here, whatever follows', () => {
-  expect(decodeHello(new Uint8Array([7, 9, 255, 255]))).toEqual({
+  expect(decodeHello(new Uint8Array([8, 9, 255, 255]))).toEqual({
     code: 'wrong-version',
-    message: `protocol versions 7 to 9 offered, 1 to ${PROTOCOL_VERSION} spoken here: upgrade one release at a time`,
+    message: `protocol versions 8 to 9 offered, 1 to ${PROTOCOL_VERSION} spoken here: upgrade one release at a time`,
   });
 });
 

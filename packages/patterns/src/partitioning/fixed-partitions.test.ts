@@ -44,3 +44,17 @@ describe('fixed partitions', () => {
     expect(() => PartitionTable.empty(2).change([[1, ['a', 'a']]])).toThrow(/partition 1 must be distinct/);
   });
 });
+
+test('tables that have adopted the same entries, in any order, are the same', () => {
+  const entries = [
+    { epoch: 1, by: 'z', nodes: ['a'] },
+    { epoch: 2, by: 'a', nodes: ['b'] },
+    { epoch: 2, by: 'b', nodes: ['c'] },
+  ];
+  for (const order of [entries, entries.toReversed()]) {
+    const table = order.reduce((before, entry) => before.adopt(1, entry), PartitionTable.empty(2));
+    expect([table.entries, table.heldBy('c'), table.heldBy('b')]).toEqual([[undefined, entries[2]], [1], []]);
+    expect(table.adopt(1, { ...entries[2]! })).toBe(table);
+    expect(() => table.adopt(2, entries[0]!)).toThrow(RangeError);
+  }
+});

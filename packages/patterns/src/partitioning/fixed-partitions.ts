@@ -3,7 +3,8 @@
  * by changing the table, whole partitions at a time; a key never changes its partition. Dynamo, SOSP 2007, section 6.2 (strategy 3); Joshi,
  * "Patterns of Distributed Systems": Fixed Partitions. Who makes the table: `planPlacement`.
  *
- * Immutable. Each table has an epoch; a request that was sent by an older or a newer table says so, and is answered accordingly.
+ * Immutable. Each table has an epoch; a request that was sent by an older or a newer table says so, and is answered accordingly. Where partitions move each by itself, and
+ * news of that comes in any order, each has an entry with an epoch of its own (`adopt`): tables that have heard the same are the same.
  */
 import { hashKey } from './key-hash.ts';
 
@@ -26,21 +27,37 @@ function expectCount(count: number): void {
     throw new RangeError(`a table has 1 to ${PARTITIONS_MAX} partitions, got ${count}`);
 }
 
-export class PartitionTable {
+/** What is said of one partition. */
+export interface PartitionEntry {
+  readonly epoch: number;
+  /** Who has made it. Of two of the same epoch that of the greater name counts. */
+  readonly by: string;
+  /** Distinct. */
+  readonly nodes: readonly string[];
+}
+
+export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
   /** Grows by one with each change. */
   readonly epoch: number;
   /** The nodes that hold each partition, the leader first. None while a partition has not been placed. */
   readonly replicas: readonly (readonly string[])[];
+  /** By partition, what was adopted last. None in a table that `of` or `change` has made. */
+  readonly entries: readonly (Entry | undefined)[];
 
-  private constructor(epoch: number, replicas: readonly (readonly string[])[]) {
+  private constructor(
+    epoch: number,
+    replicas: readonly (readonly string[])[],
+    entries: readonly (Entry | undefined)[] = replicas.map(() => undefined),
+  ) {
+    this.entries = entries;
     this.epoch = epoch;
     this.replicas = replicas;
   }
 
   /** A table of `count` partitions that nobody holds yet, at epoch 0. Ten or more per node that there will ever be. `RangeError` unless 1 to 65,536. */
-  static empty(count: number): PartitionTable {
+  static empty<Entry extends PartitionEntry = PartitionEntry>(count: number): PartitionTable<Entry> {
     expectCount(count);
-    return PartitionTable.of(
+    return new PartitionTable<Entry>(
       0,
       Array.from({ length: count }, () => []),
     );
@@ -85,11 +102,20 @@ export class PartitionTable {
   change(changes: Iterable<readonly [partition: number, nodes: readonly string[]]>): PartitionTable {
     const replicas = [...this.replicas];
     for (const [partition, nodes] of changes) {
-      if (replicas[partition] === undefined)
-        throw new RangeError(`there is no partition ${partition}: they are numbered from 0 to ${this.count - 1}`);
+      this.#expectPartition(partition);
       replicas[partition] = [...nodes];
     }
     return PartitionTable.of(this.epoch + 1, replicas);
+  }
+
+  /** The next table, with that entry; this very one when it has the same or a later one. `RangeError` for a partition that there is not. O(partitions). */
+  adopt(partition: number, entry: Entry): PartitionTable<Entry> {
+    this.#expectPartition(partition);
+    if (!isLater(entry, this.entries[partition])) return this;
+    const [replicas, entries] = [[...this.replicas], [...this.entries]];
+    replicas[partition] = entry.nodes;
+    entries[partition] = entry;
+    return new PartitionTable(this.epoch + 1, replicas, entries);
   }
 
   /** How this table stands to a request's epoch. */
@@ -97,4 +123,14 @@ export class PartitionTable {
     if (requestEpoch === this.epoch) return 'current';
     return requestEpoch > this.epoch ? 'behind' : 'ahead';
   }
+
+  #expectPartition(partition: number): void {
+    if (this.replicas[partition] === undefined)
+      throw new RangeError(`there is no partition ${partition}: they are numbered from 0 to ${this.count - 1}`);
+  }
+}
+
+function isLater(entry: PartitionEntry, other: PartitionEntry | undefined): boolean {
+  if (other === undefined) return true;
+  return entry.epoch === other.epoch ? entry.by > other.by : entry.epoch > other.epoch;
 }

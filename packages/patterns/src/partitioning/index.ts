@@ -5,7 +5,13 @@ export {
   type DirectoryEntry,
   type DirectoryOptions,
 } from './directory.ts';
-export { type EpochStanding, PARTITIONS_MAX, PartitionTable, partitionOf } from './fixed-partitions.ts';
+export {
+  type EpochStanding,
+  PARTITIONS_MAX,
+  type PartitionEntry,
+  PartitionTable,
+  partitionOf,
+} from './fixed-partitions.ts';
 export { HashRing, type HashRingOptions, RING_POINTS_MAX } from './hash-ring.ts';
 export { type HotAdvice, HotPartitions, type HotPartitionsOptions, type KeyRates } from './hot-partitions.ts';
 export { jump, jumpKey } from './jump.ts';

@@ -8,7 +8,7 @@ export interface HintedHandoffOptions {
   /** For one target, so that one that is gone for good does not take the room of all others. */
   readonly targetCountMax: number;
   readonly targetSizeBytesMax: number;
-  /** How long a hint may be given back after it was written, delivery included. Below `tombstoneGraceMs`. */
+  /** How long a hint may be given back after it was written, delivery included. Below `tombstoneGraceMs`; where that is `Infinity` this may be too. */
   readonly ttlMs: number;
   /** How long replicas keep tombstones at least. */
   readonly tombstoneGraceMs: number;
@@ -44,6 +44,8 @@ export type HintedHandoffInput =
   | { readonly kind: 'delivered'; readonly id: number }
   /** It did not, or says that it has too much to do. */
   | { readonly kind: 'failed'; readonly id: number }
+  /** It is not to be given back any more, for what it is about has another owner. Discarded as `removed`. */
+  | { readonly kind: 'withdrawn'; readonly id: number }
   /** The target has left for good: whoever has its keys now must get them by anti-entropy. */
   | { readonly kind: 'removed'; readonly target: string }
   /** Anti-entropy with this target, begun at `begunAt`, is complete: what was missed before then is there. */

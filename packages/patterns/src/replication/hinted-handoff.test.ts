@@ -35,6 +35,18 @@ const make = (options: Partial<HintedHandoffOptions> = {}) => {
 };
 
 describe('hints', () => {
+  test('wait for ever where tombstones do, unless they are withdrawn', () => {
+    const never = Number.POSITIVE_INFINITY;
+    const { handoff, step, store } = make({ ttlMs: never, tombstoneGraceMs: never, windowMs: never });
+    store(0, 1);
+    store(1e12, 2);
+    expect(handoff.deadline).toBeUndefined();
+    expect(step(1e12, { kind: 'withdrawn', id: 2 })).toEqual([{ kind: 'discard', id: 2, target: 'x', why: 'removed' }]);
+    expect(step(1e12, { kind: 'withdrawn', id: 2 })).toEqual([]);
+    expect(step(1e12, { kind: 'up', target: 'x' })).toMatchObject([{ kind: 'deliver', id: 1 }]);
+    expect(handoff.gaps).toEqual([]);
+  });
+
   test('are kept while their target is down, and given back in order when it is up', () => {
     const { handoff, step, store } = make();
     expect(store(0, 1)).toEqual([{ kind: 'keep', id: 1, target: 'x' }]);

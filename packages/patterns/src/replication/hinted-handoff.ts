@@ -68,7 +68,7 @@ export class HintedHandoff {
     };
     for (const [name, value] of Object.entries(bounds))
       if (!(value > 0)) throw new RangeError(`${name} must be above 0, not ${value}`);
-    if (!(ttlMs < tombstoneGraceMs))
+    if (!(ttlMs < tombstoneGraceMs) && tombstoneGraceMs !== Number.POSITIVE_INFINITY)
       throw new RangeError(
         `ttlMs must be below tombstoneGraceMs (${tombstoneGraceMs}), or hints bring back what was deleted; not ${ttlMs}`,
       );
@@ -127,6 +127,9 @@ export class HintedHandoff {
         break;
       case 'failed':
         this.#failed(this.#hints.get(input.id), now);
+        break;
+      case 'withdrawn':
+        if (this.#hints.has(input.id)) this.#settle(this.#hints.get(input.id)!, 'removed', out);
         break;
       case 'removed':
         this.#removed(input.target, out);

@@ -47,7 +47,13 @@ export function ringText({ keepers, partitions }: SeenRing): string {
   const moving = partitions.filter(isMoving).length;
   const heads = counts.map((replicas) => (replicas === 1 ? '1 COPY' : `${replicas} COPIES`));
   const last = moving === 0 ? '' : `partitions on their way: ${moving}\n`;
-  return `${columns([['ADDRESS', 'ZONE', ...heads], ...rows])}${last}`;
+  const committed = partitions.filter(({ isCommitted }) => isCommitted).length;
+  const latest = Math.max(...partitions.map(({ epoch }) => epoch));
+  const core =
+    committed === 0
+      ? ''
+      : `committed by the core: ${committed} of ${partitions.length} partitions, up to epoch ${latest}\n`;
+  return `${columns([['ADDRESS', 'ZONE', ...heads], ...rows])}${core}${last}`;
 }
 
 /** One that stays where it is names its owners twice, or nobody. */

@@ -93,6 +93,7 @@ export function simCommand(): Command {
     .option('--seconds <count>', 'simulated time with faults', wholeNumber(1, 3600), 60)
     .option('--replicas <count>', 'keep each key in so many processes instead of in all', wholeNumber(1, NODES_MAX))
     .option('--sloppy', 'with --replicas: others stand in for processes that cannot be reached', false)
+    .option('--core', 'with --replicas: a consistent core, under faults too, commits who keeps what', false)
     .option('--json', 'a line of JSON for each run, with its digest', false)
     .action(runStore);
   return new Command('sim').description('simulate clusters').addCommand(core).addCommand(withMeasureOptions(store));
@@ -102,9 +103,12 @@ async function runStore(
   typed: Pick<Typed, 'seeds' | 'seed' | 'nodes' | 'seconds' | 'json'> & {
     readonly replicas?: number;
     readonly sloppy: boolean;
+    readonly core: boolean;
   } & MeasureTyped,
   command: Command,
 ): Promise<void> {
+  if (typed.core && (typed.measure !== undefined || (typed.replicas ?? 0) < 2))
+    command.error('error: --core needs --replicas 2 or more, and does not go with --measure');
   if (typed.measure !== undefined) {
     const asked = readMeasure(typed, firstSeed(typed), command);
     return untilInterrupted(typed.json, (output, signal) => measureStore(asked, output, signal));

@@ -30,16 +30,16 @@ export function readStoreFaults(text: string = 'all', command: Command): readonl
 
 /** The exit status: 1 when a promise was broken. */
 export async function simulateStore(asked: Asked, { out, progress }: Output, signal: AbortSignal): Promise<number> {
-  const { seeds, nodes, seconds, json, replicas, sloppy = false } = asked;
+  const { seeds, nodes, seconds, json, replicas, sloppy = false, core = false } = asked;
   const { faults: drawn } = asked;
   const named = drawn.length === STORE_FAULTS.length ? 'all' : drawn.join() || 'none';
-  const also = `--faults ${named}${replicas === undefined ? '' : ` --replicas ${replicas}${sloppy ? ' --sloppy' : ''}`}`;
+  const also = `--faults ${named}${replicas === undefined ? '' : ` --replicas ${replicas}${sloppy ? ' --sloppy' : ''}`}${core ? ' --core' : ''}`;
   const first = BigInt(formatSeed(parseSeed(asked.seed)));
   const faults = new Map<string, number>();
   const sums = { seeds: 0, simulatedMs: 0, events: 0, writes: 0, violations: 0 };
   for (let i = 0; i < seeds && !signal.aborted; i++) {
     const seed = formatSeed(parseSeed(BigInt.asUintN(64, first + BigInt(i))));
-    const result = await new StoreRun({ seed, nodes, seconds, replicas, sloppy, faults: drawn }).run();
+    const result = await new StoreRun({ seed, nodes, seconds, replicas, sloppy, core, faults: drawn }).run();
     if (json) out(JSON.stringify({ ...result, faults: Object.fromEntries(result.faults) }));
     sums.seeds += 1;
     sums.simulatedMs += result.simulatedMs;

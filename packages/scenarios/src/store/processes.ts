@@ -2,6 +2,7 @@
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
+import { CoreBeside } from './core-beside.ts';
 import { Disks } from './disks.ts';
 import type { StoreFault } from './faults.ts';
 
@@ -14,6 +15,7 @@ export interface ProcessesOptions {
   /** Whether they have a data directory. Default: as the seed says. */
   readonly onDisk: boolean | undefined;
   readonly haveSlowDisks: boolean;
+  readonly haveCore: boolean;
   readonly compareMs: number;
   readonly replaceMs: number;
   /** Code of a process that has started. */
@@ -24,6 +26,7 @@ export class Processes {
   readonly world: World;
   readonly disks: Disks;
   readonly onDisk: boolean;
+  readonly core: CoreBeside | undefined;
   /** Those that should be there. */
   readonly names: Set<string> = new Set();
   /** Those that are. */
@@ -36,6 +39,7 @@ export class Processes {
     this.world = new World({ seed: options.seed });
     this.disks = new Disks(this.world.stream('disks'), options.haveSlowDisks);
     this.onDisk = options.onDisk ?? this.world.stream('kind').chance(0.5);
+    this.core = options.haveCore ? new CoreBeside(this.world, PORT) : undefined;
   }
 
   static addressOf(name: string): string {
@@ -44,10 +48,14 @@ export class Processes {
 
   /** Whether all run that should, and each knows of the others, and of nobody else. */
   get haveMet(): boolean {
-    const all = [...this.names].map(Processes.addressOf).sort().join();
+    const all = this.#addresses.sort().join();
     return (
       this.running.size === this.names.size && [...this.running.values()].every((each) => each.members.join() === all)
     );
+  }
+
+  get #addresses(): string[] {
+    return [...this.names, ...(this.core?.names ?? [])].map(Processes.addressOf);
   }
 
   /** A new one, which does not run yet. */
@@ -68,7 +76,7 @@ export class Processes {
     const node = this.world.node(name);
     // Without it nobody can start there.
     this.disks.makeRoom(node);
-    const seeds = [...this.names].map(Processes.addressOf);
+    const seeds = this.#addresses;
     node.start(async (env) => {
       const listen = { host: name, port: PORT };
       const where = { cluster: 'simulated', directories: ['/data'], logBytes: LOG_BYTES };
@@ -98,13 +106,16 @@ export class Processes {
   }
 
   cutOff(name: string, forMs: number): void {
-    const cut = this.world.net.partition([name], this.others(name));
+    // One that still reaches the core may ask it for something else than the others do.
+    const core = this.core?.names.filter(() => this.world.stream('cuts').chance(0.7)) ?? [];
+    const cut = this.world.net.partition([name], [...this.others(name), ...core]);
     this.world.at(this.world.nowMs + forMs, 'the cut ends', () => cut[Symbol.dispose]());
   }
 
   /** Nothing stands in anybody's way any more, and all run. */
   heal(): void {
     this.world.net.heal();
+    this.core?.heal();
     for (const name of this.names) {
       const node = this.world.node(name);
       this.disks.makeRoom(node);

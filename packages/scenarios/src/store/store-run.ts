@@ -13,6 +13,7 @@ import type { Keeping } from './keeping.ts';
 import { KeptByAll } from './kept-by-all.ts';
 import { KeptBySome } from './kept-by-some.ts';
 import { Ledger } from './ledger.ts';
+import { OneHistory } from './one-history.ts';
 import { Participant, whileAway } from './participant.ts';
 import { valuePlaces } from './places.ts';
 import { Processes } from './processes.ts';
@@ -31,6 +32,8 @@ export interface StoreSeedOptions {
   readonly replicas?: number | undefined;
   /** With `replicas`: whether others take the place of those that cannot be reached. */
   readonly sloppy?: boolean | undefined;
+  /** With `replicas` from 2 on: three nodes of a consistent core, which have faults too, commit who keeps what. */
+  readonly core?: boolean | undefined;
   /** Default: all. */
   readonly faults?: readonly StoreFault[] | undefined;
 }
@@ -63,6 +66,7 @@ export class StoreRun {
   readonly #keeping: Keeping;
   readonly #strikes: Strikes;
   readonly #traveller: Traveller;
+  readonly #history: OneHistory | undefined;
   readonly #participants: Map<string, Participant> = new Map();
   /** Nobody writes, so that all may get to have the same. */
   #isQuiet = false;
@@ -75,6 +79,7 @@ export class StoreRun {
       seed,
       onDisk: options.onDisk,
       haveSlowDisks: faults.includes('slow-disk'),
+      haveCore: options.core === true,
       compareMs: replicas === undefined ? 1000 : 3000,
       replaceMs: REPLACE_MS,
       main: (name, node, env) => this.#live(name, node, env),
@@ -83,6 +88,7 @@ export class StoreRun {
     this.#processes = processes;
     this.#random = processes.world.stream('scenario');
     this.#violations = new Violations(nowMs);
+    this.#history = options.core === true ? new OneHistory(this.#violations) : undefined;
     this.#ledger = new Ledger(nowMs, replicas !== undefined);
     this.#judge = new Judge(this.#ledger, this.#violations);
     this.#keeping =
@@ -98,7 +104,12 @@ export class StoreRun {
 
   async run(): Promise<StoreSeedResult> {
     const { seconds, seed } = this.#options;
-    const { world, names } = this.#processes;
+    const { world, names, core } = this.#processes;
+    if (core !== undefined) {
+      core.heal();
+      await world.run({ forMs: 3000 });
+      this.#strikes.divide();
+    }
     for (const name of names) this.#processes.start(name);
     await world.run({ forMs: 3000 });
     const endMs = world.nowMs + seconds * 1000;
@@ -127,6 +138,7 @@ export class StoreRun {
     void node.presence('all').join(name);
     // Who uses it keeps a part of it.
     node.store('names', keeping.options);
+    this.#history?.watch(name, node);
     const random = env.random.stream('workload');
     const later = (): void => {
       env.timers.at(Instant.add(env.clock.monotonic(), 5 + random.below(300)), () => {

@@ -36,6 +36,8 @@ export class Strikes {
 
   strike(): void {
     const { random, processes, keeping } = this.#options;
+    const ofCore = processes.core?.strike(this.#options.faults, [...processes.names]);
+    if (ofCore !== undefined) this.#count(ofCore);
     const name = random.pick([...processes.names]);
     const forMs = random.between(AWAY_MS.least, AWAY_MS.most);
     const fault = random.pick([...this.#faults, undefined]);
@@ -43,9 +45,21 @@ export class Strikes {
     if (fault === 'join' && processes.names.size >= this.#most) return;
     if ((fault === 'leave' || fault === 'drain') && processes.names.size <= STAY_MIN) return;
     if (!keeping.mayHappen(fault, name)) return;
-    this.struck.set(fault, (this.struck.get(fault) ?? 0) + 1);
+    this.#count(fault);
     if (fault !== 'clock' && fault !== 'join') keeping.away(name, forMs);
     this.#befall(name, fault, forMs);
+  }
+
+  /** Before any process runs, where there is a core: two halves that reach it, and not each other. Each makes a first plan. */
+  divide(): void {
+    const { processes, keeping, random } = this.#options;
+    const { world, names } = processes;
+    if (!this.#faults.includes('partition') || random.chance(0.5)) return;
+    const [all, half, forMs] = [[...names], names.size >> 1, random.between(2000, 8000)];
+    const cut = world.net.partition(all.slice(0, half), all.slice(half));
+    world.at(world.nowMs + forMs, 'the cut ends', () => cut[Symbol.dispose]());
+    for (const name of all) keeping.away(name, forMs);
+    this.#count('partition');
   }
 
   /** It starts again after a while. */
@@ -58,6 +72,10 @@ export class Strikes {
     world.at(world.nowMs + forMs, 'starts again', () => {
       if (!node.isRunning && names.has(name)) processes.start(name);
     });
+  }
+
+  #count(fault: string): void {
+    this.struck.set(fault, (this.struck.get(fault) ?? 0) + 1);
   }
 
   #befall(name: string, fault: StoreFault, forMs: number): void {

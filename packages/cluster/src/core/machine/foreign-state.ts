@@ -53,7 +53,7 @@ export function foreignSnapshot(state: ForeignState): AsyncIterable<Uint8Array> 
     leases,
     // Ids are made from it; it begins above what the other system may have given out.
     ordinal: revision,
-    ...{ appliedIndex: 0, epoch: 0, members: [], alarms: [], sessions: [], users },
+    ...{ appliedIndex: 0, epoch: 0, members: [], alarms: [], sessions: [], epochs: [], users },
     commonVersion: PLACES_SINCE,
     placesFrom: 0,
   });

@@ -40,6 +40,7 @@ function mayCarryOut(state: CoreState, caller: Caller, command: Command): boolea
     case 'member-remove':
     case 'lease-epoch':
     case 'common-version':
+    case 'advance':
       return false;
     default:
       return unreachable(command);

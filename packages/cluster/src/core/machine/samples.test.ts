@@ -11,11 +11,12 @@ const SAMPLES = {
   4: 'DAAAAAFST0NRBA4OBUAABAMAAAACBTxIAAAABAhncmVldGluZwVoZWxsbwICAQAIZ3JlZXRpbmcKd8O2cmxkIOKckwIDAgUGdmlzaXRzAjQxBAQBAAZ2aXNpdHMCNDIEBQIAFAAAAAUBAWEDaDoxAQpodHRwOi8vaDoyDQAAAAcFAQAADgEABHJvb3QrAAAACQABBQZzZWNyZXQBBHJvb3QEaGFzaAIBBHJvb3QCBnJlYWRlcgEAAWEBYgIAAAAIBg==',
   5: 'DAAAAAFST0NRBRAQBkAABQ0AAAACBTyEovbQ9Yvgpmk8WgAAAAQIZ3JlZXRpbmcFaGVsbG8CAgEACGdyZWV0aW5nCnfDtnJsZCDinJMCAwIFBnZpc2l0cwI0MQQEAQAGdmlzaXRzAjQyBAUCAARoZWxkAAYGAYSi9tD1i+CmaRQAAAAFAQFhA2g6MQEKaHR0cDovL2g6Mg0AAAAHBQEAAA4BAARyb290KwAAAAkAAQUGc2VjcmV0AQRyb290BGhhc2gCAQRyb290AgZyZWFkZXIBAAFhAWICAAAACAY=',
   6: 'DQAAAAFST0NRBhMTCAgABgANAAAAAgU8hKL20PWL4KZpPEwAAAADCGdyZWV0aW5nCnfDtnJsZCDinJMCAwIFAARoZWxkAAYGAYSi9tD1i+CmaQAGdmlzaXRzAjQyBAUCAAABeQAHBwEAAQF6AAcHAQAACAAAAAQBeAAICAEAFAAAAAUBAWEDaDoxAQpodHRwOi8vaDoyDQAAAAcFAQAADgEABHJvb3QrAAAACQABBQZzZWNyZXQBBHJvb3QEaGFzaAIBBHJvb3QCBnJlYWRlcgEAAWEBYgIAAAAIBw==',
+  7: 'DQAAAAFST0NRBxQUCAgABwANAAAAAgU8hKL20PWL4KZpPEwAAAADCGdyZWV0aW5nCnfDtnJsZCDinJMCAwIFAARoZWxkAAYGAYSi9tD1i+CmaQAGdmlzaXRzAjQyBAUCAAABeQAHBwEAAQF6AAcHAQAACAAAAAQBeAAICAEAFAAAAAUBAWEDaDoxAQpodHRwOi8vaDoyDQAAAAcFAQAADgEABHJvb3QrAAAACQABBQZzZWNyZXQBBHJvb3QEaGFzaAIBBHJvb3QCBnJlYWRlcgEAAWEBYggAAAAKAzMvNwIBYQIAAAAICA==',
 } as const;
 
 /**
  * The same state in all of them, from format 2 on a number that was added to, from format 3 on users, from format 4 on a session of one of them, from format 5 on a
- * lease with a long id, and in format 6 what a transaction wrote before the compact revision. */
+ * lease with a long id, from format 6 on what a transaction wrote before the compact revision, and in format 7 a record with an epoch. */
 function written(format: keyof typeof SAMPLES): Bench {
   const bench = new Bench();
   bench.do({ kind: 'member-put', member: { id: 1, name: 'a', peerAddress: 'h:1', clientUrls: ['http://h:2'] } });
@@ -32,6 +33,7 @@ function written(format: keyof typeof SAMPLES): Bench {
   if (format >= 4) openOwned(bench);
   if (format >= 5) holdByLongLease(bench);
   if (format >= 6) compactSeveral(bench);
+  if (format >= 7) bench.do({ kind: 'advance', records: [{ name: '3/7', epoch: 2, value: Uint8Array.of(97) }] });
   return bench;
 }
 
@@ -66,7 +68,7 @@ function holdByLongLease(bench: Bench): void {
   bench.applyEncoded(onBehalfOf(caller, encodeCommand(put('held', '', { lease: id }))));
 }
 
-test.each([1, 2, 3, 4, 5, 6] as const)('a snapshot of format %i opens, whole', async (format) => {
+test.each([1, 2, 3, 4, 5, 6, 7] as const)('a snapshot of format %i opens, whole', async (format) => {
   const bench = new Bench();
   await bench.restore([Buffer.from(SAMPLES[format], 'base64')]);
   const expected = written(format);

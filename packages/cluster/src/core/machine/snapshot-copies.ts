@@ -69,7 +69,7 @@ function hashOf(space: Parameters<typeof hashKeySpace>[0]): number {
 
 /**
  * The same keys, history and leases as the state with which a new cluster begins at `appliedIndex`. What belonged to the old cluster is left
- * behind: its members with what they have in common, its alarms, the sessions of its clients, and its terms, which begin anew.
+ * behind: its members with what they have in common, its alarms, the owners of its partitions, the sessions of its clients, and its terms, which begin anew.
  */
 export async function foundingSnapshot(
   chunks: AsyncIterable<Uint8Array>,
@@ -84,7 +84,8 @@ export function foundingChunks(state: CoreState, appliedIndex: number): AsyncIte
   // Its users and leases stay, and with them what concerns them, such as whose a session is.
   const since = frozen.users.length > 0 ? Math.max(USERS_SINCE, frozen.commonVersion) : 1;
   const commonVersion = frozen.commonVersion >= LONG_LEASES_SINCE ? frozen.commonVersion : since;
-  return snapshotChunks({ ...frozen, appliedIndex, epoch: 0, commonVersion, members: [], alarms: [], sessions: [] });
+  const leftBehind = { members: [], alarms: [], sessions: [], epochs: [] };
+  return snapshotChunks({ ...frozen, ...leftBehind, appliedIndex, epoch: 0, commonVersion });
 }
 
 /** The state for those who keep copies of it, or found another cluster with them. */

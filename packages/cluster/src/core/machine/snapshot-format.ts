@@ -4,7 +4,7 @@
  */
 export const SNAPSHOT_MAGIC: number = 0x51_43_4f_52;
 /** Raised when the format changes; a release reads the one before, too. */
-export const SNAPSHOT_VERSION: number = 6;
+export const SNAPSHOT_VERSION: number = 7;
 /** Also written, as long as members may have to read it that know no other: until the common version is 2. */
 export const SNAPSHOT_VERSION_MIN: number = 1;
 /** With the common version. */
@@ -17,6 +17,8 @@ export const SNAPSHOT_VERSION_OWNERS: number = 4;
 export const SNAPSHOT_VERSION_LONG_LEASES: number = 5;
 /** With the places of changes within their revision: written once they are kept. */
 export const SNAPSHOT_VERSION_PLACES: number = 6;
+/** With records that have epochs: written once there may be some. */
+export const SNAPSHOT_VERSION_EPOCHS: number = 7;
 
 /** Sections in the order in which they come. A section may take several blocks, or none. */
 export const Section = {
@@ -34,11 +36,13 @@ export const Section = {
   end: 8,
   /** Whether users count, then users, then roles. Comes before the end. */
   users: 9,
+  /** Records that have epochs. Comes behind the users, before the end. */
+  epochs: 10,
 } as const;
 
 /** A section's place among them. */
 export function orderOf(section: number): number {
-  return section === Section.users ? Section.end - 0.5 : section;
+  return section === Section.end ? Number.POSITIVE_INFINITY : section;
 }
 
 /** A block is closed when it has grown to this. */

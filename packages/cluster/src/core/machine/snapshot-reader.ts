@@ -1,5 +1,6 @@
 import { ByteReader, BytesError } from '@quorate/patterns/base';
 import { readAlarm, readMember } from '../../protocol/codec/admin-requests.ts';
+import { readEpochRecord } from '../../protocol/epoch-records.ts';
 import { readLeaseId } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
 import { Reply } from './reply.ts';
@@ -150,6 +151,11 @@ class SnapshotReader {
       case Section.users:
         readUsersRecord(reader, state.users);
         break;
+      case Section.epochs: {
+        const record = readEpochRecord(reader);
+        state.epochs.set(record.name, record);
+        break;
+      }
       default:
         throw new BytesError(`${section} is not a section of this format`, reader.offset);
     }

@@ -1,8 +1,10 @@
 import { ByteWriter } from '@quorate/patterns/base';
 import type { FrozenSession } from '@quorate/patterns/transactions';
+import { ADVANCE_SINCE } from '../../commands/advance.ts';
 import { PLACES_SINCE } from '../../commands/common-version.ts';
 import { SESSION_OWNERS_SINCE } from '../../commands/sessions.ts';
 import { writeAlarm, writeMember } from '../../protocol/codec/admin-requests.ts';
+import { type EpochRecord, writeEpochRecord } from '../../protocol/epoch-records.ts';
 import { LONG_LEASES_SINCE, writeLeaseId } from '../../protocol/lease-id.ts';
 import type { Alarm, MemberRecord } from '../../protocol/requests.ts';
 import type { Reply } from './reply.ts';
@@ -12,6 +14,7 @@ import {
   Section,
   SNAPSHOT_MAGIC,
   SNAPSHOT_VERSION_COMMON,
+  SNAPSHOT_VERSION_EPOCHS,
   SNAPSHOT_VERSION_LONG_LEASES,
   SNAPSHOT_VERSION_MIN,
   SNAPSHOT_VERSION_OWNERS,
@@ -51,6 +54,7 @@ interface FrozenState {
   readonly sessions: Iterable<FrozenSession<Reply>>;
   /** Empty when there never were any. */
   readonly users: readonly UsersRecord[];
+  readonly epochs: readonly EpochRecord[];
 }
 
 export function freezeState(state: CoreState): FrozenState {
@@ -66,6 +70,7 @@ export function freezeState(state: CoreState): FrozenState {
     alarms: [...state.alarms],
     sessions: state.sessions.freeze(),
     users: freezeUsers(state.users),
+    epochs: [...state.epochs.values()],
   };
 }
 
@@ -129,9 +134,11 @@ function* contentBlocks(frozen: FrozenState, block: Block): Generator<Uint8Array
   const hasOwners = versionOf(frozen) >= SNAPSHOT_VERSION_OWNERS;
   yield* section(block, Section.sessions, frozen.sessions, hasOwners ? writeOwned : writeSession);
   yield* section(block, Section.users, frozen.users, writeUsersRecord);
+  yield* section(block, Section.epochs, frozen.epochs, writeEpochRecord);
 }
 
 function versionOf({ users, commonVersion }: FrozenState): number {
+  if (commonVersion >= ADVANCE_SINCE) return SNAPSHOT_VERSION_EPOCHS;
   if (commonVersion >= PLACES_SINCE) return SNAPSHOT_VERSION_PLACES;
   if (commonVersion >= LONG_LEASES_SINCE) return SNAPSHOT_VERSION_LONG_LEASES;
   if (commonVersion >= SESSION_OWNERS_SINCE) return SNAPSHOT_VERSION_OWNERS;

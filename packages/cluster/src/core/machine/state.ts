@@ -1,6 +1,7 @@
 import { IdempotentReceiver } from '@quorate/patterns/transactions';
 import type { ReplicatedState } from '../../commands/replicated-state.ts';
 import { KeyedPut } from '../../protocol/codec/key-requests.ts';
+import type { EpochRecord } from '../../protocol/epoch-records.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import type {
   Alarm,
@@ -32,6 +33,7 @@ export class CoreState implements ReplicatedState {
   readonly members: Map<number, MemberRecord> = new Map();
   readonly users: ReplicatedUsers = new ReplicatedUsers();
   readonly alarms: Alarm[] = [];
+  readonly epochs: Map<string, EpochRecord> = new Map();
   readonly sessions: IdempotentReceiver<Reply> = new IdempotentReceiver<Reply>({
     sessionsMax: SESSIONS_MAX,
     windowMax: SESSION_WINDOW_MAX,

@@ -5,9 +5,11 @@
 import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
+import { ADVANCE_SINCE, type AdvanceResponse } from '../../commands/advance.ts';
 import { PLACES_SINCE } from '../../commands/common-version.ts';
 import { encodeCommand } from '../../commands/encoding.ts';
 import { type Command, checkWrite, commandOfKind } from '../../commands/table.ts';
+import type { EpochRecord } from '../../protocol/epoch-records.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { isLong as isLongLease, LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
@@ -444,6 +446,12 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   async keepPlaces(): Promise<void> {
     if (this.#machine.compactRevision < 0) await this.commonVersion.raiseIfAllAreThere(PLACES_SINCE);
+  }
+
+  async advance(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]> {
+    await this.commonVersion.raise(ADVANCE_SINCE);
+    const answer = await this.submit('advance', encodeCommand({ kind: 'advance', records }), undefined);
+    return (answer as AdvanceResponse).records;
   }
 
   freeze(): StateView {

@@ -29,6 +29,7 @@ export const Kind = {
   users: 15,
   /** No command, but on whose behalf the one behind it is. */
   onBehalf: 16,
+  advance: 17,
   range: 20,
   /** Only in answers. */
   member: 21,

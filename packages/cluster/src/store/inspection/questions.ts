@@ -79,6 +79,8 @@ export interface SeenPartition {
   readonly owners: readonly string[];
   /** Who keeps it once it has moved: the same, when it stays. */
   readonly next: readonly string[];
+  /** A consistent core has agreed to it. Earlier releases do not say. */
+  readonly isCommitted?: boolean;
 }
 
 export interface SeenRing {

@@ -36,6 +36,8 @@ export class Comeback {
   /** What others knew of it then, as far as the disk can tell. */
   readonly #lastToldId: string | undefined;
   #renamingUntil: Instant;
+  /** It has begun, and a core has not committed all of it yet. */
+  #isRenaming = false;
   #isBack: boolean;
   #marks = 0;
   #markAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
@@ -63,6 +65,7 @@ export class Comeback {
     if (!this.#isBack) await this.#comeBack(awaited);
     if (!this.#isBack || !shares.isKept) return;
     if (this.#was !== undefined && !present.has(this.#was)) this.#takeOver(this.#was);
+    else this.#isRenaming = false;
     await this.#mark();
   }
 
@@ -106,15 +109,16 @@ export class Comeback {
   /** What was kept by this process under the name that it had is kept by it under the one that it has. */
   #takeOver(formerly: string): void {
     const { env, ring, line } = this.#options;
-    if (env.clock.monotonic() >= this.#renamingUntil) return;
+    if (!this.#isRenaming && env.clock.monotonic() >= this.#renamingUntil) return;
     this.#renamingUntil = Instant.of(0);
     const renamed = (names: readonly string[]): readonly string[] => [
       ...new Set(names.map((name) => (name === formerly ? line.self : name))),
     ];
-    for (const replicas of ring.replicas)
-      for (const [partition, placement] of ring.all(replicas).entries())
-        if (placement?.writers.includes(formerly) === true)
-          ring.change({ replicas, partition }, { owners: renamed(placement.owners), next: renamed(placement.next) });
-    ring.leave(formerly);
+    for (const place of ring.heldBy(formerly)) {
+      const { owners, next } = ring.at(place)!;
+      ring.change(place, { owners: renamed(owners), next: renamed(next) });
+    }
+    this.#isRenaming = ring.heldBy(formerly).length > 0;
+    if (!this.#isRenaming) ring.leave(formerly);
   }
 }

@@ -4,7 +4,9 @@
  *
  *   - Owners compare what they have, by hash trees.
  *   - Who is to become an owner does the same, and then says that it is one.
- *   - Who has data that is not its own (it stood in for somebody, or was an owner before) gives it to the owners, and drops it when all of them have it.
+ *   - Who has data that is not its own gives it to the owners: see `hand-over.ts`.
+ *
+ * All of it yields to users: see `pace.ts`.
  */
 import type { Env } from '@quorate/env';
 import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
@@ -13,10 +15,12 @@ import { writeBuckets, writeChanges } from '../codec.ts';
 import { partsOf, settle } from '../comparing.ts';
 import type { Entry } from '../entry.ts';
 import type { Records } from '../records.ts';
+import { HandOver } from './hand-over.ts';
 import type { Holding } from './holding.ts';
 import { type Holdings, listedOf } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
-import { majority, type Place, type Placement } from './placement.ts';
+import type { Pace } from './pace.ts';
+import type { Place, Placement } from './placement.ts';
 import type { Ring } from './ring.ts';
 
 const ASK_MS = 5000;
@@ -35,6 +39,7 @@ export interface ExchangeOptions {
   readonly ring: Ring;
   readonly line: Line;
   readonly holdings: Holdings;
+  readonly pace: Pace;
   readonly compareMs: number;
 }
 
@@ -44,6 +49,7 @@ class Interrupted extends Error {}
 export class Exchange implements Disposable {
   readonly #options: ExchangeOptions;
   readonly #comparing: Set<string> = new Set();
+  readonly #handOver: HandOver;
   #timer: Disposable | undefined;
   #nextAt: Instant = Instant.of(Number.POSITIVE_INFINITY);
   #isClosed = false;
@@ -53,12 +59,15 @@ export class Exchange implements Disposable {
 
   constructor(options: ExchangeOptions) {
     this.#options = options;
+    const give = (holding: Holding, owner: string) => this.#attempt(owner, () => this.#give(holding, owner));
+    this.#handOver = new HandOver({ ...options, give, soon: () => this.soon() });
     options.ring.onChange(() => this.soon());
     this.soon();
   }
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
+    this.#handOver[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
   }
 
@@ -84,10 +93,7 @@ export class Exchange implements Disposable {
   /** Whether others still need something of this process, or it is to keep something. */
   get isNeeded(): boolean {
     const { ring, line, holdings } = this.#options;
-    const isKeeper = ring.replicas.some((replicas) =>
-      ring.all(replicas).some((placement) => placement?.writers.includes(line.self)),
-    );
-    return isKeeper || [...holdings].length > 0;
+    return ring.heldBy(line.self).length > 0 || [...holdings].length > 0;
   }
 
   /** Gives to others what only this process may have. */
@@ -138,10 +144,9 @@ export class Exchange implements Disposable {
       if (line.isUp(peer)) void this.#guarded(peer, () => this.#compare(peer, shared));
     for (const holding of [...holdings]) {
       const placement = ring.at(holding.place);
-      if (placement === undefined) continue;
-      if (placement.writers.includes(line.self)) this.#review(holding, placement);
-      else this.#handOver(holding, placement);
+      if (placement?.writers.includes(line.self) === true) this.#review(holding, placement);
     }
+    this.#handOver.look();
   }
 
   /** What this process is to keep, by those who keep it too. */
@@ -167,13 +172,22 @@ export class Exchange implements Disposable {
     if (this.#comparing.has(what)) return;
     this.#comparing.add(what);
     try {
+      await this.#attempt(what, act);
+    } finally {
+      this.#comparing.delete(what);
+    }
+  }
+
+  /** Whether it came to its end. */
+  async #attempt(what: string, act: () => Promise<void>): Promise<boolean> {
+    try {
       await act();
+      return true;
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error;
       this.#lookIn(RETRY_MS);
       this.#options.env.log.debug('partitions were not compared', { with: what, reason: error.message });
-    } finally {
-      this.#comparing.delete(what);
+      return false;
     }
   }
 
@@ -232,20 +246,8 @@ export class Exchange implements Disposable {
     else this.#lookIn(AGAIN_MS);
   }
 
-  #handOver(holding: Holding, placement: Placement): void {
-    const { line, holdings } = this.#options;
-    const isSafe = placement.owners.length >= majority(holding.place.replicas);
-    if (isSafe && holding.isGivenTo(placement.writers)) return holdings.drop(holding);
-    for (const owner of placement.writers)
-      if (holding.lacks(owner) && line.isUp(owner))
-        void this.#guarded(`${owner} ${holding.actor}`, async () => {
-          await this.#give(holding, owner);
-          this.soon();
-        });
-  }
-
   async #give(holding: Holding, owner: string): Promise<void> {
-    const { version, place, records } = holding;
+    const { place, records } = holding;
     const entries = allOf(records);
     for (let at = 0; at < entries.length; at += OFFERED_AT_ONCE) {
       const writer = new ByteWriter(1024);
@@ -263,11 +265,11 @@ export class Exchange implements Disposable {
         this.keysGiven += part.length;
       }
     }
-    holding.gave(owner, version);
   }
 
   async #ask(member: string, asked: number, place: Place, body: Uint8Array): Promise<Uint8Array> {
-    const answer = await this.#options.line.ask(member, asked, place, body, ASK_MS);
+    const { line, pace } = this.#options;
+    const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, ASK_MS));
     if (answer.kind === 'done') return answer.body;
     throw new Interrupted(answer.kind === 'moved' ? 'the partition is moving' : answer.why);
   }

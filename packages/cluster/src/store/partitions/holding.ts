@@ -25,8 +25,6 @@ export class Holding {
   #keptLevel: number;
   #mark = -1;
   readonly #met: Map<string, Met> = new Map();
-  /** To whom all was given that was here at that version. */
-  readonly #given: Map<string, number> = new Map();
 
   constructor({ place, records, level }: Share, actor: string, shares: Shares) {
     this.place = place;
@@ -81,19 +79,6 @@ export class Holding {
     const isHeard = (level: number): boolean =>
       others.filter((owner) => (this.#met.get(owner)?.level ?? 0) >= level).length >= level;
     while (this.#level < others.length && isHeard(this.#level + 1)) this.#rise(this.#level + 1);
-  }
-
-  gave(member: string, version: number): void {
-    this.#given.set(member, version);
-  }
-
-  /** Whether all of them have been given what is here. */
-  isGivenTo(members: readonly string[]): boolean {
-    return members.every((member) => this.#given.get(member) === this.version);
-  }
-
-  lacks(member: string): boolean {
-    return this.#given.get(member) !== this.version;
   }
 
   #rise(level: number): void {

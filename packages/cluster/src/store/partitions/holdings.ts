@@ -11,6 +11,7 @@ import type { Change } from '../records.ts';
 import { Holding } from './holding.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import type { News } from './news.ts';
+import type { Pace } from './pace.ts';
 import { keyOf, type Place } from './placement.ts';
 import type { Ring } from './ring.ts';
 
@@ -21,6 +22,7 @@ export interface HoldingsOptions {
   readonly actor: string;
   readonly shares: Shares;
   readonly news: News;
+  readonly pace: Pick<Pace, 'served'>;
   readonly warn: (what: string, details: Readonly<Record<string, string>>) => void;
 }
 
@@ -96,6 +98,7 @@ export class Holdings {
 
   /** What this process has of a key; undefined when it may not say. A read that hears `answers` owners asks; 0: one that takes what there is. */
   state({ place, namespace, kind, key, within }: Target, answers: number): Uint8Array | undefined {
+    this.#options.pace.served();
     if (answers > 0 && !this.#mayAnswer(place, answers)) return undefined;
     const entry = this.at(place)?.records.find({ namespace, key });
     if (entry === undefined) return new Uint8Array(0);
@@ -138,7 +141,10 @@ export class Holdings {
   #given(holding: Holding, changes: readonly Change[]): Uint8Array {
     const taken = this.take(holding, changes);
     // Many at once are what was there before.
-    if (taken === Taken.new && changes.length === 1) this.#options.news.note(holding.place.replicas, changes[0]!);
+    if (taken === Taken.new && changes.length === 1) {
+      this.#options.pace.served();
+      this.#options.news.note(holding.place.replicas, changes[0]!);
+    }
     return Uint8Array.of(taken);
   }
 

@@ -1,4 +1,5 @@
 import { NodeId } from '@quorate/patterns/consensus/raft';
+import { PartitionTable } from '@quorate/patterns/partitioning';
 import { expect, test } from 'vitest';
 import type { PeerTransport } from '../../transport/index.ts';
 import { Asked, Line } from './line.ts';
@@ -11,11 +12,11 @@ const placed = (epoch: number, by: string, names: string) =>
 
 /** What one process knows of one partition. */
 function ringWith(known: Placement): Ring {
-  let latest = known;
-  const at = () => latest;
+  let table = PartitionTable.empty<Placement>(1).adopt(0, known);
+  const at = () => table.entries[0];
   const adopt = (_place: unknown, placement: Placement) => {
-    if (placement.isLaterThan(latest)) latest = placement;
-    return latest;
+    table = table.adopt(0, placement);
+    return at();
   };
   return { at, adopt } as unknown as Ring;
 }

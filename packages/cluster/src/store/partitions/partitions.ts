@@ -13,6 +13,7 @@ import type { KindName, States } from '../kinds.ts';
 import { TIMEOUT_MS } from '../store-options.ts';
 import { pause, within } from '../within.ts';
 import { Comeback } from './comeback.ts';
+import type { CoreLine } from './core-line.ts';
 import { Exchange } from './exchange.ts';
 import { type Follower, Following } from './following.ts';
 import { Holdings, type Target } from './holdings.ts';
@@ -20,6 +21,7 @@ import { KeyOrder } from './key-order.ts';
 import { Asked, Line } from './line.ts';
 import { Listing } from './listing.ts';
 import { type Followed, News } from './news.ts';
+import { Pace } from './pace.ts';
 import { majority, sameNames } from './placement.ts';
 import { Planner } from './planner.ts';
 import { Reads } from './reads.ts';
@@ -43,6 +45,7 @@ export interface PartitionsOptions {
   readonly transport: PeerTransport;
   readonly host: DataHost;
   readonly members: Members;
+  readonly core: CoreLine;
   readonly idOf: (member: string) => NodeId;
   readonly zone?: string | undefined;
   readonly compareMs?: number | undefined;
@@ -84,6 +87,7 @@ export class Partitions implements Disposable {
   readonly #writes: Writes;
   readonly #listing: Listing;
   readonly #exchange: Exchange;
+  readonly #pace: Pace;
   readonly #news: News;
   readonly #follow: (followed: Followed, follower: Follower) => Following;
   readonly #sweep: Sweep;
@@ -92,12 +96,12 @@ export class Partitions implements Disposable {
   readonly #gatheringUntil: Instant;
   #isClosed = false;
 
-  constructor({ env, transport, host, members, idOf, zone, compareMs = 5000, replaceMs }: PartitionsOptions) {
+  constructor({ env, transport, host, members, core, idOf, zone, compareMs = 5000, replaceMs }: PartitionsOptions) {
     this.#env = env;
     this.#members = members;
     this.#shared = new SharedReads(env);
     const { self } = members;
-    const ring = new Ring(host, self);
+    const ring = new Ring({ env, host, self, core });
     const line = new Line({
       transport,
       ring,
@@ -109,7 +113,9 @@ export class Partitions implements Disposable {
     const warn = env.log.warn.bind(env.log);
     const { actor, shares, replicator } = host;
     const news = new News(env, actor);
-    const holdings = new Holdings({ ring, self, actor, shares, news, warn });
+    const pace = new Pace(env);
+    this.#pace = pace;
+    const holdings = new Holdings({ ring, self, actor, shares, news, pace, warn });
     this.#gatheringUntil = Instant.add(env.clock.monotonic(), GATHERING_MS);
     const quorum = { env, ring, line, holdings, news, gatheringUntil: this.#gatheringUntil };
     this.view = new RingView(ring, holdings);
@@ -118,7 +124,7 @@ export class Partitions implements Disposable {
     this.#news = news;
     this.#writes = new Writes(quorum, this.#reads);
     this.#listing = new Listing(quorum, this.#reads);
-    this.#exchange = new Exchange({ ...quorum, compareMs });
+    this.#exchange = new Exchange({ ...quorum, pace, compareMs });
     this.#sweep = new Sweep(quorum, this.#writes);
     const comeback = new Comeback({ env, ring, line, holdings, shares, replicator, actor, zone });
     this.#planner = new Planner({ env, ring, members, replicator, comeback, replaceMs });
@@ -147,6 +153,7 @@ export class Partitions implements Disposable {
   }
 
   write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
+    this.#pace.served();
     return this.#writes.write(target, edit, settings);
   }
 
@@ -198,6 +205,7 @@ export class Partitions implements Disposable {
   async handOver(): Promise<void> {
     const { clock } = this.#env;
     const startedAt = clock.monotonic();
+    this.#pace.hurry();
     const isPossible = (): boolean =>
       clock.monotonic() - startedAt < HAND_OVER_MS && this.#takers.length >= this.#takersNeeded;
     await this.#awaitNewcomers();
@@ -242,6 +250,7 @@ export class Partitions implements Disposable {
 
   /** Sees to it that the others have all that this process has, as far as that can be done within `timeoutMs`. */
   async flush(timeoutMs: number): Promise<void> {
+    this.#pace.hurry();
     await within(this.#env, timeoutMs, this.#exchange.flush());
   }
 

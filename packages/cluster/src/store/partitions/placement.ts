@@ -6,7 +6,7 @@
  * Only one owner changes at a time. Immutable; each change has the next epoch, and requests carry it: who knows a later one refuses, and says it.
  */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
-import { hashKey } from '@quorate/patterns/partitioning';
+import { hashKey, type PartitionEntry } from '@quorate/patterns/partitioning';
 
 export interface Owners {
   readonly owners: readonly string[];
@@ -24,7 +24,15 @@ export function keyOf({ replicas, partition }: Place): string {
   return `${replicas}/${partition}`;
 }
 
-export class Placement implements Owners {
+export function placeOf(key: string): Place {
+  const [replicas, partition] = key.split('/');
+  return { replicas: Number(replicas), partition: Number(partition) };
+}
+
+/** Before the name of who has made a placement that a core has committed. Greater than any name: it counts before one of the same epoch that was made without. */
+export const COMMITTED = '~';
+
+export class Placement implements Owners, PartitionEntry {
   readonly epoch: number;
   readonly by: string;
   readonly owners: readonly string[];
@@ -63,9 +71,12 @@ export class Placement implements Owners {
     return new Placement(epoch, by, { owners, next });
   }
 
-  isLaterThan(other: Placement | undefined): boolean {
-    if (other === undefined || this.epoch !== other.epoch) return this.epoch > (other?.epoch ?? -1);
-    return this.by > other.by;
+  get nodes(): readonly string[] {
+    return this.writers;
+  }
+
+  get isCommitted(): boolean {
+    return this.by.startsWith(COMMITTED);
   }
 
   /** Whether a write that those have is one that `copies` owners have. */

@@ -1,6 +1,7 @@
 /**
  * Decides who keeps which partitions. Of those who take part one does it, that of the least name, and only while it sees more than half of those who keep something: so the two sides
  * of a cut do not each make a plan of their own. Should two plan all the same, the later placement counts, and no data is lost: who has what is not its own gives it to the owners.
+ * Where there is a core, it lets only one of them have its way.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -132,17 +133,28 @@ export class Planner implements Disposable {
       .filter(({ name }) => !gone.has(name))
       .map(({ name, ...about }) => ({ id: name, ...about }));
     const asked = new Set([...this.#used, ...ring.replicas]);
-    const from = JSON.stringify([[...asked], members, [...gone], [...givenUp], [...present].sort(), ring.version]);
+    const from = JSON.stringify([
+      [...asked],
+      members,
+      [...gone],
+      [...givenUp],
+      [...present].sort(),
+      ring.version,
+      ring.hasCore,
+    ]);
     if (from === this.#planned) return;
     for (const replicas of asked) {
       const current = ring.all(replicas);
+      // What was decided before there was a core is committed as it is, unless it changes anyway.
+      if (ring.hasCore)
+        for (const [partition, placement] of current.entries())
+          if (placement?.isCommitted === false) ring.change({ replicas, partition }, placement);
       for (const [partition, to] of planStep({ replicas, members, gone, givenUp, present, current }))
         ring.change({ replicas, partition }, to);
     }
     // Who is gone counts among those who take part for as long as it may have something.
-    const needed = new Set([...asked].flatMap((replicas) => ring.all(replicas).flatMap((at) => at?.writers ?? [])));
-    for (const name of gone) if (givenUp.has(name) || !needed.has(name)) ring.leave(name);
-    this.#planned = from;
+    for (const name of gone) if (givenUp.has(name) || ring.heldBy(name).length === 0) ring.leave(name);
+    this.#planned = ring.isProposing ? '' : from;
   }
 
   #watch(present: ReadonlySet<string>): void {

@@ -1,13 +1,15 @@
 /** Who keeps what, as far as is known here: for people to look at. */
 import type { Records } from '../records.ts';
 import type { Holdings } from './holdings.ts';
-import { majority, type Owners, type Place } from './placement.ts';
+import { majority, type Owners, type Place, type Placement } from './placement.ts';
 import type { Keeper, Ring } from './ring.ts';
 
 /** Who keeps one partition. */
 export interface KeptPartition extends Place, Owners {
   /** Grows with each change. */
   readonly epoch: number;
+  /** A consistent core has agreed to it. */
+  readonly isCommitted: boolean;
 }
 
 /** What this process has of a partition: its own, or one that it holds for others until they have it. */
@@ -34,12 +36,17 @@ export class RingView {
 
   get partitions(): readonly KeptPartition[] {
     return this.#ring.replicas.flatMap((replicas) =>
-      this.#ring.all(replicas).flatMap((placement, partition) => {
-        if (placement === undefined) return [];
-        const { epoch, owners, next } = placement;
-        return [{ replicas, partition, epoch, owners, next }];
-      }),
+      this.#ring
+        .all(replicas)
+        .flatMap((placement, partition) =>
+          placement === undefined ? [] : [keptOf({ replicas, partition }, placement)],
+        ),
     );
+  }
+
+  /** Tells of each placement that this process goes by from now on. */
+  onChange(listener: (kept: KeptPartition) => void): void {
+    this.#ring.onChange((place) => listener(keptOf(place, this.#ring.at(place)!)));
   }
 
   /** All that this process has, by partition. */
@@ -55,4 +62,8 @@ export class RingView {
       isWhole: level >= place.replicas - majority(place.replicas) + 1,
     }));
   }
+}
+
+function keptOf({ replicas, partition }: Place, { epoch, owners, next, isCommitted }: Placement): KeptPartition {
+  return { replicas, partition, epoch, owners, next, isCommitted };
 }

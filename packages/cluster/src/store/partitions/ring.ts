@@ -1,16 +1,21 @@
 /**
  * Who keeps which partitions, as far as is known here. It is data of its own, which all processes have: each partition has an entry that anybody can replace by one of a later epoch.
+ * Where there is a consistent core, only by one that this has committed.
  */
+import type { Env } from '@quorate/env';
 import type { Json } from '@quorate/patterns/crdt';
+import { PartitionTable } from '@quorate/patterns/partitioning';
 import type { DataHost } from '../data-host.ts';
 import { KEEPERS, PLACEMENTS } from '../records.ts';
+import type { CoreLine } from './core-line.ts';
 import { Notes } from './notes.ts';
-import { keyOf, type Owners, type Place, Placement } from './placement.ts';
+import { COMMITTED, keyOf, type Owners, type Place, Placement, placeOf } from './placement.ts';
+import { Proposals } from './proposals.ts';
 
 /** For all time: a key never changes its partition. */
 export const PARTITIONS = 128;
 
-const NOTHING: readonly (Placement | undefined)[] = Array(PARTITIONS).fill(undefined);
+const NOTHING: PartitionTable<Placement> = PartitionTable.empty(PARTITIONS);
 
 /** Who takes part in keeping partitions. */
 export interface Keeper {
@@ -31,18 +36,33 @@ interface Stored extends Owners {
   readonly by: string;
 }
 
+export interface RingOptions {
+  readonly env: Pick<Env, 'tasks' | 'log'>;
+  readonly host: DataHost;
+  readonly self: string;
+  readonly core: CoreLine;
+}
+
 export class Ring {
   readonly #self: string;
   readonly #placements: Notes;
   readonly #keepers: Notes;
-  /** By how many copies, and partition. */
-  readonly #known: Map<number, (Placement | undefined)[]> = new Map();
+  readonly #core: CoreLine;
+  readonly #proposals: Proposals;
+  /** By how many copies. */
+  readonly #tables: Map<number, PartitionTable<Placement>> = new Map();
   readonly #listeners: Set<(place: Place) => void> = new Set();
-  /** Grows with each change of a placement. */
-  version = 0;
+  #hasCommitted = false;
 
-  constructor(host: DataHost, self: string) {
+  constructor({ env, host, self, core }: RingOptions) {
     this.#self = self;
+    this.#core = core;
+    this.#proposals = new Proposals({
+      env,
+      core,
+      known: (place) => this.at(place),
+      committed: (place, placement) => this.#publish(place, placement),
+    });
     this.#placements = new Notes(host, PLACEMENTS);
     this.#keepers = new Notes(host, KEEPERS);
     this.#placements.onChange((key) => this.#read(key));
@@ -50,38 +70,58 @@ export class Ring {
   }
 
   at({ replicas, partition }: Place): Placement | undefined {
-    return this.#known.get(replicas)?.[partition];
+    return this.#tables.get(replicas)?.entries[partition];
   }
 
   /** By partition; undefined where nobody keeps it yet. */
   all(replicas: number): readonly (Placement | undefined)[] {
-    return this.#known.get(replicas) ?? NOTHING;
+    return (this.#tables.get(replicas) ?? NOTHING).entries;
+  }
+
+  /** What that one keeps, or is to keep. */
+  heldBy(name: string): Place[] {
+    return [...this.#tables].flatMap(([replicas, table]) =>
+      table.heldBy(name).map((partition) => ({ replicas, partition })),
+    );
   }
 
   /** For how many copies there are partitions. */
   get replicas(): number[] {
-    return [...this.#known.keys()];
+    return [...this.#tables.keys()];
+  }
+
+  /** Grows with each change of a placement. */
+  get version(): number {
+    return [...this.#tables.values()].reduce((sum, { epoch }) => sum + epoch, 0);
+  }
+
+  /** Changes go through a core. For good, once one has: who cannot reach it must not take that for leave to decide alone. */
+  get hasCore(): boolean {
+    return this.#hasCommitted || this.#core.isKnown;
+  }
+
+  /** Changes that were asked for here are on their way to the core. */
+  get isProposing(): boolean {
+    return this.#proposals.isBusy;
   }
 
   /** Keeps the later one, and returns it. */
   adopt(place: Place, placement: Placement): Placement {
-    const { replicas, partition } = place;
     const known = this.at(place);
-    if (!placement.isLaterThan(known)) return known!;
-    const all = this.#known.get(replicas) ?? [...NOTHING];
-    this.#known.set(replicas, all);
-    all[partition] = placement;
-    this.version += 1;
+    const before = this.#tables.get(place.replicas) ?? NOTHING;
+    const table = before.adopt(place.partition, placement);
+    if (table === before) return known!;
+    this.#tables.set(place.replicas, table);
+    this.#hasCommitted ||= placement.isCommitted;
     for (const listener of [...this.#listeners]) listener(place);
     return placement;
   }
 
-  /** Tells all that it is so from now on. */
+  /** Tells all that it is so from now on. With a core that is later, and not at all when it is away or somebody else was first: look again. */
   change(place: Place, owners: Owners): void {
-    const placement = new Placement((this.at(place)?.epoch ?? 0) + 1, this.#self, owners);
-    this.adopt(place, placement);
-    const stored: Stored = { epoch: placement.epoch, by: placement.by, owners: owners.owners, next: owners.next };
-    this.#placements.set(keyOf(place), stored as unknown as Json);
+    const epoch = (this.at(place)?.epoch ?? 0) + 1;
+    if (this.hasCore) this.#proposals.add(place, new Placement(epoch, COMMITTED + this.#self, owners));
+    else this.#publish(place, new Placement(epoch, this.#self, owners));
   }
 
   onChange(listener: (place: Place) => void): void {
@@ -108,15 +148,17 @@ export class Ring {
     this.#keepers.remove(name);
   }
 
+  #publish(place: Place, placement: Placement): void {
+    if (this.adopt(place, placement) !== placement) return;
+    const { epoch, by, owners, next } = placement;
+    const stored: Stored = { epoch, by, owners, next };
+    this.#placements.set(keyOf(place), stored as unknown as Json);
+  }
+
   #read(key: string): void {
     for (const value of this.#placements.all(key)) {
       const { epoch, by, owners, next } = value as unknown as Stored;
       this.adopt(placeOf(key), new Placement(epoch, by, { owners, next }));
     }
   }
-}
-
-function placeOf(key: string): Place {
-  const [replicas, partition] = key.split('/');
-  return { replicas: Number(replicas), partition: Number(partition) };
 }

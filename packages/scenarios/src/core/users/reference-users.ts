@@ -33,6 +33,7 @@ const ROOT = 'root';
 const OF_MEMBERS: readonly Command['kind'][] = [
   'lease-epoch',
   'common-version',
+  'advance',
   'member-put',
   'member-remove',
   'session-open',

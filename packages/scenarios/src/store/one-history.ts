@@ -1,0 +1,27 @@
+/** With a core there is one history of owners: no two processes ever go by different placements of one partition and epoch, and none by one that was not committed. */
+import type { DataNode, KeptPartition } from '@quorate/cluster/store';
+import type { Violations } from '../core/violations.ts';
+
+export class OneHistory {
+  readonly #violations: Violations;
+  /** By partition and epoch. */
+  readonly #first: Map<string, { readonly who: string; readonly said: string }> = new Map();
+
+  constructor(violations: Violations) {
+    this.#violations = violations;
+  }
+
+  watch(who: string, { ring }: DataNode): void {
+    for (const kept of ring.partitions) this.#saw(who, kept);
+    ring.onChange((kept) => this.#saw(who, kept));
+  }
+
+  #saw(who: string, { partition, epoch, owners, next, isCommitted }: KeptPartition): void {
+    const [which, said] = [`partition ${partition} in epoch ${epoch}`, `${owners} → ${next}`];
+    const first = this.#first.get(which) ?? { who, said };
+    this.#first.set(which, first);
+    if (first.said !== said)
+      this.#violations.report('placement', `${which} is ${said} for ${who}, and ${first.said} for ${first.who}`);
+    if (!isCommitted) this.#violations.report('commitment', `${who} goes by ${which}, which no core has committed`);
+  }
+}
