@@ -5,6 +5,20 @@ import { Store } from './store.ts';
 import type { StoreHost } from './store-host.ts';
 import type { StoreOptions, WriteOptions } from './store-options.ts';
 
+/** What one writer keeps under a name with `setOwn`. */
+export interface CellShare {
+  readonly actor: string;
+  /** The same until it is removed, and then never again. */
+  readonly since: number;
+  /** Grows each time that it is written. */
+  readonly count: number;
+  readonly bytes: Uint8Array;
+}
+
+/** A share needs no time, and has the counter of its first write in its place. One from an earlier build has a time there, and begins anew with each write. */
+const sinceOf = ({ counter, value }: { readonly counter: number; readonly value: { readonly atMs: number } }): number =>
+  Math.min(value.atMs, counter);
+
 /** What a key holds at one instant. */
 export class Cells {
   static readonly none: Cells = new Cells(cellsType.empty);
@@ -46,6 +60,13 @@ export class Cells {
 
   get(name: string): Uint8Array | undefined {
     return this.all(name)[0];
+  }
+
+  shares(name: string): CellShare[] {
+    const found = cellsType.get(this.#state, name);
+    return (found === undefined ? [] : listOf(found.store)).map((dot) => {
+      return { actor: dot.actor, since: sinceOf(dot), count: dot.counter, bytes: dot.value.value };
+    });
   }
 
   /** What they would be after a change that no store hears of. */
@@ -94,7 +115,8 @@ export class CellEdit {
     this.#add(
       cellsType.update(this.#state, name, ({ store, context }) => {
         const own = listOf(store).filter(({ actor }) => actor === this.actor);
-        const cell = { atMs: this.#atMs, value: make(own[0]?.value.value) };
+        const since = own[0] === undefined ? context.last(this.actor) + 1 : sinceOf(own[0]);
+        const cell = { atMs: since, value: make(own[0]?.value.value) };
         return cellType.set({ store: dotsOf(own), context }, cell, this.actor);
       }),
     );

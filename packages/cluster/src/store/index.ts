@@ -1,5 +1,5 @@
 export type { PresenceChange, Present } from './attendance.ts';
-export { type CellChange, type CellEdit, type CellStore, Cells } from './cell-store.ts';
+export { type CellChange, type CellEdit, type CellShare, type CellStore, Cells } from './cell-store.ts';
 export { DataNode, type DataNodeConfig, type StoreTypes } from './data-node.ts';
 export { StoreDisk, type StoreDiskOptions } from './disk/store-disk.ts';
 export type { ExpiringOptions, ExpiringStore } from './expiring-store.ts';

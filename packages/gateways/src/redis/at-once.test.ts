@@ -64,3 +64,56 @@ test('infinities of both signs leave a sorted set that can be read', async () =>
   );
   for (const each of keyspaces) expect(each.read('scores').order('zset').items).toEqual([['a', 0]]);
 });
+
+const textsOf = (key: string): string[] => keyspaces.map((each) => String.fromCharCode(...(each.read(key).text ?? [])));
+const PATIENTLY = { timeout: 10_000, interval: 5 };
+
+test.each<[string, Change]>([
+  ['a text', (edit) => edit.setText(BYTES, false)],
+  ['a hash', (edit) => edit.setField('a', BYTES)],
+])(
+  '%s that is new after a deletion does not get the expiry that the old value is given elsewhere',
+  async (key, make) => {
+    const [a, b] = keyspaces as [Keyspace, Keyspace];
+    await atOnce(key, make);
+    await Promise.all([
+      a.edit(key, (edit) => edit.expireAt(1000)),
+      b.edit(key, (edit) => edit.clear()),
+      b.edit(key, make),
+    ]);
+    expect(keyspaces.map((each) => each.read(key).expiresAt)).toEqual([undefined, undefined]);
+    await atOnce(key, (edit) => edit.expireAt(2000));
+    expect(keyspaces.map((each) => each.read(key).expiresAt)).toEqual([2000, 2000]);
+  },
+);
+
+test.each<[string, Change, string]>([
+  ['deleted', (edit) => edit.clear(), '1'],
+  ['set', (edit) => edit.setText(new Uint8Array([55]), false), '8'],
+])(
+  'of a count that is %s while another node adds to it, only what was added meanwhile stays',
+  async (key, reset, left) => {
+    await atOnce(key, (edit) => edit.add(5));
+    for (let round = 0; round < 2; round++) {
+      await atOnce(key, (edit) => edit.add(1), reset);
+      await expect.poll(() => textsOf(key), PATIENTLY).toEqual([left, left]);
+    }
+    await atOnce(key, (edit) => edit.clear());
+    await atOnce(key, (edit) => edit.add(2));
+    await atOnce(key, (edit) => edit.add(2));
+    expect(textsOf(key)).toEqual(['4', '4']);
+  },
+);
+
+test('so it is with a score, and the key goes with its last member', async () => {
+  await atOnce('ranks', (edit) => [edit.addToScore('a', 4.25), edit.setScore('b', 3)]);
+  await atOnce(
+    'ranks',
+    (edit) => edit.addToScore('a', 2),
+    (edit) => edit.removeScore('a'),
+  );
+  const scores = () => keyspaces.map((each) => each.read('ranks').order('zset').items.join(' '));
+  await expect.poll(scores, PATIENTLY).toEqual(['a,2 b,3', 'a,2 b,3']);
+  await atOnce('ranks', (edit) => [edit.removeScore('a'), edit.removeScore('b')]);
+  expect(keyspaces.map((each) => each.read('ranks').type)).toEqual(['none', 'none']);
+});

@@ -1,7 +1,9 @@
-import type { CellStore } from '@quorate/cluster/store';
+import type { CellChange, CellStore, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { Orders } from './orders.ts';
+import { Removals } from './removals.ts';
+import { TAKEN, takenText } from './taken.ts';
 import { ValueEdit } from './value-edit.ts';
 import { Value } from './values.ts';
 
@@ -17,6 +19,9 @@ export class Keyspace implements Disposable {
   /** Nobody else changes a key meanwhile: it is known who comes first. */
   readonly decides: boolean;
   readonly #orders: Orders = new Orders();
+  readonly #removals: Removals = new Removals();
+  /** Keys whose cell `TAKEN` is about to be put right. */
+  readonly #mending: Set<string> = new Set();
   readonly #listeners: Set<KeyListener> = new Set();
   readonly #listening: Disposable;
   /** Keys of the store that were nothing when they last changed: all that is left is an expiry, or it was over. */
@@ -32,6 +37,7 @@ export class Keyspace implements Disposable {
       const value = this.#valueOf(key, cells);
       if (value.type === 'none' && cells.size > 0) this.#void.add(key);
       else this.#void.delete(key);
+      this.#follow(key, change, cells, value);
       for (const listener of this.#listeners) listener(key, value);
     });
   }
@@ -52,7 +58,10 @@ export class Keyspace implements Disposable {
   async edit<T>(key: string, change: (edit: ValueEdit) => T): Promise<T> {
     let result: T | undefined;
     await this.#store.edit(key, (edit) => {
-      result = change(new ValueEdit(key, edit, this.#orders, this.nowMs));
+      const valueEdit = new ValueEdit(key, edit, this.#orders, this.nowMs);
+      const wasDeleted = edit.cells.size === 0 && this.#removals.wasDeleted(key);
+      result = change(valueEdit);
+      if (wasDeleted || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
     });
     return result as T;
   }
@@ -92,7 +101,29 @@ export class Keyspace implements Disposable {
     return this.#valueOf(key, this.#store.read(key)).type !== 'none';
   }
 
-  #valueOf(key: string, cells: ReturnType<CellStore['read']>): Value {
+  #follow(key: string, change: CellChange, cells: Cells, { type }: Value): void {
+    const { before } = change;
+    if (type === 'none' && this.#valueOf(key, before).type !== 'none') this.#removals.noteDeleted(key);
+    const isUnsaid = this.#removals.follow(key, change, cells);
+    const isLeftOver = type === 'none' && cells.has(TAKEN) && this.#removals.hasShares(key);
+    if (!(isUnsaid || isLeftOver) || this.#mending.has(key)) return;
+    this.#mending.add(key);
+    // Not within the change, but before the next command. Whoever cannot be reached hears of it later.
+    Promise.resolve()
+      .then(() => this.#mend(key))
+      .catch(() => {});
+  }
+
+  async #mend(key: string): Promise<void> {
+    this.#mending.delete(key);
+    const cells = this.#store.read(key);
+    // An edit begins by taking away what is nothing.
+    if (!this.has(key)) return cells.size === 0 ? undefined : this.edit(key, () => {});
+    const taken = this.#removals.takenOf(key, cells);
+    if (taken !== undefined) await this.#store.edit(key, (edit) => edit.set(TAKEN, takenText(taken)));
+  }
+
+  #valueOf(key: string, cells: Cells): Value {
     return new Value(key, cells, this.#orders, this.nowMs);
   }
 }

@@ -1,7 +1,8 @@
 /** What the names of cells begin with, and what cells say. See `values.ts`. */
-import type { Cells } from '@quorate/cluster/store';
+import type { CellShare, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { isNumber, numberOf, numberText } from './numbers.ts';
+import { TAKEN, takenOf } from './taken.ts';
 
 /** Where writes that were made at once left several, the first one counts. */
 export const TYPES = { s: 'string', h: 'hash', e: 'set', z: 'zset', l: 'list' } as const;
@@ -19,7 +20,8 @@ const DIGITS = 15;
 /** Undefined: nothing is there. A text says by itself what it is, so that most keys have a single cell. */
 export function letterOf(cells: Cells): Letter | undefined {
   if (cells.has('s')) return 's';
-  if (cells.size <= (cells.has(TYPE) ? 1 : 0) + (cells.has(EXPIRY) ? 1 : 0)) return undefined;
+  if (cells.size <= (cells.has(TYPE) ? 1 : 0) + (cells.has(EXPIRY) ? 1 : 0) + (cells.has(TAKEN) ? 1 : 0))
+    return undefined;
   const said = saidOf(cells);
   const found = said === undefined ? cells.names.map((name) => name[0]!) : [said];
   return LETTERS.find((letter) => found.includes(letter) || found.includes(ADDED[letter] ?? letter));
@@ -29,7 +31,7 @@ export function letterOf(cells: Cells): Letter | undefined {
 export function losersOf(cells: Cells): string[] {
   if (cells.has('s') || saidOf(cells) !== undefined) return [];
   const letter = letterOf(cells);
-  const kept = [TYPE, EXPIRY, letter, letter && ADDED[letter]];
+  const kept = [TYPE, EXPIRY, TAKEN, letter, letter && ADDED[letter]];
   return cells.names.filter((name) => !kept.includes(name[0]));
 }
 
@@ -42,13 +44,21 @@ function saidOf(cells: Cells): string | undefined {
 /** A text, and what was added to the number that it is: nothing, when somebody has written at the same time what is none. */
 export function countedOf(cells: Cells, letter: Letter, name: string): Uint8Array | undefined {
   const text = cells.get(letter + name);
-  const added = cells.all(ADDED[letter] + name);
+  const added = cells.shares(ADDED[letter] + name);
   if (added.length === 0 || (text !== undefined && !isNumber(text))) return text;
   const sum = added.reduce(
-    (sum, bytes) => sumOf(letter, sum, numberOf(bytes)),
+    (sum, share) => sumOf(letter, sum, restOf(cells, letter, name, share)),
     text === undefined ? 0 : numberOf(text),
   );
   return letter === 'z' ? numberText(sum) : bytesFromBinary(plain(sum));
+}
+
+/** What no removal has seen of it. */
+function restOf(cells: Cells, letter: Letter, name: string, share: CellShare): number {
+  const taken = takenOf(cells, ADDED[letter] + name, share);
+  if (taken === undefined) return numberOf(share.bytes);
+  if (taken.count >= share.count) return 0;
+  return sumOf(letter, numberOf(share.bytes), -numberOf(bytesFromBinary(taken.total)));
 }
 
 /** As Redis, which adds with more digits than it shows, but not to scores: 0.1 and 0.2 are 0.3, and 100.1 less 100 is 0.1. */

@@ -6,6 +6,7 @@ import type { CellChange, Cells } from '@quorate/cluster/store';
 import { ADDED, countedOf, type Letter, letterOf } from './letters.ts';
 import { numberOf } from './numbers.ts';
 import { SortedList } from './sorted-list.ts';
+import { TAKEN } from './taken.ts';
 
 /** The score is 0 but in a sorted set. */
 export type Scored = readonly [name: string, score: number];
@@ -40,7 +41,7 @@ export class Orders {
     const kept = this.#kept.get(key);
     if (kept === undefined) return;
     const { letter, list } = kept;
-    const isKnown = kept.cells.is(before) && names !== undefined && names.length < list.size;
+    const isKnown = kept.cells.is(before) && names !== undefined && names.length < list.size && !names.includes(TAKEN);
     if (!isKnown || letterOf(after) !== letter) return void this.#kept.delete(key);
     kept.cells = after;
     for (const name of namesOf(names, letter)) {

@@ -130,14 +130,22 @@ test('a client that waits for an item gets it when another pushes it, in the ord
   await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:1');
   heard.push(waiting[1].says('BLMOVE jobs done LEFT RIGHT 0'));
   await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:2');
-  expect(await client.says('RPUSH jobs a b c', 'LLEN jobs')).toBe(':3\r\n:3\r\n');
+  expect(await client.says('RPUSH jobs a b c', 'LLEN jobs')).toBe(':3\r\n:1\r\n');
   expect(await heard[0]).toBe('*2\r\n$4\r\njobs\r\n$1\r\na\r\n');
   expect(await heard[1]).toBe('$1\r\nb\r\n');
   expect(await client.says('LRANGE done 0 -1', 'LRANGE jobs 0 -1')).toBe('*1\r\n$1\r\nb\r\n*1\r\n$1\r\nc\r\n');
   expect(await client.says('BLPOP none 0.01', 'MULTI', 'BLPOP none 0', 'EXEC')).toBe(
     '*-1\r\n+OK\r\n+QUEUED\r\n*1\r\n*-1\r\n',
   );
+  expect(await client.says('BLMOVE none done LEFT LEFT 0.01')).toBe('*-1\r\n');
   for (const each of waiting) await each.close();
+});
+
+test('QUIT is answered before the connection ends, and what follows it is not done', async () => {
+  await connected();
+  const socket = connect(port, '127.0.0.1').setEncoding('latin1');
+  socket.write('QUIT\r\nPING\r\n');
+  expect((await socket.toArray()).join('')).toBe('+OK\r\n');
 });
 
 test('messages are heard by name and by pattern', async () => {

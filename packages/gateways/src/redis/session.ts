@@ -178,7 +178,8 @@ export class Session implements ConnectionHandler, Caller, Client {
   leave(): void {
     this.#isLeaving = true;
     this.#endWait();
-    this.#flush();
+    // The command that says so, `QUIT` or `CLIENT KILL`, is answered first.
+    if (!this.#isWorking) this.#flush();
   }
 
   /** Tells what nobody has asked for: messages, and what others do. No more once he may not hear it, or does not take it. */
@@ -228,8 +229,10 @@ export class Session implements ConnectionHandler, Caller, Client {
     while (this.#next < this.#commands.length && this.#isFree) {
       const [name, ...args] = this.#commands[this.#next++]!;
       this.#run(nameOf(name!), args);
+      this.port.waiters.serve();
     }
     this.#isWorking = false;
+    if (this.#isLeaving && this.#places.length === 0) this.#connection.close();
     this.#args = [];
     if (this.#next === this.#commands.length) {
       this.#commands = [];

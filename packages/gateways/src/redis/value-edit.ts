@@ -15,6 +15,8 @@ export class ValueEdit {
   readonly #edit: CellEdit;
   readonly #orders: Orders;
   readonly #nowMs: number;
+  /** What the key was has been cleared, and had not expired. */
+  hasCleared = false;
 
   constructor(key: string, edit: CellEdit, orders: Orders, nowMs: number) {
     this.#key = key;
@@ -22,7 +24,7 @@ export class ValueEdit {
     this.#orders = orders;
     this.#nowMs = nowMs;
     if (edit.cells.size === 0) return;
-    if (this.value.type === 'none') this.clear();
+    if (this.value.type === 'none') this.#empty();
     // They would keep the key there when the last of what it is has gone.
     else for (const name of losersOf(edit.cells)) edit.remove(name);
   }
@@ -33,6 +35,11 @@ export class ValueEdit {
   }
 
   clear(): void {
+    this.hasCleared ||= this.#edit.cells.size > 0;
+    this.#empty();
+  }
+
+  #empty(): void {
     for (const name of this.#edit.cells.names) this.#edit.remove(name);
   }
 
@@ -118,6 +125,13 @@ export class ValueEdit {
   /** Undefined: never. */
   expireAt(atMs: number | undefined): void {
     this.#edit.set(EXPIRY, atMs === undefined ? NOTHING : numberText(atMs));
+  }
+
+  /** For a value that is new where another was deleted: an expiry that somebody gives the old one at the same time must not end it. A bare count had better end than stay for ever. */
+  outliveOldExpiry(): void {
+    const { cells } = this.#edit;
+    if (cells.size === 0 || cells.has(EXPIRY) || cells.has(ADDED.s!)) return;
+    this.expireAt(undefined);
   }
 
   /** What another key is, with its expiry, in place of all that was here. */

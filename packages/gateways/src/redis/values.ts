@@ -9,6 +9,7 @@
  *   zMEMBER    the score of a member           yMEMBER    what was added to it
  *   lPLACE     an item of a list
  *   x          when it expires; empty: never
+ *   -          how much of what was added has been removed: see `taken.ts`
  */
 import type { Cells } from '@quorate/cluster/store';
 import type { Page } from '@quorate/patterns/crdt';

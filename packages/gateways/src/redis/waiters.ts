@@ -24,7 +24,7 @@ export class Waiters implements Disposable {
     this.#listening = keyspace.onChange((key) => {
       if (!this.#byKey.has(key)) return;
       // Not within the change.
-      if (this.#changed.size === 0) env.tasks.defer(() => this.#serve());
+      if (this.#changed.size === 0) env.tasks.defer(() => this.serve());
       this.#changed.add(key);
     });
   }
@@ -65,7 +65,9 @@ export class Waiters implements Disposable {
     return { reply: promise, end: (reply = otherwise) => waiter.end(reply) };
   }
 
-  #serve(): void {
+  /** After each command: else the next one of a pipeline would take what somebody waits for. */
+  serve(): void {
+    if (this.#changed.size === 0) return;
     const keys = this.#changed;
     this.#changed = new Set();
     for (const key of keys)

@@ -104,7 +104,7 @@ function firstOf<T extends keyof Ends>(
   };
 }
 
-/** In a transaction nobody can wait. */
+/** In a transaction nobody can wait: there the answer is `none`. */
 function orLater(
   caller: Caller,
   keys: readonly string[],
@@ -114,7 +114,7 @@ function orLater(
 ): Reply | Promise<Reply> {
   const taken = attempt();
   if (taken !== undefined || caller.transaction.isRunning) return taken ?? none;
-  return caller.waitFor(keys, attempt, seconds * 1000, none);
+  return caller.waitFor(keys, attempt, seconds * 1000, NO_LIST);
 }
 
 function moveLater(

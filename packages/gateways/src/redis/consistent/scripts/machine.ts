@@ -1,4 +1,5 @@
 /** Runs a script, with an end to what it may take. */
+import { formatNumber } from '../../format-number.ts';
 import { Refusal } from '../../reply.ts';
 import { library, tableIn } from './library.ts';
 import { binary, unary } from './operators.ts';
@@ -214,7 +215,7 @@ export class Machine {
   async #call({ name, args, line }: Call, scope: Scope): Promise<ScriptValue> {
     const given = await this.#all(args, scope);
     if (name === 'redis.call' || name === 'redis.pcall') {
-      const asked = this.#ask(given.map((arg) => textIn(arg, line)));
+      const asked = this.#ask(given.map((arg) => (typeof arg === 'number' ? formatNumber(arg) : textIn(arg, line))));
       if (name === 'redis.call') return asked;
       return asked.catch((error: unknown) => {
         if (!(error instanceof Refusal)) throw error;

@@ -24,6 +24,7 @@ test.each([
   ['return redis.call("del", unpack(KEYS)) -- both', ['del', 'a', 'b']],
   ['if tonumber("x") then return 1 end --[[ a\ncomment ]] return math.floor(tonumber(" 2.7 "))', 2],
   ['local a, b = 1 return b == nil and type(a)', 'number'],
+  ['return redis.call("set", KEYS[1], 1766700000.123456)', ['set', 'a', '1766700000.123456']],
   ['return', null],
 ])('%s', async (source, expected) => {
   expect(await run(source)).toEqual(expected);
