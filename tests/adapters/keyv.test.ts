@@ -36,6 +36,16 @@ test('namespaces stay apart also when Keyv leaves that to its store', async () =
   expect([await users.get('1'), await posts.get('1')]).toEqual([undefined, 'a post']);
 });
 
+test('a time that is over, or never is, does not leave the old value', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const keyv = new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) });
+  await keyv.set('tea', 'old');
+  await keyv.set('tea', 'new', Number.POSITIVE_INFINITY);
+  expect(await keyv.get('tea')).toBe('new');
+  await keyv.set('tea', 'late', -5);
+  expect(await keyv.get('tea')).toBeUndefined();
+});
+
 test('what one process puts into Keyv is there in all others, for its time, also once that process has died', async () => {
   await using processes = await AppProcesses.start('keyv.mjs');
   const [first, second, third] = processes.all;

@@ -22,5 +22,19 @@ serve({
   ask: async (room) => (await io.to(room).timeout(20_000).emitWithAck('question')).sort(),
   move: (from, to) => io.in(from).socketsJoin(to),
   others: async () => (await io.serverSideEmitWithAck('who')).sort(),
+  inOrder: () => {
+    for (const socket of io.sockets.sockets.values()) {
+      io.in(socket.id).socketsJoin('briefly');
+      io.to('briefly').emit('step', 1);
+      socket.leave('briefly');
+      socket.emit('step', 2);
+    }
+  },
+  countAsNewServer: async () => {
+    const fresh = new Server(createServer(), { adapter: socketIoAdapter(node) });
+    const { length } = await fresh.fetchSockets();
+    await fresh.close();
+    return length;
+  },
   drop: (room) => io.in(room).disconnectSockets(),
 });

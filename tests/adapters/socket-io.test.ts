@@ -30,6 +30,12 @@ test('servers of Socket.IO act as one, also once one of them has died', async ()
   const pids = await Promise.all([a, c].map((each) => each.call<number>('pid')));
   expect(await b.call('others')).toEqual(pids.sort());
 
+  const steps: number[] = [];
+  sockets[0]!.on('step', (step: number) => steps.push(step));
+  await a.call('inOrder');
+  await expect.poll(() => steps, PATIENTLY).toEqual([1, 2]);
+  expect(await a.call('countAsNewServer')).toBe(3);
+
   await a.kill();
   // Until it is missed, whoever asks waits for its answer, and is told that it did not come.
   await expect.poll(() => b.call('names', 'all').catch(String), PATIENTLY).toEqual(['ben', 'cleo']);

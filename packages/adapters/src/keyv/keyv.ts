@@ -4,6 +4,8 @@ import type { ExpiringValues } from '../expiring-values.ts';
 
 /** Before a key that came without its namespace. */
 const BARE = '\0';
+/** A thousand years. */
+const FOR_EVER_MS = 1000 * 365 * 86_400_000;
 
 /** Where Keyv keeps its values: `new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) })`. */
 export class KeyvStore extends EventEmitter {
@@ -24,7 +26,10 @@ export class KeyvStore extends EventEmitter {
 
   /** `value`: what Keyv has made of one, which is text unless it was told otherwise. */
   async set(key: string, value: unknown, ttlMs?: number): Promise<void> {
-    await this.#values.set(this.#stored(key), value as Json, { ttlMs });
+    // As in Keyv's own store. A refusal would leave the old value, and Keyv does not reject.
+    if (ttlMs !== undefined && ttlMs < 0) return void (await this.delete(key));
+    const ends = ttlMs !== undefined && ttlMs > 0 && ttlMs < FOR_EVER_MS;
+    await this.#values.set(this.#stored(key), value as Json, { ttlMs: ends ? ttlMs : undefined });
   }
 
   async has(key: string): Promise<boolean> {

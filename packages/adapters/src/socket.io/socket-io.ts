@@ -1,5 +1,5 @@
 /** What servers of Socket.IO tell each other, over the channels that processes share. */
-import { type Adapter, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
+import { type Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
 import { fromText, toText } from './messages.ts';
 
 /** A channel, as far as it is needed here. */
@@ -29,6 +29,23 @@ interface Namespace {
   readonly name: string;
 }
 
+/** So long a new server waits to hear which others there are. */
+const MEETING_MS = 2000;
+
+const onlyHere = (options: BroadcastOptions): BroadcastOptions => ({
+  ...options,
+  flags: { ...options.flags, local: true },
+});
+const asSent = ({ rooms, except = new Set(), flags = {} }: BroadcastOptions) => ({
+  rooms: [...rooms],
+  except: [...except],
+  flags,
+});
+
+/**
+ * What concerns sockets is done here at once, and told to the others besides. The base class does it when it has been published: after whatever the application does next, and
+ * not at all while a Redis is away.
+ */
 class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #shared: SharedChannels;
   readonly #name: string;
@@ -36,6 +53,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #present: Rooms;
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
   #isClosed = false;
+  /** Until it is known which others there are: a question to all would get the answer of this server alone. */
+  #meeting: Promise<void> | undefined;
+  #met: () => void = () => {};
 
   constructor(namespace: Namespace, shared: SharedChannels, options: ClusterAdapterOptions) {
     super(namespace, options);
@@ -43,12 +63,21 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.#name = `socket.io${namespace.name}`;
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
+    this.#meeting = new Promise((resolve) => {
+      const timer = setTimeout(() => this.#met(), MEETING_MS);
+      this.#met = () => {
+        clearTimeout(timer);
+        this.#meeting = undefined;
+        resolve();
+      };
+    });
     void this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage));
     void this.#follow(this.#answersTo(this.uid), (text) => this.onResponse(fromText(text) as ClusterResponse));
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
     void this.#follow(this.#present, ({ joined, left }) => {
       for (const { id } of joined) this.#heard(id, MessageType.HEARTBEAT);
       for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
+      this.#met();
     });
     this.#present.join(this.uid).catch(unlessItEnds);
   }
@@ -63,11 +92,46 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     await this.#answersTo(to).publish(toText(response));
   }
 
+  override broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
+    this.#tell(options, { type: MessageType.BROADCAST, data: { packet, opts: asSent(options) } });
+    return super.broadcast(packet, onlyHere(options));
+  }
+
+  override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
+    this.#tell(options, { type: MessageType.SOCKETS_JOIN, data: { opts: asSent(options), rooms } });
+    return super.addSockets(onlyHere(options), rooms);
+  }
+
+  override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
+    this.#tell(options, { type: MessageType.SOCKETS_LEAVE, data: { opts: asSent(options), rooms } });
+    return super.delSockets(onlyHere(options), rooms);
+  }
+
+  override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
+    this.#tell(options, { type: MessageType.DISCONNECT_SOCKETS, data: { opts: asSent(options), close } });
+    return super.disconnectSockets(onlyHere(options), close);
+  }
+
+  override async serverCount(): Promise<number> {
+    await this.#meeting;
+    return super.serverCount();
+  }
+
+  override async serverSideEmit(packet: unknown[]): Promise<unknown> {
+    if (this.#meeting !== undefined && typeof packet.at(-1) === 'function') await this.#meeting;
+    return super.serverSideEmit(packet);
+  }
+
   override close(): void {
     super.close();
+    this.#met();
     this.#isClosed = true;
     this.#present.leave(this.uid).catch(unlessItEnds);
     for (const each of this.#listening) void each.return?.();
+  }
+
+  #tell({ flags }: BroadcastOptions, message: Parameters<SharedAdapter['publish']>[0]): void {
+    if (flags?.local !== true) this.publish(message);
   }
 
   #answersTo(uid: string): Heard {
