@@ -139,6 +139,12 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await shared.close();
   });
 
+  test('a loop that begins after close is refused, instead of waiting for ever', async () => {
+    const shared = redis(opened.client, { subscriber: opened.subscriber, prefix: `case ${++count}` });
+    await shared.close();
+    expect(() => shared.channel('news')[Symbol.asyncIterator]()).toThrow('closed');
+  });
+
   test('close keeps its time when the server does not answer', async () => {
     let isSilent = false;
     const client = sendingBy((...command) => (isSilent ? new Promise(() => {}) : own.call(...command)));

@@ -59,6 +59,7 @@ export class Publications implements Disposable {
   }
 
   feed<T>(what: string, ended: () => void): Feed<T> {
+    this.#host.expectOpen();
     return this.#host.feed(what, ended);
   }
 

@@ -285,15 +285,18 @@ export const sharingConformance: readonly SharingCase[] = [
     run: between(async (_env, here) => {
       const [names, tickets] = [here.store('names'), here.store('tickets', { type: 'expiring' })];
       const cart = here.store('carts', { type: 'set' });
+      const notes = () => here.store('notes', { type: 'text' });
       const value = { count: 3 };
       const calls = [
+        ...[notes().set('a', 'old'), notes().delete('a'), notes().insert('a', 0, 'te'), notes().insert('a', 2, 'a')],
         ...[names.set('ann', 1), names.delete('ann'), names.set('ann', 2), names.set('ann', value)],
         ...[tickets.set('a', 1), tickets.delete('a'), tickets.delete('b'), tickets.set('b', 2)],
         ...[cart.add('ann', 'tea'), cart.delete('ann'), cart.add('ann', 'milk'), cart.add('ann', 'jam')],
         cart.remove('ann', 'milk'),
       ];
       value.count = 4;
-      await Promise.all(calls);
+      const [note] = await Promise.all([notes().get('a'), ...calls]);
+      expectEqual(note, 'tea', 'the text');
       const found = [await names.getAll('ann'), await tickets.keys(), await cart.get('ann')];
       expectEqual(found, [[{ count: 3 }], ['b'], ['jam']], 'what is there');
     }),

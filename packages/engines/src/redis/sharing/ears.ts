@@ -7,6 +7,7 @@ import { type Hear, Subscriptions } from './subscriptions.ts';
 export class Ears {
   readonly #subscriber: RedisSubscriber | undefined;
   readonly #feeds: Set<{ end(): void }> = new Set();
+  #isClosed = false;
 
   constructor(subscriber: RedisSubscriber | undefined) {
     this.#subscriber = subscriber;
@@ -27,6 +28,7 @@ export class Ears {
 
   /** `begin` says how it hears of items, and what ends that. */
   feed<T>(what: string, begin: (feed: Feed<T>) => Disposable): Feed<T> {
+    if (this.#isClosed) throw new EngineError('closed', `${what}: this was closed`);
     const feed: Feed<T> = new Feed<T>({
       ended: () => {
         this.#feeds.delete(feed);
@@ -42,6 +44,7 @@ export class Ears {
 
   /** Ends all feeds. */
   close(): void {
+    this.#isClosed = true;
     for (const feed of [...this.#feeds]) feed.end();
   }
 }

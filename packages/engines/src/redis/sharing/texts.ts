@@ -1,5 +1,6 @@
 /** Texts that many edit at once. The server cannot merge them: an edit is worked out here, and stored if nobody else was faster. */
 import { createHash } from 'node:crypto';
+import { wellFormedKey } from '@quorate/patterns/base';
 import { changedPart, decodeCrdt, encodeCrdt, replaceInText, type TextState, text } from '@quorate/patterns/crdt';
 import { invalid } from '../../engine-error.ts';
 import type { SharedTexts } from '../../sharing.ts';
@@ -15,7 +16,7 @@ if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`),
 
 export class RedisTexts extends RedisStore<string> implements SharedTexts {
   override async get(key: string): Promise<string> {
-    return text.value(readText(await this.ask(GET, key)));
+    return text.value(await this.#read(key));
   }
 
   async insert(key: string, index: number, inserted: string): Promise<void> {
@@ -31,7 +32,7 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
   }
 
   async save(key: string): Promise<Uint8Array> {
-    return encodeCrdt(text, readText(await this.ask(GET, key)));
+    return encodeCrdt(text, await this.#read(key));
   }
 
   async merge(key: string, received: Uint8Array): Promise<void> {
@@ -43,8 +44,20 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
     return this.#edit(key, (state) => text.delete(state, 0, text.length(state)));
   }
 
+  async #read(key: string): Promise<TextState> {
+    return readText(await this.#inTurn(key, () => this.ask(GET, key)));
+  }
+
   /** False when it changes nothing. */
-  async #edit(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {
+  #edit(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {
+    return this.#inTurn(key, () => this.#replace(key, deltaOf));
+  }
+
+  #inTurn<T>(key: string, call: () => Promise<T>): Promise<T> {
+    return this.writer.inTurn(JSON.stringify([this.name, wellFormedKey(key, 'a key')]), call);
+  }
+
+  async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {
     for (;;) {
       const stored = await this.ask(GET, key);
       const before = readText(stored);
