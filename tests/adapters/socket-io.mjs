@@ -26,7 +26,7 @@ serve({
     for (const socket of io.sockets.sockets.values()) {
       io.in(socket.id).socketsJoin('briefly');
       io.to('briefly').emit('step', 1);
-      socket.leave('briefly');
+      void socket.leave('briefly');
       socket.emit('step', 2);
     }
   },

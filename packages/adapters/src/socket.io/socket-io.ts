@@ -31,6 +31,9 @@ interface Namespace {
 
 /** So long a new server waits to hear which others there are. */
 const MEETING_MS = 2000;
+/** What it says to itself meanwhile, and how often. */
+const ECHO = '';
+const ECHO_MS = 20;
 
 const onlyHere = (options: BroadcastOptions): BroadcastOptions => ({
   ...options,
@@ -72,12 +75,14 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       };
     });
     void this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage));
-    void this.#follow(this.#answersTo(this.uid), (text) => this.onResponse(fromText(text) as ClusterResponse));
+    void this.#follow(this.#answersTo(this.uid), (text) =>
+      text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
+    );
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
     void this.#follow(this.#present, ({ joined, left }) => {
       for (const { id } of joined) this.#heard(id, MessageType.HEARTBEAT);
       for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
-      this.#met();
+      void this.#untilAnswersAreHeard();
     });
     this.#present.join(this.uid).catch(unlessItEnds);
   }
@@ -132,6 +137,14 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   #tell({ flags }: BroadcastOptions, message: Parameters<SharedAdapter['publish']>[0]): void {
     if (flags?.local !== true) this.publish(message);
+  }
+
+  /** On Redis, listening begins a moment after the loop does: the answers to a first question would be lost. */
+  async #untilAnswersAreHeard(): Promise<void> {
+    while (this.#meeting !== undefined) {
+      await this.#answersTo(this.uid).publish(ECHO).catch(unlessItEnds);
+      await new Promise((resolve) => setTimeout(resolve, ECHO_MS));
+    }
   }
 
   #answersTo(uid: string): Heard {
