@@ -47,7 +47,9 @@ export class Writes {
       const failure = await this.#attempt(target, edit, settings);
       if (failure === undefined) return;
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
-      await (env.clock.monotonic() < gatheringUntil ? pause(env, waitMs) : attempts.pause(waitMs, settings.until));
+      // All are only starting, or nobody was asked.
+      const isFree = env.clock.monotonic() < gatheringUntil || !this.#canBeAsked(target);
+      await (isFree ? pause(env, waitMs) : attempts.pause(waitMs, settings.until));
     }
   }
 
@@ -73,6 +75,11 @@ export class Writes {
       const isUnknown = error instanceof CoreError && error.outcome === 'unknown';
       return isUnknown ? { kind: 'failed', outcome: 'unknown', why } : { kind: 'refused', why };
     }
+  }
+
+  #canBeAsked({ place }: Target): boolean {
+    const { ring, line } = this.#options;
+    return ring.at(place)?.owners.some((owner) => line.isUp(owner) && !line.isSilent(owner)) === true;
   }
 
   /** Undefined when it is done; else why nothing was, which may be otherwise shortly. Rejects when there is no use in waiting. */
