@@ -25,6 +25,12 @@ test('members are shown with what they are, for how long, and what is wrong', ()
   );
 });
 
+test('one that is waited for is shown with how surprising its silence is', () => {
+  const members = [0, 12, 4000].map((suspicion) => member('a:1', { suspicion }));
+  const notes = membersText(members, startedMs).match(/silent.*/g);
+  expect(notes).toEqual(['silent, suspicion 12', 'silent, suspicion above 99']);
+});
+
 test('the ring is shown by who keeps how much, and what is on its way', () => {
   const partition = (of: Partial<SeenPartition>): SeenPartition => {
     return { replicas: 2, partition: 0, epoch: 1, owners: ['a:1', 'b:1'], next: [], ...of };
