@@ -62,7 +62,9 @@ export function excerptOf(state: State, keys: readonly string[]): State {
 }
 
 /** What has come of several excerpts, as a delta that any of their records can take: it has seen nothing but what was there of these keys. */
-export function correctionOf(merged: State, excerpts: readonly State[]): State {
+export function correctionOf(concluded: State, excerpts: readonly State[]): State {
+  // One may have come after the read was concluded: to have seen its writes, and not to hold them, would delete them.
+  const merged = excerpts.reduce((a, b) => cellsType.merge(a, b), concluded);
   const dots: Dot[] = [];
   for (const { store } of [merged, ...excerpts]) cellsType.store.forEachDot(store, (dot) => dots.push(dot));
   return { store: merged.store, context: DotContext.of(dots) };
