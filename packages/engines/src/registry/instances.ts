@@ -117,7 +117,12 @@ export class Instances<V> implements AsyncDisposable {
       if (!isLost) continue;
       // Unless it shows itself at this moment: then the revision is another one.
       const { sign, revision } = this.#seen.get(id)!;
-      await this.#records.put(signs + id, undefined, sign);
+      const removal = await this.#records.put(signs + id, undefined, sign);
+      // It would not notice that its value is gone, as long as its sign is as it left it.
+      if (!removal.stored && removal.revision !== 0n) {
+        this.#step('renew', id, now);
+        continue;
+      }
       await this.#records.put(values + id, undefined, revision);
       this.#forget(id, now);
     }

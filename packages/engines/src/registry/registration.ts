@@ -47,12 +47,13 @@ class Shown {
     this.key = key;
   }
 
-  /** False when it was not as this instance had left it. */
+  /** False when it was not there as this instance had left it. */
   async write(records: Records, term: Held<unknown>, value: unknown): Promise<boolean> {
     const bytes = new TextEncoder().encode(JSON.stringify(value));
+    const wasThere = this.#revision !== 0n;
     const answer = await records.put(this.key, bytes, this.#revision, term, 'kept');
     this.#revision = answer.revision;
-    if (answer.stored) return true;
+    if (answer.stored) return wasThere;
     this.#revision = (await records.put(this.key, bytes, answer.revision, term, 'kept')).revision;
     return false;
   }
@@ -156,6 +157,8 @@ export class Registration<V> implements AsyncDisposable {
       } catch (error) {
         if (isLost(error) && term.signal.aborted) break;
         if (!(isLost(error) || (error instanceof EngineError && error.retryable))) throw error;
+        // The lost answer may be the one that said so.
+        written = undefined;
         await rest(env, AGAIN_MS, ...ends());
       }
     }

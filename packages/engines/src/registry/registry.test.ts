@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
+import type { Records } from '../ports.ts';
 import { pause } from '../world.ts';
 import { registryInTrouble, settingsInTrouble } from './agreement.fixture.ts';
 import type { Instances } from './instances.ts';
@@ -127,6 +128,28 @@ describe('settings', () => {
 });
 
 describe('the registry', () => {
+  test('keeps an instance that shows itself at the moment at which it is removed', () =>
+    simulated(async (env, first, second) => {
+      await first.shared.register('web', 'a', { ttlMs: 60_000 });
+      const { records } = first.shared.engine;
+      const [own, list] = [second.shared.engine.records, second.shared.engine.records.list];
+      const signs = await records.list('instances/web/sign/');
+      // Until the observer has given it up, no sign of life is seen.
+      let isBlind = true;
+      const seen: Records = {
+        get: own.get,
+        list: async (prefix) => (isBlind && prefix.endsWith('/sign/') ? signs : list(prefix)),
+        put(...written) {
+          isBlind = false;
+          return own.put(...written);
+        },
+      };
+      await using observer = new Coordinator({ ...second.shared.engine, records: seen }, env);
+      const instances = await observer.instances('web');
+      await pause(env, 120_000);
+      expect([isBlind, instances.all.length]).toEqual([false, 1]);
+    }));
+
   test('knows who lives and what it says of itself', () =>
     simulated(async (env, first, second) => {
       const told: string[] = [];
