@@ -21,6 +21,32 @@ async function simulated(work: Work): Promise<void> {
 }
 
 describe('a limit', () => {
+  test.each([1, 10])('serves who waits for %d while another process takes all that comes', (amount) =>
+    simulated(async (shared, env, engine) => {
+      const rule = { perSecond: 50, burst: 10 };
+      const { name, guarantees, leases, records, logs, meters } = engine;
+      const spend: typeof meters.spend = async (...asked) => {
+        const spent = await meters.spend(...asked);
+        await pause(env, 2);
+        return spent;
+      };
+      const busy = new Coordinator({ name, guarantees, leases, records, logs, meters: { spend } }, env).limit(
+        'x',
+        rule,
+      );
+      let isServed = false;
+      const others = [1, 2, 3].map(async () => {
+        while (!isServed) await busy.take();
+      });
+      await pause(env, 310);
+      const before = env.clock.monotonic();
+      await shared.limit('x', rule).take({ amount });
+      expect(env.clock.monotonic() - before).toBeLessThan(2 * amount * 20 + 60);
+      isServed = true;
+      await Promise.all(others);
+    }),
+  );
+
   test.each([
     { max: 2, windowMs: 300_000 },
     { perSecond: 0.005, burst: 2 },

@@ -62,6 +62,9 @@ const NOTHING_KNOWN = {
   from: 0,
 };
 
+/** A question that comes at the very moment may find a debt that is nothing but rounding. */
+const ROUNDING_MS = 0.01;
+
 /** What all instances together may do in a time. */
 export class Limit {
   readonly name: string;
@@ -176,19 +179,28 @@ export class Limit {
     try {
       for (;;) {
         // What is spent ahead is gone; so who may soon give up does not.
-        const asked = this.#ask(amount, giveUpAt === Number.POSITIVE_INFINITY);
-        const { waitMs, isAhead } = await orAborted(asked, signal);
+        const ahead = giveUpAt === Number.POSITIVE_INFINITY;
+        const askedAt = this.#env.clock.monotonic();
+        const { waitMs, isAhead } = await orAborted(this.#ask(amount, ahead), signal);
         if (waitMs === 0) return;
         const turnAt = this.#env.clock.monotonic() + waitMs;
         if (turnAt > giveUpAt) throw this.#refusal(waitMs);
         this.#lines.expect(this.name, turnAt);
+        // Another has spent ahead, and may again as soon as that is paid: so the next question must be there at that moment, or it is refused for ever.
+        const debtMs = ahead && isAhead !== true ? this.#debtIn(waitMs, amount) : 0;
+        const nextAt = debtMs > 0 ? askedAt + Math.max(1, debtMs) : turnAt;
         // What was spent ahead is a debt, which a reset forgives.
-        if (await this.#isResetBefore(turnAt, isAhead === true ? 0 : amount, stop)) this.#empty = NOTHING_KNOWN;
+        if (await this.#isResetBefore(nextAt, isAhead === true ? 0 : amount, stop)) this.#empty = NOTHING_KNOWN;
         else if (isAhead === true) return;
       }
     } finally {
       leave();
     }
+  }
+
+  /** The part of `waitMs` that is not for `amount` itself to come. */
+  #debtIn(waitMs: number, amount: number): number {
+    return 'perSecond' in this.#rule ? waitMs - (amount / this.#rule.perSecond) * 1000 + ROUNDING_MS : 0;
   }
 
   /** Waits until `turnAt`, unless `enough` is left before. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */
