@@ -32,6 +32,22 @@ async function simulated(count: number, run: (env: Env, ...instances: Instance[]
 }
 
 describe('a cache', () => {
+  test('stays fresh for all though the connection breaks once while it says for how long', () =>
+    simulated(0, async (env) => {
+      const engine = new MemoryEngine(env);
+      const { leases } = engine;
+      const renew = leases.renew.bind(leases);
+      leases.renew = () => {
+        leases.renew = renew;
+        return Promise.reject(new EngineError('unavailable', 'the connection broke'));
+      };
+      let loads = 0;
+      const get = () => new Coordinator(engine, env).cache('x', () => ++loads, { freshMs: 60_000 }).get('a');
+      await get();
+      await pause(env, 30_000);
+      expect([await get(), await pause(env, 100), loads]).toEqual([1, undefined, 1]);
+    }));
+
   test('tells its load to stop at close, and another instance that waits for the value fetches it at once', () =>
     simulated(2, async (env, leaving, staying) => {
       const errors: unknown[] = [];

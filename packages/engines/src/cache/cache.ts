@@ -283,8 +283,12 @@ export class Cache<V> {
         .catch(() => {});
       return;
     }
+    const renew = (): Promise<boolean> => this.#leases.renew(name, token, forMs);
     try {
-      await this.#leases.renew(name, token, forMs);
+      // Without it the value would be fetched anew after `loadMs`, and never be removed.
+      await renew().catch((error: unknown) =>
+        error instanceof EngineError && error.code === 'unavailable' ? renew() : Promise.reject(error),
+      );
     } catch (error) {
       if (!(error instanceof EngineError && error.code === 'unsupported')) throw error;
       // Some engines fix the time of a lease when they give it.

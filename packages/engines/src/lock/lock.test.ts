@@ -18,6 +18,20 @@ async function simulated(work: (shared: Coordinator, env: Env) => Promise<void>)
 }
 
 describe('a lock', () => {
+  test('that is given after its caller has given up goes back, also when that answer is lost', () =>
+    simulated(async (shared, env) => {
+      const { leases } = shared.engine;
+      const take = leases.take.bind(leases);
+      leases.take = async (request) => {
+        await pause(env, 1000);
+        await take(request);
+        throw new EngineError('unavailable', 'the connection broke');
+      };
+      await expect(shared.lock('x', { timeoutMs: 400 }).take()).rejects.toMatchObject({ code: 'timed-out' });
+      await pause(env, 1000);
+      expect(await shared.locks()).toEqual([]);
+    }));
+
   test('gives what the work gives, and is free after it, also when that throws', () =>
     simulated(async (shared) => {
       const lock = shared.lock('x');

@@ -167,10 +167,15 @@ export class Tenure {
     this.#owes = true;
     const sentAt = this.#env.clock.monotonic();
     const take = async (): Promise<Taken> => {
-      const taken = await this.#leases.take({ name, attempt: this.#attempt, ttlMs, waits });
-      // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end.
-      if (this.#isOver && (waits || taken.kind === 'taken')) this.#leases.release(name, this.#attempt).catch(() => {});
-      return taken;
+      let taken: Taken | undefined;
+      try {
+        taken = await this.#leases.take({ name, attempt: this.#attempt, ttlMs, waits });
+        return taken;
+      } finally {
+        // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end. Also when the answer was lost.
+        if (this.#isOver && (waits || taken?.kind !== 'busy'))
+          this.#leases.release(name, this.#attempt).catch(() => {});
+      }
     };
     this.#taking = limited(this.#env, timeoutMs, `taking ${name}`, take).then(
       (taken) => this.#answered(id, sentAt, taken),
