@@ -15,6 +15,17 @@ describe('the engine in memory', () => {
     );
   });
 
+  test('passes all cases at once that may run beside others: no two have a name in common', async () => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    const all = node.call((env) => {
+      const subject = new MemorySubject(env);
+      return Promise.all(engineConformance.filter(({ alone }) => alone !== true).map((each) => each.run(subject)));
+    });
+    await world.settle(all, 600_000);
+  });
+
   test('is shared by everything that uses one of it, in real time', async () => {
     const shared = memory();
     const order: string[] = [];

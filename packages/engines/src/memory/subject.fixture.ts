@@ -9,13 +9,18 @@ import { MemoryEngine } from './index.ts';
 /** The engine in memory as a server that all clients reach over links. `seen`: as one of them sees it. */
 export class MemorySubject implements EngineSubject {
   readonly env: Env;
-  readonly ttlMs = 300;
+  readonly ttlMs: number;
   readonly #engine: MemoryEngine;
   readonly #seen: (engine: MemoryEngine, env: EngineEnv) => Engine;
 
-  constructor(env: Env, seen: (engine: MemoryEngine, env: EngineEnv) => Engine = (engine) => engine) {
+  constructor(
+    env: Env,
+    seen: (engine: MemoryEngine, env: EngineEnv) => Engine = (engine) => engine,
+    { server = env, ttlMs = 300 }: { readonly server?: Env; readonly ttlMs?: number } = {},
+  ) {
     this.env = env;
-    this.#engine = new MemoryEngine(env);
+    this.#engine = new MemoryEngine(server);
+    this.ttlMs = ttlMs;
     this.#seen = seen;
   }
 
