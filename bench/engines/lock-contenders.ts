@@ -36,10 +36,10 @@ const onRedis = (name: string, port: number, told: boolean): LockContender => ({
   },
 });
 
-const onPostgres = (name: string, { prepares = false, told = false } = {}): LockContender => ({
+const onPostgres = (name: string, { prepares = false, told = false, syncs = true } = {}): LockContender => ({
   name,
   async join() {
-    const pool = new pg.Pool({ max: CONNECTIONS });
+    const pool = new pg.Pool({ max: CONNECTIONS, ...(!syncs && { options: '-c synchronous_commit=off' }) });
     const subscriber = told ? new pg.Client() : undefined;
     await subscriber?.connect();
     const shared = postgres(pool, { prepares, ...(subscriber && { subscriber }) });
@@ -99,4 +99,10 @@ export const POSTGRES_LOCKS: readonly LockContender[] = [
   onPostgres('Quorate, prepares', { prepares: true }),
   onPostgres('Quorate with a subscriber', { told: true }),
   onPostgres('Quorate with a subscriber, prepares', { prepares: true, told: true }),
+  // The nearest to advisory locks, all of which a crash of the server forgets.
+  onPostgres('Quorate with a subscriber, prepares, synchronous_commit off', {
+    prepares: true,
+    told: true,
+    syncs: false,
+  }),
 ];

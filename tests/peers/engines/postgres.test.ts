@@ -146,6 +146,44 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       ),
     ));
 
+  test('who wants a lock again behind another asks once, and keeps its place', () =>
+    whileAwake(250, () =>
+      asked(async (client) => {
+        const schema = `again ${Math.random()}`;
+        let statements = 0;
+        const query: PgClient['query'] = (text, params) => {
+          statements += 1;
+          return client.query(text, params);
+        };
+        const lockOf = (own: PgClient) => postgres(own, { schema, subscriber: client }).lock('x');
+        await postgres(client, { schema, subscriber: client }).prepare();
+        const [counted, second, third] = [lockOf({ query }), lockOf(client), lockOf(client)];
+        const standing = async (count: number): Promise<void> => {
+          while ((await client.query(`select from "${schema}".quorate_waiting`)).rowCount !== count);
+        };
+        const first = await second.take();
+        const turn = counted.take();
+        await standing(1);
+        await first.release();
+        const held = await turn;
+        const next = second.take();
+        await standing(1);
+        const order: string[] = [];
+        const turns = [third.run(() => order.push('third'))];
+        await standing(2);
+        await held.release();
+        statements = 0;
+        turns.push(counted.run(() => order.push('again')));
+        await standing(2);
+        // Else it would look after 50 ms whether it has been overlooked.
+        await pause(100);
+        expect(statements).toBe(1);
+        await (await next).release();
+        await Promise.all(turns);
+        expect(order).toEqual(['third', 'again']);
+      }),
+    ));
+
   test('a lock that is given back within a guarded transaction goes to who waits when that has ended', () =>
     asked((client) =>
       asked(async (tx) => {

@@ -24,6 +24,7 @@ export class PostgresLine {
   readonly #leave: string;
   readonly #answer: string;
   readonly #look: string;
+  readonly #stand: string;
   readonly #tidy: string;
 
   /** `channel`: over which `turns` hears. */
@@ -53,6 +54,15 @@ where name = $1 and owner = $2 and until > clock_timestamp() returning token::te
     this.#look = `select ${LEFT('until')} as wait, token::text as holder from ${lease}
 where name = $1 and owner <> $2 and until > clock_timestamp()
   and exists (select from ${waiting} where name = $1 and attempt = $2 and until > ${END('$3 / 2')})`;
+    // All that `take` does with a name that another has, at a third of its cost.
+    this.#stand = `with held as (
+  select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
+), standing as (
+  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')} from held
+  on conflict (name, attempt) do update set until = excluded.until
+)
+select ${LEFT('until')} as wait, token::text as holder,
+  exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`;
   }
 
   /** Whether another was waiting for it when it was given back here last, or had it when it was asked for. */
@@ -82,6 +92,14 @@ where name = $1 and owner <> $2 and until > clock_timestamp()
       const willHear = this.#turns.isLive;
       const row = await ask(this.#look);
       if (row !== undefined) return { row, isTold: willHear };
+    } else if (this.#contested.has(name)) {
+      const willHear = this.#turns.isLive;
+      const [row] = await this.#query(this.#stand, [...request, this.#channel]);
+      if (row !== undefined) {
+        this.#standing.set(attempt, true);
+        // Who gives it back at this moment hands it to one who stood there before, and that one finds this one.
+        return { row, isTold: willHear && row['behind'] === true };
+      }
     }
     const [row] = await this.#query(take, [...request, this.#channel]);
     const isRefused = typeof row?.['token'] !== 'string';

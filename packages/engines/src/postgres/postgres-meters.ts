@@ -43,7 +43,7 @@ export class PostgresMeters implements Meters {
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {
-      take: `update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} returning ${FORGETFUL} as taken`,
+      take: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${FORGETFUL} as taken`,
       spend: `with spent as (
   update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${FORGETFUL}
 )
@@ -75,7 +75,8 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
   async spend(name: string, amount: number, { perSecond, burst }: MeterLimit, ahead: boolean = false): Promise<Spent> {
     const [costMs, burstMs] = [(amount / perSecond) * 1000, (burst / perSecond) * 1000];
     // Who asks ahead has just been refused.
-    if (!ahead && (await this.#query(this.#rate.take, [name, costMs, burstMs])).length > 0) return { waitMs: 0 };
+    if (!ahead && (await this.#query(this.#rate.take, [name, costMs, burstMs - costMs + ROUNDING_MS])).length > 0)
+      return { waitMs: 0 };
     const ask = async (): Promise<{ isSpent: boolean; waitMs: number } | undefined> => {
       const [row] = await this.#query(this.#rate.spend, [name, costMs, burstMs, ahead]);
       return row && { isSpent: row['spent'] === true, waitMs: Number(row['wait']) };

@@ -23,6 +23,7 @@ const messageOf = (row: Row): OutboxMessage => ({
 export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #query: Query;
   readonly #append: string;
+  readonly #appendOne: string;
   readonly #read: string;
   readonly #remove: string;
   readonly #park: string;
@@ -35,6 +36,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
     const isFree = `not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)`;
+    this.#appendOne = `insert into ${outbox} (name, id, key, body) values ($1, $2, $3, $4::text::json)`;
     this.#append = `insert into ${outbox} (name, id, key, body)
 select $1, one->>'id', one->>'key', body
 from rows from (json_array_elements($2::text::json), json_array_elements($3::text::json)) with ordinality as given (one, body, n) order by n`;
@@ -84,6 +86,10 @@ select count(*)::int as count from aside`;
   }
 
   async append(tx: PostgresClient, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
+    if (messages.length === 1) {
+      const [{ id, key, body }] = messages as [OutboxMessage];
+      return void (await queryWithin(tx)(this.#appendOne, [outbox, id, key, body]));
+    }
     const ids = messages.map(({ id, key }) => ({ id, key }));
     // JSON already, and apart: PostgreSQL takes nothing out of an object in which a text has the character NUL.
     const bodies = messages.map(({ body }) => body);
