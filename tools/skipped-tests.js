@@ -4,9 +4,9 @@
  */
 import { readFileSync } from 'node:fs';
 
-/** Their data stands beside the repository, where it is not everywhere; Debian has no Consul and no Kubernetes, and a librdkafka that is too old. */
+/** Their data stands beside the repository, where it is not everywhere; Debian has no Consul, MySQL or Kubernetes, and a librdkafka that is too old. */
 const MAY_BE_SKIPPED =
-  /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Kubernetes’ API server|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
+  /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|MySQL|Kubernetes’ API server|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
 
 const [file] = process.argv.slice(2);
 if (file === undefined) throw new Error('expected the file of a JSON report');

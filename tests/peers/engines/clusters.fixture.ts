@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../free-ports.ts';
 import { OwnServer, program } from '../own-server.fixture.ts';
+import { JAVA_FLAGS } from './zookeeper-server.fixture.ts';
 
 /** One server of several. */
 export class Member extends OwnServer {
@@ -109,8 +110,7 @@ export async function zookeeperCluster(classes: string): Promise<OwnCluster> {
     await writeFile(join(directory, 'data/myid'), String(i + 1));
     await writeFile(join(directory, 'zoo.cfg'), [...lines, ...peers].join(''));
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
-    const own = ['-Xmx256m', '-Dzookeeper.forceSync=no', '-Dzookeeper.preAllocSize=1024'];
-    member.set(program('java')!, [...own, '-cp', classes, main, 'zoo.cfg']);
+    member.set(program('java')!, [...JAVA_FLAGS, '-cp', classes, main, 'zoo.cfg']);
   }
   const members = found.map(({ member }) => member);
   return new OwnCluster(members, async (member) => (await said(member, 'srvr')).includes('Mode: leader')).begin();

@@ -1,9 +1,8 @@
 import type { Coordinator } from '@quorate/engines';
-import { type EngineCase, type EngineSubject, engineConformance, TcpLink } from '@quorate/engines/conformance';
+import { type EngineSubject, TcpLink } from '@quorate/engines/conformance';
 import type { Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
-import { describe, test } from 'vitest';
-import { whileAwake } from './awake.fixture.ts';
+import { testCases } from './cases.fixture.ts';
 
 export interface Subject<Tx = never> {
   readonly env: Env;
@@ -12,6 +11,8 @@ export interface Subject<Tx = never> {
   server(): { readonly host: string; readonly port: number };
   /** A client of its own through that port. `prefix`: of a case, which nothing else has used. */
   open(port: number, prefix: string, env: Env): Opened<Tx> | Promise<Opened<Tx>>;
+  /** All cases have one prefix, unless they are run again: where a new one costs much. */
+  readonly sharesPrefix?: true;
   readonly restart?: EngineSubject['restart'];
   outdate?(prefix: string, name: string): Promise<void>;
 }
@@ -25,8 +26,9 @@ export interface Opened<Tx = never> {
 /** Of all the suites in this process: several may ask one server. */
 let count = 0;
 
-/** One test for each case of the suite; `beside others` where a case disturbs nobody. */
-export function testConformance<Tx = never>({ env, ttlMs, server, open, restart, outdate }: Subject<Tx>): void {
+/** The whole suite. */
+export function testConformance<Tx = never>(options: Subject<Tx>): void {
+  const { env, ttlMs, server, open, sharesPrefix, restart, outdate } = options;
   const subject = (prefix: string): EngineSubject<Tx> => ({
     env,
     ttlMs,
@@ -48,13 +50,5 @@ export function testConformance<Tx = never>({ env, ttlMs, server, open, restart,
     ...(restart && { restart }),
     ...(outdate && { outdate: (name: string) => outdate(prefix, name) }),
   });
-  const run = (each: EngineCase): Promise<void> =>
-    whileAwake(ttlMs, () => {
-      count += 1;
-      return each.run(subject(`case ${count}`) as EngineSubject);
-    });
-  const named = (alone: boolean) =>
-    engineConformance.filter((each) => (each.alone === true) === alone).map((each) => [each.name, each] as const);
-  describe('beside others', { concurrent: true }, () => test.each(named(false))('%s', (_case, each) => run(each)));
-  test.each(named(true))('%s', (_case, each) => run(each));
+  testCases(ttlMs, (_each, run) => subject(sharesPrefix && run === 1 ? 'cases' : `case ${++count}`));
 }

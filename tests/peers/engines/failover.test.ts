@@ -46,11 +46,13 @@ for (const { name, path, from } of kinds)
 
 /** Longer than three servers need to elect another leader. */
 const TTL_MS = 8000;
-/** Servers start anew several times. */
-const limit = { timeout: 300_000 };
+/** Servers start anew several times, so one test at a time has them. */
+const limit = { timeout: 300_000, concurrent: false };
 
 describe.each(kinds.map((kind) => [kind.name, kind] as const))(
   '%s of three servers',
+  // They mostly wait for elections and leases.
+  { concurrent: true },
   (_name, { path, start, open }) => {
     let cluster: OwnCluster | undefined;
     let links: TcpLink[] = [];

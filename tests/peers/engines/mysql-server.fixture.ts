@@ -20,6 +20,14 @@ export function mysqlPrograms(): readonly MysqlProgram[] {
   ];
 }
 
+/** Of MySQL: what takes most of its start and of each `create table`, and makes no difference to a client. */
+const LEAN = [
+  '--innodb-flush-method=nosync',
+  '--innodb-doublewrite=OFF',
+  '--innodb-redo-log-capacity=16M',
+  '--performance-schema=OFF',
+];
+
 export class MysqlServer extends OwnServer {
   #program!: MysqlProgram;
 
@@ -35,7 +43,7 @@ export class MysqlServer extends OwnServer {
     const own = ['--no-defaults', `--datadir=${join(this.directory, 'data')}`, ...this.#user];
     const [path, flags] =
       this.#program.name === 'MySQL'
-        ? [this.#program.path, ['--initialize-insecure']]
+        ? [this.#program.path, ['--initialize-insecure', ...LEAN]]
         : ['mariadb-install-db', ['--auth-root-authentication-method=normal', '--skip-test-db']];
     const { status, stdout, stderr } = spawnSync(path, [...own, ...flags], { encoding: 'utf8' });
     if (status !== 0) throw new Error(`${path} ended with ${status}: ${stdout}${stderr}`);
@@ -54,7 +62,7 @@ export class MysqlServer extends OwnServer {
       `--port=${this.port}`,
       `--socket=${join(this.directory, 'socket')}`,
     ];
-    const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF'] : [];
+    const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF', ...LEAN] : [];
     // What is committed survives the end of the process, though not that of the machine.
     const quick = ['--innodb-flush-log-at-trx-commit=2', '--sync-binlog=0'];
     await this.spawn(this.#program.path, [...flags, ...address, ...others, ...quick, '--max-connections=500']);

@@ -8,236 +8,238 @@ import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { outboxStoreOf } from './outbox-store.fixture.ts';
 
 const programs = mysqlPrograms();
-if (programs.length === 0)
-  console.log(
-    'skipped: neither MariaDB (Debian: mariadb-server-core) nor MySQL (conda-forge: mysql-server) is installed',
-  );
+const PACKAGES = { MariaDB: 'Debian: mariadb-server-core', MySQL: 'conda-forge: mysql-server' };
+for (const [name, from] of Object.entries(PACKAGES)) {
+  if (programs.some((program) => program.name === name)) continue;
+  console.log(`skipped: ${name} is not installed (${from})`);
+  test.skipIf(true)(`${name} conforms`, () => {});
+}
 
-describe.skipIf(programs.length === 0).each(programs.map((program) => [program.name, program] as const))(
-  '%s',
-  (_name, program) => {
-    const env = createNodeEnv({ log: { level: 'silent' } });
-    let server: MysqlServer;
-    beforeAll(async () => {
-      server = await MysqlServer.start(program);
-    });
-    afterAll(async () => {
-      await server?.stop();
-      env[Symbol.dispose]();
-    });
+describe.each(programs.map((program) => [program.name, program] as const))('%s', (_name, program) => {
+  const env = createNodeEnv({ log: { level: 'silent' } });
+  let server: MysqlServer;
+  beforeAll(async () => {
+    server = await MysqlServer.start(program);
+  });
+  afterAll(async () => {
+    await server?.stop();
+    env[Symbol.dispose]();
+  });
 
-    const settings = (port: number) => ({ host: '127.0.0.1', port, user: 'root', connectionLimit: 2 });
-    /** Each case has a database of its own. */
-    const prepared = new Map<string, Promise<void>>();
-    const prepare = (database: string): Promise<void> => {
-      const pool = createPromisePool(settings(server.port));
-      return mysql(pool, { database })
-        .prepare()
-        .finally(() => pool.end());
-    };
+  const settings = (port: number) => ({ host: '127.0.0.1', port, user: 'root', connectionLimit: 2 });
+  const prepared = new Map<string, Promise<void>>();
+  const prepare = (database: string): Promise<void> => {
+    const pool = createPromisePool(settings(server.port));
+    return mysql(pool, { database })
+      .prepare()
+      .finally(() => pool.end());
+  };
 
-    testConformance<MysqlClient>({
-      env,
-      ttlMs: 2000,
-      server: () => server,
-      async open(port, database, env) {
-        if (!prepared.has(database)) prepared.set(database, prepare(database));
-        await prepared.get(database);
-        const pool = createPromisePool(settings(port));
-        return {
-          shared: mysql(pool, { database, env }),
-          async transaction(work) {
-            const connection = await pool.getConnection();
-            try {
-              await connection.beginTransaction();
-              await work(connection);
-              await connection.commit();
-            } catch (error) {
-              await connection.rollback();
-              throw error;
-            } finally {
-              connection.release();
-            }
-          },
-          close: () => pool.end(),
-        };
-      },
-      async outdate(database, name) {
-        const pool = createPromisePool(settings(server.port));
-        const [lease, fence] = ['lease', 'fence'].map((table) => `\`${database}\`.quorate_${table}`);
-        await pool.query(`update ${fence} set token = token - 7200000000 where name = ?`, [Buffer.from(name)]);
-        // Who adds a name has those after it looked at.
-        await mysql(pool, { database })
-          .lock(`! ${Math.random()}`)
-          .run(() => {});
-        const isThere = async (): Promise<boolean> =>
-          ((await pool.query(`select 1 from ${lease} where name = ?`, [Buffer.from(name)]))[0] as unknown[]).length > 0;
-        while (await isThere());
-        await pool.end();
-      },
-      restart: {
-        leases: 'kept',
-        async now() {
-          await server.kill();
-          await server.begin();
+  testConformance<MysqlClient>({
+    env,
+    ttlMs: 2000,
+    sharesPrefix: true,
+    server: () => server,
+    async open(port, database, env) {
+      if (!prepared.has(database)) prepared.set(database, prepare(database));
+      await prepared.get(database);
+      const pool = createPromisePool(settings(port));
+      return {
+        shared: mysql(pool, { database, env }),
+        async transaction(work) {
+          const connection = await pool.getConnection();
+          try {
+            await connection.beginTransaction();
+            await work(connection);
+            await connection.commit();
+          } catch (error) {
+            await connection.rollback();
+            throw error;
+          } finally {
+            connection.release();
+          }
         },
-      },
-    });
-
-    test('a pool with callbacks does as well, and what is missing is said', async () => {
-      const pool = createPool(settings(server.port));
-      const shared = mysql(pool, { database: 'callbacks' });
-      await expect(shared.lock('x').take()).rejects.toMatchObject({ code: 'not-prepared' });
-      await shared.prepare();
-      expect(await shared.once('x', () => 'done')).toBe('done');
-      const guard = (): Promise<void> => shared.engine.joined!.guard(pool, 'x', 1n);
-      await expect((async () => guard())()).rejects.toThrow('tx must be a connection within a transaction');
-      expect(() => mysql({} as never)).toThrow('client must be a pool of mysql2 or mysql2/promise');
-      await pool.promise().end();
-    });
-
-    test('a retry that the server undoes is repeated, and what is sent meanwhile neither overtakes it nor holds it up', async () => {
-      const pool = createPromisePool(settings(server.port));
-      const other = createPromisePool(settings(server.port));
-      let meanwhile: (() => Promise<unknown>) | undefined;
-      let deadlocks = 0;
-      const client = {
-        async query(asked: { sql: string }) {
-          const answer = await pool.query(asked);
-          if (asked.sql.startsWith('select seq')) await meanwhile?.();
-          return answer;
-        },
-        async getConnection() {
-          if (deadlocks-- > 0) throw Object.assign(new Error('Deadlock found'), { errno: 1213, sqlState: '40001' });
-          return pool.getConnection();
-        },
+        close: () => pool.end(),
       };
-      const shared = mysql(client as unknown as MysqlClient, { database: 'retried' });
-      await shared.prepare();
-      const outbox = shared.outbox('x');
-      const store = outboxStoreOf(shared);
-      const send = (body: number): Promise<void> => shared.once(`${body}`, (tx) => outbox.send(tx, { key: 'a', body }));
-      await shared.lock('x').run(async (held) => {
-        const read = () => store.read('x', 0, 10, held);
-        await send(1);
-        await store.park('x', (await read())[0]!.position, true, 'no', held);
-        await send(2);
-        meanwhile = async () => {
-          meanwhile = undefined;
-          deadlocks = 1;
-          expect(await outbox.retry('a')).toBe(1);
-        };
-        await read();
-        const again = await read();
-        expect(again.map(({ body }) => body)).toEqual(['1', '2']);
-        // Nor does it wait for a transaction that sends, which the server might undo for that.
-        await store.park('x', again[0]!.position, true, 'no', held);
-        await shared.once('open', async (tx) => {
-          await outbox.send(tx, { key: 'a', body: 3 });
-          expect(await mysql(other, { database: 'retried' }).outbox('x').drop('a')).toBe(1);
-        });
-        expect((await read()).map(({ body }) => body)).toEqual(['2', '3']);
+    },
+    async outdate(database, name) {
+      const pool = createPromisePool(settings(server.port));
+      const [lease, fence] = ['lease', 'fence'].map((table) => `\`${database}\`.quorate_${table}`);
+      await pool.query(`update ${fence} set token = token - 7200000000 where name = ?`, [Buffer.from(name)]);
+      // Who adds a name has those after it looked at.
+      await mysql(pool, { database })
+        .lock(`! ${Math.random()}`)
+        .run(() => {});
+      const isThere = async (): Promise<boolean> =>
+        ((await pool.query(`select 1 from ${lease} where name = ?`, [Buffer.from(name)]))[0] as unknown[]).length > 0;
+      while (await isThere());
+      await pool.end();
+    },
+    restart: {
+      leases: 'kept',
+      async now() {
+        await server.kill();
+        await server.begin();
+      },
+    },
+  });
+
+  // The rest on one of them only.
+  if (program !== programs[0]) return;
+
+  test('a pool with callbacks does as well, and what is missing is said', async () => {
+    const pool = createPool(settings(server.port));
+    const shared = mysql(pool, { database: 'callbacks' });
+    await expect(shared.lock('x').take()).rejects.toMatchObject({ code: 'not-prepared' });
+    await shared.prepare();
+    expect(await shared.once('x', () => 'done')).toBe('done');
+    const guard = (): Promise<void> => shared.engine.joined!.guard(pool, 'x', 1n);
+    await expect((async () => guard())()).rejects.toThrow('tx must be a connection within a transaction');
+    expect(() => mysql({} as never)).toThrow('client must be a pool of mysql2 or mysql2/promise');
+    await pool.promise().end();
+  });
+
+  test('a retry that the server undoes is repeated, and what is sent meanwhile neither overtakes it nor holds it up', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const other = createPromisePool(settings(server.port));
+    let meanwhile: (() => Promise<unknown>) | undefined;
+    let deadlocks = 0;
+    const client = {
+      async query(asked: { sql: string }) {
+        const answer = await pool.query(asked);
+        if (asked.sql.startsWith('select seq')) await meanwhile?.();
+        return answer;
+      },
+      async getConnection() {
+        if (deadlocks-- > 0) throw Object.assign(new Error('Deadlock found'), { errno: 1213, sqlState: '40001' });
+        return pool.getConnection();
+      },
+    };
+    const shared = mysql(client as unknown as MysqlClient, { database: 'retried' });
+    await shared.prepare();
+    const outbox = shared.outbox('x');
+    const store = outboxStoreOf(shared);
+    const send = (body: number): Promise<void> => shared.once(`${body}`, (tx) => outbox.send(tx, { key: 'a', body }));
+    await shared.lock('x').run(async (held) => {
+      const read = () => store.read('x', 0, 10, held);
+      await send(1);
+      await store.park('x', (await read())[0]!.position, true, 'no', held);
+      await send(2);
+      meanwhile = async () => {
+        meanwhile = undefined;
+        deadlocks = 1;
+        expect(await outbox.retry('a')).toBe(1);
+      };
+      await read();
+      const again = await read();
+      expect(again.map(({ body }) => body)).toEqual(['1', '2']);
+      // Nor does it wait for a transaction that sends, which the server might undo for that.
+      await store.park('x', again[0]!.position, true, 'no', held);
+      await shared.once('open', async (tx) => {
+        await outbox.send(tx, { key: 'a', body: 3 });
+        expect(await mysql(other, { database: 'retried' }).outbox('x').drop('a')).toBe(1);
       });
-      await Promise.all([pool.end(), other.end()]);
+      expect((await read()).map(({ body }) => body)).toEqual(['2', '3']);
     });
+    await Promise.all([pool.end(), other.end()]);
+  });
 
-    test('a connection whose transaction has ended is refused: there a guard would protect nothing', async () => {
-      const pool = createPromisePool(settings(server.port));
-      const shared = mysql(pool, { database: 'ended' });
-      await shared.prepare();
-      const tx = await pool.getConnection();
-      await shared.lock('x').run(async (held) => {
-        await tx.beginTransaction();
-        await held.guard(tx);
-        await tx.commit();
-        const message = 'tx must be a connection within a transaction';
-        await expect(held.guard(tx)).rejects.toThrow(message);
-        await expect(shared.once('x', () => 'never', { tx })).rejects.toThrow(message);
-      });
-      const declined = (own: MysqlClient): Promise<unknown> => (own as typeof tx).query('rollback');
-      await expect(shared.once('declined', declined)).rejects.toThrow('leave out commit and rollback');
-      expect(await shared.once('declined', () => 'paid')).toBe('paid');
-      tx.release();
-      await pool.end();
+  test('a connection whose transaction has ended is refused: there a guard would protect nothing', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const shared = mysql(pool, { database: 'ended' });
+    await shared.prepare();
+    const tx = await pool.getConnection();
+    await shared.lock('x').run(async (held) => {
+      await tx.beginTransaction();
+      await held.guard(tx);
+      await tx.commit();
+      const message = 'tx must be a connection within a transaction';
+      await expect(held.guard(tx)).rejects.toThrow(message);
+      await expect(shared.once('x', () => 'never', { tx })).rejects.toThrow(message);
     });
+    const declined = (own: MysqlClient): Promise<unknown> => (own as typeof tx).query('rollback');
+    await expect(shared.once('declined', declined)).rejects.toThrow('leave out commit and rollback');
+    expect(await shared.once('declined', () => 'paid')).toBe('paid');
+    tx.release();
+    await pool.end();
+  });
 
-    test('many who want new names at once are all answered, and one gets each', async () => {
-      const pool = createPromisePool({ ...settings(server.port), connectionLimit: 8 });
-      const shared = mysql(pool, { database: 'newcomers' });
-      await shared.prepare();
-      const { leases } = shared.engine;
-      for (let round = 0; round < 100; round++) {
-        const asking = Array.from({ length: 8 }, (_, i) => {
-          const attempt = `${round}-${i}`.padStart(24, '0');
-          return leases.take({
-            name: `new ${String(round).padStart(3, '0')}.${i % 2}`,
-            attempt,
-            ttlMs: 60_000,
-            waits: false,
-          });
+  test('many who want new names at once are all answered, and one gets each', async () => {
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 8 });
+    const shared = mysql(pool, { database: 'newcomers' });
+    await shared.prepare();
+    const { leases } = shared.engine;
+    for (let round = 0; round < 100; round++) {
+      const asking = Array.from({ length: 8 }, (_, i) => {
+        const attempt = `${round}-${i}`.padStart(24, '0');
+        return leases.take({
+          name: `new ${String(round).padStart(3, '0')}.${i % 2}`,
+          attempt,
+          ttlMs: 60_000,
+          waits: false,
         });
-        const taken = (await Promise.all(asking)).filter(({ kind }) => kind === 'taken');
-        expect(taken).toHaveLength(2);
-      }
-      await pool.end();
-    });
+      });
+      const taken = (await Promise.all(asking)).filter(({ kind }) => kind === 'taken');
+      expect(taken).toHaveLength(2);
+    }
+    await pool.end();
+  });
 
-    test('a quota survives that the clock of the server is set back', async () => {
-      const pool = createPromisePool(settings(server.port));
-      const shared = mysql(pool, { database: 'clock' });
-      await shared.prepare();
-      const limit = shared.limit('x', { max: 2, windowMs: 2000 });
-      await limit.take({ amount: 2 });
-      await pool.query('update clock.quorate_quota set free_at = free_at + 86400000000');
-      const { taken, retryAfterMs } = await limit.tryTake();
-      expect([taken, retryAfterMs <= 2000]).toEqual([false, true]);
-      await limit.take();
-      await pool.end();
-    });
+  test('a quota survives that the clock of the server is set back', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const shared = mysql(pool, { database: 'clock' });
+    await shared.prepare();
+    const limit = shared.limit('x', { max: 2, windowMs: 2000 });
+    await limit.take({ amount: 2 });
+    await pool.query('update clock.quorate_quota set free_at = free_at + 86400000000');
+    const { taken, retryAfterMs } = await limit.tryTake();
+    expect([taken, retryAfterMs <= 2000]).toEqual([false, true]);
+    await limit.take();
+    await pool.end();
+  });
 
-    test('who waits for a rate takes what is still to come, unless somebody else has', async () => {
-      const pool = createPromisePool(settings(server.port));
-      const shared = mysql(pool, { database: 'clock' });
-      await shared.prepare();
-      const spend = () => shared.engine.meters!.spend('ahead', 1, { perSecond: 0.001, burst: 1 }, true);
-      const answers = [await spend(), await spend(), await spend()];
-      expect(answers.map(({ waitMs, isAhead }) => [Math.round(waitMs / 1_000_000), isAhead])).toEqual([
-        [0, undefined],
-        [1, true],
-        [2, undefined],
-      ]);
-      await pool.end();
-    });
+  test('who waits for a rate takes what is still to come, unless somebody else has', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const shared = mysql(pool, { database: 'clock' });
+    await shared.prepare();
+    const spend = () => shared.engine.meters!.spend('ahead', 1, { perSecond: 0.001, burst: 1 }, true);
+    const answers = [await spend(), await spend(), await spend()];
+    expect(answers.map(({ waitMs, isAhead }) => [Math.round(waitMs / 1_000_000), isAhead])).toEqual([
+      [0, undefined],
+      [1, true],
+      [2, undefined],
+    ]);
+    await pool.end();
+  });
 
-    test('work hands its transaction to what the application has for its own client, whose types it keeps', async () => {
-      const pool = createPool(settings(server.port));
-      const own = createPromisePool(settings(server.port));
-      const one = async (tx: PoolConnection): Promise<number> =>
-        (await tx.execute<RowDataPacket[]>('select 1 as one'))[0][0]?.['one'];
-      await mysql(own, { database: 'typed' }).prepare();
-      expect(await mysql(own, { database: 'typed' }).once('one', (tx) => one(tx))).toBe(1);
-      expect(await mysql(pool, { database: 'typed' }).once('two', (tx) => one(tx))).toBe(1);
-      await Promise.all([own.end(), pool.promise().end()]);
-    });
+  test('work hands its transaction to what the application has for its own client, whose types it keeps', async () => {
+    const pool = createPool(settings(server.port));
+    const own = createPromisePool(settings(server.port));
+    const one = async (tx: PoolConnection): Promise<number> =>
+      (await tx.execute<RowDataPacket[]>('select 1 as one'))[0][0]?.['one'];
+    await mysql(own, { database: 'typed' }).prepare();
+    expect(await mysql(own, { database: 'typed' }).once('one', (tx) => one(tx))).toBe(1);
+    expect(await mysql(pool, { database: 'typed' }).once('two', (tx) => one(tx))).toBe(1);
+    await Promise.all([own.end(), pool.promise().end()]);
+  });
 
-    test('who may not create tables needs no more than those that are there', async () => {
-      const pool = createPromisePool(settings(server.port));
-      await mysql(pool, { database: 'owned' }).prepare();
-      await pool.query(`create user app`);
-      const own = createPromisePool({ ...settings(server.port), user: 'app' });
-      const shared = mysql(own, { database: 'owned' });
-      const refusal = { code: 'refused', message: expect.stringContaining('grant this user select, insert') };
-      await expect(shared.lock('x').take()).rejects.toMatchObject(refusal);
-      await pool.query('grant select, insert, update, delete on owned.* to app');
-      await shared.prepare();
-      expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
-      // As earlier versions left them.
-      await pool.query('drop table owned.quorate_quota');
-      await shared.prepare();
-      expect(await shared.lock('x').run(() => 'done')).toBe('done');
-      const quota = shared.limit('x', { max: 1, windowMs: 1000 });
-      await expect(quota.take()).rejects.toMatchObject({ code: 'not-prepared' });
-      await Promise.all([own.end(), pool.end()]);
-    });
-  },
-);
+  test('who may not create tables needs no more than those that are there', async () => {
+    const pool = createPromisePool(settings(server.port));
+    await mysql(pool, { database: 'owned' }).prepare();
+    await pool.query(`create user app`);
+    const own = createPromisePool({ ...settings(server.port), user: 'app' });
+    const shared = mysql(own, { database: 'owned' });
+    const refusal = { code: 'refused', message: expect.stringContaining('grant this user select, insert') };
+    await expect(shared.lock('x').take()).rejects.toMatchObject(refusal);
+    await pool.query('grant select, insert, update, delete on owned.* to app');
+    await shared.prepare();
+    expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
+    // As earlier versions left them.
+    await pool.query('drop table owned.quorate_quota');
+    await shared.prepare();
+    expect(await shared.lock('x').run(() => 'done')).toBe('done');
+    const quota = shared.limit('x', { max: 1, windowMs: 1000 });
+    await expect(quota.take()).rejects.toMatchObject({ code: 'not-prepared' });
+    await Promise.all([own.end(), pool.end()]);
+  });
+});

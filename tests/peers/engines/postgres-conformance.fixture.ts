@@ -1,18 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
-import {
-  type EngineCase,
-  type EngineClient,
-  type EngineSubject,
-  engineConformance,
-  TcpLink,
-} from '@quorate/engines/conformance';
+import { type EngineClient, type EngineSubject, TcpLink } from '@quorate/engines/conformance';
 import { type PostgresClient, type PostgresSubscriber, postgres } from '@quorate/engines/postgres';
 import type { Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
 import pg from 'pg';
 import postgresJs from 'postgres';
-import { beforeAll, describe, test } from 'vitest';
-import { whileAwake } from './awake.fixture.ts';
+import { beforeAll } from 'vitest';
+import { testCases } from './cases.fixture.ts';
 import type { PostgresServer } from './postgres-server.fixture.ts';
 
 export interface Driver {
@@ -88,12 +82,17 @@ export interface PostgresSubject {
   door(): { readonly host: string; readonly port: number };
 }
 
+const TTL_MS = 1500;
+
 /** The whole suite, in tables of its own. */
 export function testPostgresConformance({ env, driver, schema, server, door }: PostgresSubject): void {
-  const subject: EngineSubject<PostgresClient> = {
+  const prepare = (schema: string): Promise<void> =>
+    asked(door(), (client) => postgres(client, { schema, subscriber: client }).prepare());
+  const subject = (schema: string, prepared?: Promise<void>): EngineSubject<PostgresClient> => ({
     env,
-    ttlMs: 1500,
+    ttlMs: TTL_MS,
     async open({ wallAheadMs = 0 } = {}): Promise<EngineClient<PostgresClient>> {
+      await prepared;
       const link = await TcpLink.open(door());
       const { client, subscriber, transaction, close } = driver.open(link.port);
       const clock = {
@@ -138,17 +137,12 @@ export function testPostgresConformance({ env, driver, schema, server, door }: P
         while (!(await ask())) await setTimeout(50);
       },
     },
-  };
-  // Several at once do no harm.
-  beforeAll(() => {
-    const prepare = (client: pg.Client): Promise<void> => postgres(client, { schema, subscriber: client }).prepare();
-    return Promise.all([1, 2, 3].map(() => asked(door(), prepare)));
   });
-  const run = (each: EngineCase): Promise<void> => whileAwake(subject.ttlMs, () => each.run(subject as EngineSubject));
-  const named = (alone: boolean) =>
-    engineConformance.filter((each) => (each.alone === true) === alone).map((each) => [each.name, each] as const);
-  describe('beside others', { concurrent: true }, () => test.each(named(false))('%s', (_name, each) => run(each)));
-  test.each(named(true))('%s', (_name, each) => run(each));
+  // Several at once do no harm.
+  beforeAll(() => Promise.all([1, 2, 3].map(() => prepare(schema))));
+  testCases(TTL_MS, (_each, run) =>
+    run === 1 ? subject(schema) : subject(`${schema} ${run}`, prepare(`${schema} ${run}`)),
+  );
 }
 
 /** Work on one connection. */

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import type { Coordinator, Lock } from '@quorate/engines';
-import { type EngineCase, type EngineSubject, engineConformance, TcpLink } from '@quorate/engines/conformance';
+import { type EngineSubject, TcpLink } from '@quorate/engines/conformance';
 import { type RedisClient, type RedisOptions, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
@@ -8,6 +8,7 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
+import { testCases } from './cases.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
@@ -107,12 +108,7 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
           },
         },
       });
-      const run = (each: EngineCase): Promise<void> =>
-        whileAwake(TTL_MS, () => each.run(subject(`${driver}: ${each.name}`)));
-      const named = (alone: boolean) =>
-        engineConformance.filter((each) => (each.alone === true) === alone).map((each) => [each.name, each] as const);
-      describe('beside others', { concurrent: true }, () => test.each(named(false))('%s', (_case, each) => run(each)));
-      test.each(named(true))('%s', (_case, each) => run(each));
+      testCases(TTL_MS, ({ name }, run) => subject(`${driver} ${run}: ${name}`));
 
       test('values are any bytes, and a key of another program stays as it is', async () => {
         const { client, close } = await open(server.port);
@@ -142,7 +138,7 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       expect((await shared.locks()).map(({ name }) => name)).toEqual(['a*', 'a\\b', 'ab']);
       expect((await shared.locks('a*')).map(({ name }) => name)).toEqual(['a*']);
       expect((await shared.locks('a\\')).map(({ name }) => name)).toEqual(['a\\b']);
-      await shared.close();
+      await shared.close({ timeoutMs: 1 });
       client.disconnect();
     });
 

@@ -21,6 +21,15 @@ export function zookeeperClasses(): string | undefined {
   return isThere ? names.map((name) => join(folder, `${name}.jar`)).join(':') : undefined;
 }
 
+/** It lives for seconds: compiling twice, and threads for the collector, would cost more than they save. What it has written outlives it without a flush to the disk. */
+export const JAVA_FLAGS = [
+  '-Xmx256m',
+  '-XX:TieredStopAtLevel=1',
+  '-XX:+UseSerialGC',
+  '-Dzookeeper.forceSync=no',
+  '-Dzookeeper.preAllocSize=1024',
+];
+
 /** One server, which keeps everything on disk. */
 export class ZooKeeperServer extends OwnServer {
   #classes = '';
@@ -44,9 +53,7 @@ export class ZooKeeperServer extends OwnServer {
   /** Also after `kill`. */
   async begin(): Promise<void> {
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
-    // What a process has written outlives it without a flush to the disk, which other tests keep busy.
-    const settings = ['-Xmx256m', '-Dzookeeper.forceSync=no', '-Dzookeeper.preAllocSize=1024'];
-    this.launch(program('java')!, [...settings, '-cp', this.#classes, main, 'zoo.cfg'], { stdio: 'ignore' });
+    this.launch(program('java')!, [...JAVA_FLAGS, '-cp', this.#classes, main, 'zoo.cfg'], { stdio: 'ignore' });
     for (let attempt = 0; attempt < 600; attempt++) {
       if ((await this.#status()).includes('Mode:')) return;
       await new Promise((resolve) => setTimeout(resolve, 50));

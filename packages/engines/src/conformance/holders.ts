@@ -140,7 +140,7 @@ export const holderCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { leases } = client!.shared.engine;
-        const request = { name: 'again', attempt: ID(1), ttlMs: subject.ttlMs, waits: false };
+        const request = { name: 'asked again', attempt: ID(1), ttlMs: subject.ttlMs, waits: false };
         const first = await leases.take(request);
         await pause(subject.env, subject.ttlMs * 0.55);
         expectEqual(await leases.take(request), first, 'the second answer');
@@ -169,6 +169,7 @@ export const holderCases: readonly EngineCase[] = [
       }),
   },
   {
+    alone: true,
     name: 'a thousand names at once',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
@@ -185,25 +186,24 @@ export const holderCases: readonly EngineCase[] = [
       const clients: EngineClient[] = [];
       try {
         for (const hours of [-6, 6, 0]) clients.push(await subject.open({ wallAheadMs: hours * 3_600_000 }));
-        const [behind, ahead, right] = clients as [EngineClient, EngineClient, EngineClient];
+        const [behind, ahead] = clients as [EngineClient, EngineClient];
         const options = { ttlMs: subject.ttlMs };
-        for (const [holder, others] of [
-          [behind, [ahead, right]],
-          [ahead, [behind, right]],
-          [right, [behind, ahead]],
-        ] as const) {
-          const held = await holder.shared.lock('clocks', options).take();
+        const hold = async (holder: EngineClient, name: string): Promise<void> => {
+          const others = clients.filter((client) => client !== holder);
+          const held = await holder.shared.lock(name, options).take();
           for (const other of others)
-            expectEqual(await other.shared.lock('clocks', options).tryTake(), undefined, 'what another has meanwhile');
+            expectEqual(await other.shared.lock(name, options).tryTake(), undefined, 'what another has meanwhile');
           await pause(subject.env, subject.ttlMs * 1.5);
           expectEqual(held.signal.aborted, false, 'lost although it is renewed');
           await held.release();
-        }
+          for (const other of others) await (await other.shared.lock(name, options).take()).release();
+        };
         // Nobody releases it: its time must be up for all of them when it is.
-        const { leases } = ahead.shared.engine;
-        await leases.take({ name: 'clocks', attempt: ID(1), ttlMs: subject.ttlMs, waits: false });
-        const next = await behind.shared.lock('clocks', options).take();
-        await next.release();
+        const abandon = async (): Promise<void> => {
+          await ahead.shared.engine.leases.take({ name: 'clocks', attempt: ID(1), ttlMs: subject.ttlMs, waits: false });
+          await (await behind.shared.lock('clocks', options).take()).release();
+        };
+        await Promise.all([...clients.map((client, i) => hold(client, `clocks ${i}`)), abandon()]);
       } finally {
         await Promise.all(clients.map((client) => client.close()));
       }
