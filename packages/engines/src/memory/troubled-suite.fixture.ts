@@ -25,6 +25,13 @@ export interface Troubles {
   wrongClocks: number;
 }
 
+/** All clients of a run are equally far from the server. */
+interface Way {
+  readonly client: Env;
+  readonly server: Env;
+  readonly delayMaxMs: number;
+}
+
 type Dice = ReturnType<World['stream']>;
 type Carry = (method: string, parameters: readonly unknown[], call: () => Promise<unknown>) => Promise<unknown>;
 
@@ -38,7 +45,8 @@ export async function runTroubled(each: EngineCase, seed: bigint, troubles: Trou
   disturb(world, node, dice, troubles);
   const run = (env: Env): Promise<void> => {
     const hasHints = dice.below(2) === 0;
-    const seen = (engine: MemoryEngine): Engine => carried(engine, carrier(env, server.env, dice, troubles), hasHints);
+    const way = { client: env, server: server.env, delayMaxMs: 1 + dice.below(DELAY_MAX_MS) };
+    const seen = (engine: MemoryEngine): Engine => carried(engine, carrier(way, dice, troubles), hasHints);
     return each.run(new MemorySubject(env, seen, { server: server.env, ttlMs: TTL_MS }));
   };
   try {
@@ -61,13 +69,12 @@ function disturb(world: World, node: SimNode, dice: Dice, troubles: Troubles, af
 }
 
 /** The way of one client. It loses only answers that are asked for again without the caller's knowing, and never two in a row. */
-function carrier(client: Env, server: Env, dice: Dice, troubles: Troubles): Carry {
-  const delayMaxMs = 1 + dice.below(DELAY_MAX_MS);
+function carrier({ client, server, delayMaxMs }: Way, dice: Dice, troubles: Troubles): Carry {
   let wasLost = false;
   return async (method, [request], call) => {
-    await pause(server, dice.below(delayMaxMs));
+    await pause(server, 1 + dice.below(delayMaxMs));
     const [answer] = await Promise.allSettled([call()]);
-    await pause(client, dice.below(delayMaxMs));
+    await pause(client, 1 + dice.below(delayMaxMs));
     if (answer.status === 'rejected') throw answer.reason;
     const mayBeLost = method === 'take' ? (request as TakeRequest).waits : method === 'renew' && answer.value === true;
     if (!mayBeLost) return answer.value;
