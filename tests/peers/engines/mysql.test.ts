@@ -84,6 +84,28 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     },
   });
 
+  test('names that nobody wants are removed past a guarded transaction, which holds up no other lock', async () => {
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });
+    const shared = mysql(pool, { database: 'tidy' });
+    await shared.prepare();
+    for (const name of ['b', 'c', 'e', 'f']) await shared.lock(name).run(() => {});
+    await pool.query('update tidy.quorate_fence set token = token - 7200000000');
+    const tx = await pool.getConnection();
+    await shared.lock('d').run(async (held) => {
+      await tx.beginTransaction();
+      await held.guard(tx);
+      // Who adds a name has those after it looked at.
+      await mysql(pool, { database: 'tidy' })
+        .lock('a')
+        .run(() => {});
+      const [left] = await pool.query<RowDataPacket[]>('select name from tidy.quorate_lease order by name');
+      await tx.commit();
+      expect(left.map(({ name }) => String(name))).toEqual(['a', 'd']);
+    });
+    tx.release();
+    await pool.end();
+  });
+
   // The rest on one of them only.
   if (program !== programs[0]) return;
 

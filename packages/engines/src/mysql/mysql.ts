@@ -149,16 +149,27 @@ from (select name from ${lease} where name > ? order by name limit ?) l`;
     const { rows } = await this.#query(look, [microseconds(UNUSED_MS), bytes(after), LOOK_AT]);
     const { last, found, since } = rows[0]!;
     if (last === null) return undefined;
+    // Without a lock: one on a range would keep others from renewing and from adding names.
+    const unused = `select f.name from ${fence} f join ${lease} l on l.name = f.name
+where l.name > ? and l.name <= ? and f.token < ? and l.until < ?`;
+    const names = (await this.#query(unused, [bytes(after), last, since, since])).rows.map(({ name }) => name);
+    if (names.length > 0) await this.#remove(names, since);
+    return Number(found) < LOOK_AT ? undefined : String(last);
+  }
+
+  /** Each row is reached by its key: a server that would rather read a small table whole waits there for a guarded transaction, with all other leases locked. */
+  async #remove(names: readonly unknown[], since: unknown): Promise<void> {
+    const { lease, fence } = this.#tables;
     // First, so that whoever does not find a name any more finds this.
     const raise = `insert into ${fence} values (?, ?) on duplicate key update token = greatest(token, ?)`;
     await this.#query(raise, [FLOOR, since, since]);
+    const byKey = 'force index (primary)';
     // By their full names: there may be no present database, in which aliases would be looked for.
     const remove = `delete ${fence}, ${lease} from (
-  select f.name from ${fence} f join ${lease} l on l.name = f.name
-  where l.name > ? and l.name <= ? and f.token < ? and l.until < ? limit ? for update skip locked
-) s join ${fence} on ${fence}.name = s.name join ${lease} on ${lease}.name = s.name`;
-    await this.#query(remove, [bytes(after), last, since, since, LOOK_AT]);
-    return Number(found) < LOOK_AT ? undefined : String(last);
+  select f.name from ${fence} f ${byKey} straight_join ${lease} l ${byKey} on l.name = f.name
+  where f.name in (${names.map(() => '?')}) and f.token < ? and l.until < ? limit ? for update skip locked
+) s straight_join ${fence} ${byKey} on ${fence}.name = s.name straight_join ${lease} ${byKey} on ${lease}.name = s.name`;
+    await this.#query(remove, [...names, since, since, LOOK_AT]);
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
