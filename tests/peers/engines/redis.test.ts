@@ -19,6 +19,9 @@ interface Opened {
   close(): void;
 }
 
+/** Never connected. `createClient` makes a class with all commands for each new address, while the process stands still. */
+const model = createClient();
+
 const drivers: Record<string, (port: number) => Promise<Opened>> = {
   async ioredis(port) {
     const client = new Redis({ host: '127.0.0.1', port, retryStrategy: () => 50 });
@@ -26,7 +29,7 @@ const drivers: Record<string, (port: number) => Promise<Opened>> = {
     return { client, close: () => client.disconnect() };
   },
   async 'node-redis'(port) {
-    const client = createClient({ socket: { host: '127.0.0.1', port, reconnectStrategy: () => 50 } });
+    const client = model.duplicate({ socket: { host: '127.0.0.1', port, reconnectStrategy: () => 50 } });
     const subscriber = client.duplicate();
     for (const each of [client, subscriber]) {
       each.on('error', () => {});
@@ -65,198 +68,202 @@ const sharedBy = ({ client, subscriber }: Omit<Opened, 'close'>, options: RedisO
 const TTL_MS = 2500;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
+// Side by side, since they mostly wait; on each server one test after the other.
 describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
   '%s',
-  (_name, program) => {
-    const env = createNodeEnv({ log: { level: 'silent' } });
-    let server: RedisServer;
-    beforeAll(async () => {
-      server = await RedisServer.start(program);
-    });
-    afterAll(async () => {
-      await server?.stop();
-      env[Symbol.dispose]();
-    });
-
-    describe.each(Object.entries(drivers))('with %s', (driver, open) => {
-      /** Each case has a prefix of its own, since tokens are drawn from one counter. */
-      const subject = (prefix: string): EngineSubject => ({
-        env,
-        ttlMs: TTL_MS,
-        async open({ wallAheadMs = 0 } = {}) {
-          const link = await TcpLink.open(server);
-          const { close, ...clients } = await open(link.port);
-          const clock = {
-            monotonic: () => env.clock.monotonic(),
-            wall: () => WallTime.of(env.clock.wall() + wallAheadMs),
-          };
-          return {
-            shared: sharedBy(clients, { prefix, env: { ...env, clock } }),
-            link,
-            async close() {
-              close();
-              await link.close();
-            },
-          };
-        },
-        plant: async (_name, token) => void (await server.ask('set', `{${prefix}}:last`, String(token))),
-        restart: {
-          leases: 'forgotten',
-          async now() {
-            await server.kill();
-            await server.begin();
-          },
-        },
-      });
-      testCases(TTL_MS, ({ name }, run) => subject(`${driver} ${run}: ${name}`));
-
-      test('values are any bytes, and a key of another program stays as it is', async () => {
-        const { client, close } = await open(server.port);
-        const { records, logs } = redis(client, { prefix: `${driver} bytes` }).engine;
-        const values = [new Uint8Array(0), Uint8Array.of(0xff, 0, 0xfe), bytes('\ufeffü🎈 '), bytes('b'), bytes('1 2')];
-        for (const [i, value] of values.entries()) {
-          await records.put(`${i}`, value, 0n);
-          await logs.append('log', BigInt(i), value);
-          expect((await records.get(`${i}`))?.value).toEqual(value);
-        }
-        expect(await logs.read('log', 0n, 9)).toEqual(values);
-        expect(await logs.read('log', 0n, 0)).toEqual([]);
-        await server.ask('set', `{${driver} bytes}:lease:other`, 'x');
-        await expect(
-          redis(client, { prefix: `${driver} bytes` })
-            .lock('other')
-            .take(),
-        ).rejects.toThrow('WRONGTYPE');
-        close();
-      });
-    });
-
-    test('what is held is listed by its name, also by a client that puts something of its own before all keys', async () => {
-      const client = new Redis({ host: server.host, port: server.port, keyPrefix: 'shop [*]:' });
-      const shared = redis(client, { prefix: 'listed' });
-      for (const name of ['a*', 'ab', 'a\\b']) await shared.lock(name).take();
-      expect((await shared.locks()).map(({ name }) => name)).toEqual(['a*', 'a\\b', 'ab']);
-      expect((await shared.locks('a*')).map(({ name }) => name)).toEqual(['a*']);
-      expect((await shared.locks('a\\')).map(({ name }) => name)).toEqual(['a\\b']);
-      await shared.close({ timeoutMs: 1 });
-      client.disconnect();
-    });
-
-    test('a lock goes to those who wait in the order in which they came, when they have a subscriber', () =>
-      // Who does not answer for so long loses its turn.
-      whileAwake(250, async () => {
-        const prefix = `turns ${Math.random()}`;
-        const first = new Redis(server.port);
-        const second = createClient({ socket: { host: server.host, port: server.port } });
-        const subscribers = [first.duplicate(), second.duplicate()] as const;
-        await Promise.all([second.connect(), subscribers[1].connect()]);
-        const lockOf = (client: RedisClient, subscriber: RedisSubscriber): Lock =>
-          redis(client, { prefix, subscriber }).lock('x');
-        const held = await redis(first, { prefix }).lock('x').take();
-        const order: number[] = [];
-        const turns: Promise<unknown>[] = [];
-        for (const i of [0, 1, 2, 3]) {
-          const lock = i % 2 === 0 ? lockOf(first, subscribers[0]) : lockOf(second, subscribers[1]);
-          turns.push(lock.run(() => order.push(i)));
-          while (!(await server.ask('zcard', `{${prefix}}:waiting:x`)).startsWith(`:${i + 1}`));
-        }
-        await held.release();
-        await Promise.all(turns);
-        expect(order).toEqual([0, 1, 2, 3]);
-        for (const client of [first, subscribers[0]]) client.disconnect();
-        for (const client of [second, subscribers[1]]) client.destroy();
-      }));
-
-    test('an application that listens to no errors goes on when the server restarts', async () => {
-      const own = await RedisServer.start(program);
-      const clients = [new Redis(own.port), createClient({ socket: { host: own.host, port: own.port } })] as const;
-      const subscriber = clients[1].duplicate();
-      await Promise.all([clients[1].connect(), subscriber.connect()]);
-      const all = [redis(clients[0]), redis(clients[1], { subscriber })];
-      const run = (name: string): Promise<string[]> =>
-        Promise.all(all.map((shared) => shared.lock(name, { timeoutMs: 60_000 }).run(() => 'done')));
-      await run('before');
-      await own.kill();
-      await own.begin();
-      expect(await run('after')).toEqual(['done', 'done']);
-      clients[0].disconnect();
-      for (const client of [clients[1], subscriber]) client.destroy();
-      await own.stop();
-    });
-
-    test('a limit survives that the clock of the server is set back', async () => {
-      const { client, close } = await drivers['ioredis']!(server.port);
-      const shared = redis(client, { prefix: 'clock' });
-      const rate = shared.limit('x', { perSecond: 1, burst: 2 });
-      const quota = shared.limit('x', { max: 2, windowMs: 3000 });
-      for (const limit of [rate, quota]) await limit.take({ amount: 2 });
-      const tomorrow = String((Date.now() + 86_400_000) * 1000);
-      await server.ask('set', 'clock:meter:x', tomorrow);
-      for (const index of ['0', '1']) await server.ask('lset', 'clock:quota:x', index, tomorrow);
-      for (const limit of [rate, quota]) {
-        const { taken, retryAfterMs } = await limit.tryTake();
-        expect([taken, retryAfterMs <= 3000]).toEqual([false, true]);
-        await limit.take();
-      }
-      close();
-    });
-
-    test.each([
-      ['allkeys-lru', 'refused'],
-      ['noeviction', 'given'],
-    ])('with the policy %s a lock on a server of little memory is %s', async (policy, expected) => {
-      const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', policy);
-      const { client, close } = await drivers['ioredis']!(small.port);
-      const taken = redis(client).lock('x').tryTake();
-      expect(
-        await taken.then(
-          () => 'given',
-          ({ code }) => code,
-        ),
-      ).toBe(expected);
-      close();
-      await small.stop();
-    });
-
-    describe('as a cluster of three', () => {
-      let cluster: RedisCluster;
-      beforeAll(async () => {
-        cluster = await RedisCluster.start(program);
-      });
-      afterAll(() => cluster?.stop());
-
-      test.each(Object.entries(clusterDrivers))('%s finds every name', async (prefix, open) => {
-        const { client, close } = await open(cluster.port);
-        const shared = redis(client, { prefix });
-        for (const name of ['', '}x', '{a}b', 'ü🎈\n', ...Array.from({ length: 20 }, (_, i) => `name ${i}`)]) {
-          await shared.lock(name).run(async (held) => {
-            // A lease of one name guards what is written under another.
-            expect((await shared.engine.records.put(`of ${name}`, bytes(name), 0n, held)).stored).toBe(true);
-            expect(await shared.engine.logs.append(`of ${name}`, 0n, bytes(name), held)).toBe(true);
-          });
-          expect(await shared.engine.meters!.spend(name, 1, { perSecond: 1, burst: 1 })).toEqual({ waitMs: 0 });
-        }
-        expect(await shared.engine.records.list('of name 1')).toHaveLength(11);
-        close();
-      });
-
-      test('a client of one server is told that it needs another one', async () => {
-        const answers = cluster.nodes.map(async (node) => {
-          const { client, close } = await drivers['ioredis']!(node.port);
-          const code = await redis(client)
-            .lock('x')
-            .tryTake()
-            .then(
-              () => 'given',
-              (error: Error) => error.message,
-            );
-          close();
-          return code;
-        });
-        const refusals = (await Promise.all(answers)).filter((answer) => answer !== 'given');
-        expect(refusals).toHaveLength(2);
-        for (const refusal of refusals) expect(refusal).toContain('which needs a client for clusters');
-      });
-    });
-  },
+  { concurrent: true },
+  (_name, program) => void describe('as a server', { concurrent: false }, () => testServer(program)),
 );
+
+function testServer(program: string): void {
+  const env = createNodeEnv({ log: { level: 'silent' } });
+  let server: RedisServer;
+  beforeAll(async () => {
+    server = await RedisServer.start(program);
+  });
+  afterAll(async () => {
+    await server?.stop();
+    env[Symbol.dispose]();
+  });
+
+  describe.each(Object.entries(drivers))('with %s', (driver, open) => {
+    /** Each case has a prefix of its own, since tokens are drawn from one counter. */
+    const subject = (prefix: string): EngineSubject => ({
+      env,
+      ttlMs: TTL_MS,
+      async open({ wallAheadMs = 0 } = {}) {
+        const link = await TcpLink.open(server);
+        const { close, ...clients } = await open(link.port);
+        const clock = {
+          monotonic: () => env.clock.monotonic(),
+          wall: () => WallTime.of(env.clock.wall() + wallAheadMs),
+        };
+        return {
+          shared: sharedBy(clients, { prefix, env: { ...env, clock } }),
+          link,
+          async close() {
+            close();
+            await link.close();
+          },
+        };
+      },
+      plant: async (_name, token) => void (await server.ask('set', `{${prefix}}:last`, String(token))),
+      restart: {
+        leases: 'forgotten',
+        async now() {
+          await server.kill();
+          await server.begin();
+        },
+      },
+    });
+    testCases(TTL_MS, ({ name }, run) => subject(`${driver} ${run}: ${name}`));
+
+    test('values are any bytes, and a key of another program stays as it is', async () => {
+      const { client, close } = await open(server.port);
+      const { records, logs } = redis(client, { prefix: `${driver} bytes` }).engine;
+      const values = [new Uint8Array(0), Uint8Array.of(0xff, 0, 0xfe), bytes('\ufeffü🎈 '), bytes('b'), bytes('1 2')];
+      for (const [i, value] of values.entries()) {
+        await records.put(`${i}`, value, 0n);
+        await logs.append('log', BigInt(i), value);
+        expect((await records.get(`${i}`))?.value).toEqual(value);
+      }
+      expect(await logs.read('log', 0n, 9)).toEqual(values);
+      expect(await logs.read('log', 0n, 0)).toEqual([]);
+      await server.ask('set', `{${driver} bytes}:lease:other`, 'x');
+      await expect(
+        redis(client, { prefix: `${driver} bytes` })
+          .lock('other')
+          .take(),
+      ).rejects.toThrow('WRONGTYPE');
+      close();
+    });
+  });
+
+  test('what is held is listed by its name, also by a client that puts something of its own before all keys', async () => {
+    const client = new Redis({ host: server.host, port: server.port, keyPrefix: 'shop [*]:' });
+    const shared = redis(client, { prefix: 'listed' });
+    for (const name of ['a*', 'ab', 'a\\b']) await shared.lock(name).take();
+    expect((await shared.locks()).map(({ name }) => name)).toEqual(['a*', 'a\\b', 'ab']);
+    expect((await shared.locks('a*')).map(({ name }) => name)).toEqual(['a*']);
+    expect((await shared.locks('a\\')).map(({ name }) => name)).toEqual(['a\\b']);
+    await shared.close({ timeoutMs: 1 });
+    client.disconnect();
+  });
+
+  test('a lock goes to those who wait in the order in which they came, when they have a subscriber', () =>
+    // Who does not answer for so long loses its turn.
+    whileAwake(250, async () => {
+      const prefix = `turns ${Math.random()}`;
+      const first = new Redis(server.port);
+      const second = createClient({ socket: { host: server.host, port: server.port } });
+      const subscribers = [first.duplicate(), second.duplicate()] as const;
+      await Promise.all([second.connect(), subscribers[1].connect()]);
+      const lockOf = (client: RedisClient, subscriber: RedisSubscriber): Lock =>
+        redis(client, { prefix, subscriber }).lock('x');
+      const held = await redis(first, { prefix }).lock('x').take();
+      const order: number[] = [];
+      const turns: Promise<unknown>[] = [];
+      for (const i of [0, 1, 2, 3]) {
+        const lock = i % 2 === 0 ? lockOf(first, subscribers[0]) : lockOf(second, subscribers[1]);
+        turns.push(lock.run(() => order.push(i)));
+        while (!(await server.ask('zcard', `{${prefix}}:waiting:x`)).startsWith(`:${i + 1}`));
+      }
+      await held.release();
+      await Promise.all(turns);
+      expect(order).toEqual([0, 1, 2, 3]);
+      for (const client of [first, subscribers[0]]) client.disconnect();
+      for (const client of [second, subscribers[1]]) client.destroy();
+    }));
+
+  test('an application that listens to no errors goes on when the server restarts', async () => {
+    const own = await RedisServer.start(program);
+    const clients = [new Redis(own.port), createClient({ socket: { host: own.host, port: own.port } })] as const;
+    const subscriber = clients[1].duplicate();
+    await Promise.all([clients[1].connect(), subscriber.connect()]);
+    const all = [redis(clients[0]), redis(clients[1], { subscriber })];
+    const run = (name: string): Promise<string[]> =>
+      Promise.all(all.map((shared) => shared.lock(name, { timeoutMs: 60_000 }).run(() => 'done')));
+    await run('before');
+    await own.kill();
+    await own.begin();
+    expect(await run('after')).toEqual(['done', 'done']);
+    clients[0].disconnect();
+    for (const client of [clients[1], subscriber]) client.destroy();
+    await own.stop();
+  });
+
+  test('a limit survives that the clock of the server is set back', async () => {
+    const { client, close } = await drivers['ioredis']!(server.port);
+    const shared = redis(client, { prefix: 'clock' });
+    const rate = shared.limit('x', { perSecond: 1, burst: 2 });
+    const quota = shared.limit('x', { max: 2, windowMs: 3000 });
+    for (const limit of [rate, quota]) await limit.take({ amount: 2 });
+    const tomorrow = String((Date.now() + 86_400_000) * 1000);
+    await server.ask('set', 'clock:meter:x', tomorrow);
+    for (const index of ['0', '1']) await server.ask('lset', 'clock:quota:x', index, tomorrow);
+    for (const limit of [rate, quota]) {
+      const { taken, retryAfterMs } = await limit.tryTake();
+      expect([taken, retryAfterMs <= 3000]).toEqual([false, true]);
+      await limit.take();
+    }
+    close();
+  });
+
+  test.each([
+    ['allkeys-lru', 'refused'],
+    ['noeviction', 'given'],
+  ])('with the policy %s a lock on a server of little memory is %s', async (policy, expected) => {
+    const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', policy);
+    const { client, close } = await drivers['ioredis']!(small.port);
+    const taken = redis(client).lock('x').tryTake();
+    expect(
+      await taken.then(
+        () => 'given',
+        ({ code }) => code,
+      ),
+    ).toBe(expected);
+    close();
+    await small.stop();
+  });
+
+  describe('as a cluster of three', () => {
+    let cluster: RedisCluster;
+    beforeAll(async () => {
+      cluster = await RedisCluster.start(program);
+    });
+    afterAll(() => cluster?.stop());
+
+    test.each(Object.entries(clusterDrivers))('%s finds every name', async (prefix, open) => {
+      const { client, close } = await open(cluster.port);
+      const shared = redis(client, { prefix });
+      for (const name of ['', '}x', '{a}b', 'ü🎈\n', ...Array.from({ length: 20 }, (_, i) => `name ${i}`)]) {
+        await shared.lock(name).run(async (held) => {
+          // A lease of one name guards what is written under another.
+          expect((await shared.engine.records.put(`of ${name}`, bytes(name), 0n, held)).stored).toBe(true);
+          expect(await shared.engine.logs.append(`of ${name}`, 0n, bytes(name), held)).toBe(true);
+        });
+        expect(await shared.engine.meters!.spend(name, 1, { perSecond: 1, burst: 1 })).toEqual({ waitMs: 0 });
+      }
+      expect(await shared.engine.records.list('of name 1')).toHaveLength(11);
+      close();
+    });
+
+    test('a client of one server is told that it needs another one', async () => {
+      const answers = cluster.nodes.map(async (node) => {
+        const { client, close } = await drivers['ioredis']!(node.port);
+        const code = await redis(client)
+          .lock('x')
+          .tryTake()
+          .then(
+            () => 'given',
+            (error: Error) => error.message,
+          );
+        close();
+        return code;
+      });
+      const refusals = (await Promise.all(answers)).filter((answer) => answer !== 'given');
+      expect(refusals).toHaveLength(2);
+      for (const refusal of refusals) expect(refusal).toContain('which needs a client for clusters');
+    });
+  });
+}
