@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { correctionOf, excerptOf, put, valueOf } from './expiring-record.ts';
 import { cellsType } from './kinds.ts';
 
-test('a repair deletes nothing that an answer has which came after the read was concluded', () => {
-  const before = put(cellsType.empty, 'a', 1, 'ann', 'old', 0);
-  const after = cellsType.merge(before, put(before, 'b', 2, 'ann', 'new', 0));
-  const [early, late] = [excerptOf(before, ['ann']), excerptOf(after, ['ann'])];
-  expect(valueOf(cellsType.merge(after, correctionOf(early, [early, late])), 'ann', 3)).toBe('new');
+test('an answer that comes after a read has ended does not lose what it has more by being mended', () => {
+  const older = cellsType.merge(cellsType.empty, put(cellsType.empty, 'a', 1, 'ann', 'older', 0));
+  const newer = cellsType.merge(older, put(older, 'b', 2, 'ann', 'newer', 0));
+  const [read, late] = [excerptOf(older, ['ann']), excerptOf(newer, ['ann'])];
+  expect(valueOf(cellsType.merge(newer, correctionOf(read, [read, late])), 'ann', 0)).toBe('newer');
 });
