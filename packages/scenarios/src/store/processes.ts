@@ -1,4 +1,5 @@
 /** Processes that share data in one simulated world: they start, end, come and go for good. */
+import { CoreError } from '@quorate/cluster/client';
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
@@ -100,7 +101,7 @@ export class Processes {
   async dismiss(name: string, how: 'leave' | 'drain'): Promise<void> {
     const [node, data] = [this.world.node(name), this.running.get(name)];
     this.names.delete(name);
-    if (how === 'drain') await node.call(() => data?.drain());
+    if (how === 'drain') await node.call(() => data && drained(data));
     this.running.delete(name);
     await node.stop();
   }
@@ -122,5 +123,15 @@ export class Processes {
       if (node.isRunning) node.resume();
       else this.start(name);
     }
+  }
+}
+
+/** One that is cut off finds nobody to take its part, and says so: it is asked again. */
+async function drained(node: DataNode): Promise<void> {
+  try {
+    await node.drain();
+  } catch (error) {
+    if (!(error instanceof CoreError) || error.code !== 'unavailable') throw error;
+    await drained(node);
   }
 }
