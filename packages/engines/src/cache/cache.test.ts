@@ -32,6 +32,17 @@ async function simulated(count: number, run: (env: Env, ...instances: Instance[]
 }
 
 describe('a cache', () => {
+  test('gives no value that is older than its own freshMs, though that was longer when the value was fetched', () =>
+    simulated(2, async (env, before, after) => {
+      let count = 0;
+      await before.shared.cache('rates', () => ++count, { freshMs: 86_400_000 }).get('EUR');
+      const rates = after.shared.cache('rates', () => ++count, { freshMs: 1000 });
+      await pause(env, 700);
+      expect(await rates.get('EUR')).toBe(1);
+      await pause(env, 400);
+      expect(await rates.get('EUR')).toBe(2);
+    }));
+
   test('stays fresh for all though the connection breaks once while it says for how long', () =>
     simulated(0, async (env) => {
       const engine = new MemoryEngine(env);

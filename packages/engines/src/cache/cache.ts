@@ -46,6 +46,8 @@ interface Kept<V> {
   readonly attempt: string;
   /** Of the lease under which it was fetched, and which lasts as long as it is fresh. Earlier versions left it out. */
   readonly token?: string;
+  /** Of who fetched it: so long its lease lasts. Earlier versions left it out. */
+  readonly freshMs?: number;
   /** Stands there while a value is fetched that was asked for before the key was forgotten. Who did not know of this takes it for one that is too old. */
   readonly isForgotten?: boolean;
   /** Its source has failed since: it need not be waited for. */
@@ -206,7 +208,11 @@ export class Cache<V> {
         filling.catch((error: unknown) => this.#onError(key, error));
         return old!;
       }
-      const freshForMs = kept === undefined ? 0 : leftOf(kept, taken);
+      // `freshMs` has been lowered since: then the age decides, and the lease of before must keep nobody from fetching.
+      const lastsTooLong = (kept?.freshMs ?? 0) > freshMs;
+      if (lastsTooLong && ageMs > freshMs)
+        await leases.release(name, kept!.attempt).catch((error: unknown) => this.#onError(key, error));
+      const freshForMs = kept === undefined || lastsTooLong ? 0 : leftOf(kept, taken);
       // Nobody needs so long to fetch it: where the engine does not say whose lease it is, that does.
       if (old !== undefined && (freshForMs > loadMs || (isNew && ageMs <= freshMs)))
         return freshForMs === 0 ? old : { ...old, ageMs: Math.max(0, freshMs - freshForMs) };
@@ -240,7 +246,7 @@ export class Cache<V> {
       if (isClosed) return { value, ageMs: 0, revision: 0n };
       // That there is nothing is an answer, too.
       if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
-      const kept = { value, at: this.#time.now(), ...by };
+      const kept = { value, at: this.#time.now(), freshMs, ...by };
       const answer = await this.#keep(key, filler, kept, revision, freshMs);
       return { value, ageMs: answer === undefined ? freshMs : 0, revision: answer ?? 0n };
     } catch (error) {
