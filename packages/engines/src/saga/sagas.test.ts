@@ -44,6 +44,23 @@ describe('sagas', () => {
       expect([...ends, await sagas.run('1', 'd')].map(shown)).toEqual(Array(4).fill([['add', 'a 1']]));
     }));
 
+  test('what the caller or a step changes in the input or in results, no later step sees', () =>
+    simulated(async (shared) => {
+      const sagas = shared.sagas<number[], number[]>('copy', [
+        { name: 'a', run: ({ input }) => input.splice(0) },
+        { name: 'b', run: ({ results }) => results.get('a')!.splice(0) },
+        { name: 'c', run: ({ input, results }) => [...input, ...results.get('a')!] },
+      ]);
+      const input = [1];
+      const running = sagas.run('1', input);
+      input.push(2);
+      expect(shown(await running)).toEqual([
+        ['a', [1]],
+        ['b', [1]],
+        ['c', [1, 1]],
+      ]);
+    }));
+
   test('a second once of a step is not left out in silence; one that has failed may come again', () =>
     simulated(async (shared) => {
       const done: string[] = [];

@@ -112,12 +112,13 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     checkKnown('sagas.run', options, RUN);
     const { signal } = options;
     this.#checkId(id);
-    if (input !== undefined) checkJson('input', input);
+    // As it is now: the caller may go on changing it.
+    const kept = input === undefined ? input : (JSON.parse(checkJson('input', input)) as I);
     let failures = 0;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       signal?.throwIfAborted();
       try {
-        const end = (await orAborted(this.#endOf(id), signal)) ?? (await orAborted(this.#go(id, input), signal));
+        const end = (await orAborted(this.#endOf(id), signal)) ?? (await orAborted(this.#go(id, kept), signal));
         if (end !== undefined) return end;
         failures = 0;
       } catch (error) {

@@ -87,6 +87,9 @@ async function outcome<R>(
   }
 }
 
+/** What a step changes in it is in no journal: later ones would see it only unless there is a crash. */
+const ownCopy = <I, R>(scope: SagaScope<I, R>): SagaScope<I, R> => structuredClone(scope);
+
 export function planOf<Tx, I, R>(
   steps: readonly Step<Tx, I, R>[],
   toolsOf: ToolsOf<Tx>,
@@ -105,7 +108,8 @@ export function planOf<Tx, I, R>(
       name,
       run(scope: SagaScope<I, R>, call: SagaCall): Promise<R> {
         const tools = toolsOf(call.key);
-        const run = (): Promise<R> => outcome(step, tools.signal, () => step.run(scope, { ...call, ...tools }));
+        const run = (): Promise<R> =>
+          outcome(step, tools.signal, () => step.run(ownCopy(scope), { ...call, ...tools }));
         return observed(name, 'forward', call, run);
       },
       ...(attemptsMax === undefined ? {} : { attemptsMax }),
@@ -114,7 +118,7 @@ export function planOf<Tx, I, R>(
       return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
       const tools = toolsOf(call.key);
-      const undo = async (): Promise<void> => void (await step.compensate!(scope, { ...call, ...tools }));
+      const undo = async (): Promise<void> => void (await step.compensate!(ownCopy(scope), { ...call, ...tools }));
       await observed(name, 'back', call, () => outcome(step, tools.signal, undo));
     };
     return { ...shared, kind: 'compensatable', compensate };
