@@ -145,3 +145,7 @@ describe('an outbox', () => {
     expect(() => new Coordinator(engine, {} as never).outbox()).toThrow('memory has no transactions in which messages');
   });
 });
+
+test('what is parked is listed up to a whole number', async () => {
+  await expect(memory().outbox('x').parked({ limit: 1.5 })).rejects.toMatchObject({ code: 'invalid-argument' });
+});

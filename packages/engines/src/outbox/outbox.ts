@@ -128,7 +128,9 @@ export class Outbox<Tx = never, M = unknown> {
   async parked(options: ParkedOptions = {}): Promise<readonly ParkedMessage<M>[]> {
     checkKnown('outbox.parked', options, PARKED);
     const { limit = 100 } = options;
-    const found = await this.#inTime.parked(this.name, checkAbove('limit', limit, 0));
+    if (!Number.isSafeInteger(checkAbove('limit', limit, 0)))
+      throw invalid(`limit must be a whole number, not ${limit}`);
+    const found = await this.#inTime.parked(this.name, limit);
     return found.map((each) => ({ ...each, body: JSON.parse(each.body) as M }));
   }
 
