@@ -76,10 +76,14 @@ describe('a limit', () => {
     }),
   );
 
-  test('serves who waits by priority, and in turn among equals', () =>
-    simulated(async (shared) => {
-      const limit = shared.limit('x', { perSecond: 10, burst: 1 });
+  test.each([
+    { perSecond: 10, burst: 1 },
+    { max: 1, windowMs: 100 },
+  ])('serves who waits by priority, and in turn among equals (%o)', (rule) =>
+    simulated(async (shared, env) => {
+      const limit = shared.limit('x', rule);
       await limit.take();
+      const since = env.clock.monotonic();
       const order: string[] = [];
       const waiting = [
         ['first', 0],
@@ -87,10 +91,15 @@ describe('a limit', () => {
         ['second', 0],
         ['high', 5],
       ] as const;
-      await Promise.all(waiting.map(([name, priority]) => limit.run(() => order.push(name), { priority })));
-      // Who asked before the others came is next already.
-      expect(order).toEqual(['first', 'high', 'second', 'low']);
-    }));
+      const come = async ([name, priority]: (typeof waiting)[number], i: number): Promise<void> => {
+        await pause(env, 10 * i);
+        await limit.take({ priority });
+        order.push(`${name} ${Math.round((env.clock.monotonic() - since) / 100)}`);
+      };
+      await Promise.all(waiting.map(come));
+      expect(order).toEqual(['high 1', 'first 2', 'second 3', 'low 4']);
+    }),
+  );
 
   test.each([{ waitMaxMs: 60_000 }, {}])(
     'lets who gives up go at once, however silent the engine is, first or behind others (%o)',

@@ -1,7 +1,7 @@
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
-import type { Lines } from '../lock/line.ts';
+import type { Lines, Want } from '../lock/line.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { type EngineEnv, limited, orAborted, wait } from '../world.ts';
@@ -33,7 +33,7 @@ export interface SpendOptions {
 export interface WaitOptions extends SpendOptions {
   /** Gives up waiting. Who was next in this process may have spent its amount already. */
   readonly signal?: AbortSignal | undefined;
-  /** Who has more goes before others who wait in this process. Default 0. */
+  /** Who has more goes before others who wait in this process; with `perSecond`, the first of them stays first when it waits for another amount. Default 0. */
   readonly priority?: number | undefined;
   /** Rejects with `rate-limited` rather than wait for longer. 0: it never waits. Default: for as long as it takes. An engine that is silent is waited for besides: see `timeoutMs`. */
   readonly waitMaxMs?: number | undefined;
@@ -175,9 +175,17 @@ export class Limit {
 
   /** `signal`: the caller's. `stop`: also when the time is up; but an answer that is on its way then is waited for, since it may have spent something. */
   async #wait(amount: number, priority: number, { signal, stop }: Ends, giveUpAt: number): Promise<void> {
-    const leave = await this.#lines.enter(this.name, stop, priority);
+    const want: Want = { amount, isPaid: false, hasYielded: false };
+    let leave = await this.#lines.enter(this.name, stop, priority, want);
     try {
-      for (;;) {
+      while (!want.isPaid) {
+        if (this.#lines.moreUrgent(this.name, priority) !== undefined) {
+          want.hasYielded = true;
+          const again = this.#lines.enter(this.name, stop, priority, want);
+          leave();
+          leave = await again;
+          continue;
+        }
         // What is spent ahead is gone; so who may soon give up does not.
         const ahead = giveUpAt === Number.POSITIVE_INFINITY;
         const askedAt = this.#env.clock.monotonic();
@@ -191,7 +199,7 @@ export class Limit {
         const nextAt = debtMs > 0 ? askedAt + Math.max(1, debtMs) : turnAt;
         // What was spent ahead is a debt, which a reset forgives.
         if (await this.#isResetBefore(nextAt, isAhead === true ? 0 : amount, stop)) this.#empty = NOTHING_KNOWN;
-        else if (isAhead === true) return;
+        else if (isAhead === true && !this.#handOn(amount, priority)) return;
       }
     } finally {
       leave();
@@ -201,6 +209,14 @@ export class Limit {
   /** The part of `waitMs` that is not for `amount` itself to come. */
   #debtIn(waitMs: number, amount: number): number {
     return 'perSecond' in this.#rule ? waitMs - (amount / this.#rule.perSecond) * 1000 + ROUNDING_MS : 0;
+  }
+
+  /** What was spent ahead is for who has come since with more priority. Only as a whole: a rest that is used later would be more than the rate allows then. */
+  #handOn(amount: number, priority: number): boolean {
+    const urgent = this.#lines.moreUrgent(this.name, priority);
+    if (urgent?.amount !== amount) return false;
+    urgent.isPaid = true;
+    return true;
   }
 
   /** Waits until `turnAt`, unless `enough` is left before. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */

@@ -1,8 +1,18 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
 
+/** What a waiter of a limit stands in line for. */
+export interface Want {
+  readonly amount: number;
+  /** Who was first has let it pass, and has left it what was spent ahead. */
+  isPaid: boolean;
+  /** It was first and has let another pass: it is still the first of its priority. */
+  hasYielded: boolean;
+}
+
 interface Waiter {
   readonly priority: number;
+  readonly want: Want | undefined;
   proceed(): void;
 }
 
@@ -57,6 +67,12 @@ export class Lines {
     return (this.#lines.get(name)?.length ?? 0) > 0;
   }
 
+  /** Of the second in line, if that has more than `priority`. */
+  moreUrgent(name: string, priority: number): Want | undefined {
+    const next = this.#lines.get(name)?.[0];
+    return next !== undefined && next.priority > priority ? next.want : undefined;
+  }
+
   /** Who is first in line says whether it waits for another process, rather than for the engine. */
   setRefused(name: string, isRefused: boolean): void {
     if (isRefused) this.#refused.add(name);
@@ -90,7 +106,7 @@ export class Lines {
   }
 
   /** Resolves with the way out when it is one's turn; rejects with the signal's reason, having left the line. Who has a higher `priority` goes before others who wait. */
-  async enter(name: string, signal: AbortSignal | undefined, priority: number = 0): Promise<() => void> {
+  async enter(name: string, signal: AbortSignal | undefined, priority: number = 0, want?: Want): Promise<() => void> {
     signal?.throwIfAborted();
     this.closing.throwIfAborted();
     const line = this.#lines.get(name);
@@ -112,6 +128,7 @@ export class Lines {
       };
       const waiter: Waiter = {
         priority,
+        want,
         proceed() {
           unfollow();
           resolve();
@@ -120,7 +137,9 @@ export class Lines {
       for (const each of signals) onAbort(each, abort);
       // Most often nobody has another priority, and the last place is right.
       let place = line.length;
-      while (place > 0 && line[place - 1]!.priority < priority) place--;
+      const passes = (other: Waiter): boolean =>
+        other.priority < priority || (other.priority === priority && want?.hasYielded === true);
+      while (place > 0 && passes(line[place - 1]!)) place--;
       line.splice(place, 0, waiter);
     });
     return this.#wayOut(name);
