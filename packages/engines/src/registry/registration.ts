@@ -1,3 +1,4 @@
+import { reasonOf } from '@quorate/patterns/base';
 import { checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
@@ -27,6 +28,8 @@ export const signsOf = (service: string): string => `instances/${service}/sign/`
 /** A part of the lease: three signs may be lost. */
 const SIGN = 0.25;
 const AGAIN_MS = 200;
+/** After an error that takes somebody to mend it. */
+const REFUSED_MS = 1000;
 /** So many signs later the records of who has vanished may be removed by the engine, should nobody have done it. */
 const SIGNS_KEPT = 200;
 
@@ -74,6 +77,9 @@ export class Registration<V> implements AsyncDisposable {
   readonly #ending = new AbortController();
   /** As JSON: the application may change its object, and give it again. */
   #value: string;
+  /** The last one that the engine took. */
+  #taken: string | undefined;
+  #warning: string | undefined;
   /** Aborts when the value has changed. */
   #change = new AbortController();
   #running: Promise<void> = Promise.resolve();
@@ -102,7 +108,7 @@ export class Registration<V> implements AsyncDisposable {
     this.#ttlMs = ttlMs ?? 10_000;
   }
 
-  /** Says something else of itself. Others see it a moment later. */
+  /** Says something else of itself. Others see it a moment later. Should the engine refuse it, that is a warning, and they see what it said before. */
   update(value: V): void {
     this.#value = checkJson('value', value);
     this.#change.abort();
@@ -122,11 +128,44 @@ export class Registration<V> implements AsyncDisposable {
     const { env } = this.#place;
     const { signal } = this.#ending;
     const lock = new Lock(this.#place, `instances/${this.service}/value/${this.id}`, { ttlMs: this.#ttlMs });
+    let isSeen = false;
+    const show = (term: Held<unknown>): Promise<void> =>
+      this.#show(term, () => {
+        isSeen = true;
+        seen();
+      });
+    for (;;) {
+      try {
+        return await new Election(lock, env).run(show, { signal });
+      } catch (error) {
+        if (signal.aborted || (error instanceof EngineError && error.code === 'closed')) return;
+        // From then on no caller waits who could be told, and the instance lives.
+        if (!isSeen) throw error;
+        this.#warn('cannot show itself, and goes on trying', error);
+        await rest(env, REFUSED_MS, signal, this.#place.lines.closing);
+      }
+    }
+  }
+
+  #warn(what: string, error: unknown): void {
+    const warning = `instance ${this.id} of ${this.service} ${what}: ${reasonOf(error)}`;
+    if (warning !== this.#warning) globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_REGISTRY' });
+    this.#warning = warning;
+  }
+
+  /** Gives what the engine has afterwards: `present`, or else what it took last. `written`: what it has now. */
+  async #say(write: (value: string) => Promise<unknown>, present: string, written?: string): Promise<string> {
     try {
-      await new Election(lock, env).run((term) => this.#show(term, seen), { signal });
+      await write(present);
+      this.#taken = present;
+      this.#warning = undefined;
+      return present;
     } catch (error) {
-      const isClosed = error instanceof EngineError && error.code === 'closed';
-      if (!isClosed && !signal.aborted) throw error;
+      const taken = this.#taken ?? present;
+      if (taken === present || !(error instanceof EngineError && error.code === 'refused')) throw error;
+      this.#warn('is still shown with its value of before', error);
+      if (written !== taken) await write(taken);
+      return taken;
     }
   }
 
@@ -134,6 +173,8 @@ export class Registration<V> implements AsyncDisposable {
     const { env, engine, lines } = this.#place;
     const records = inTime(env, engine.records);
     const [value, sign] = [valuesOf, signsOf].map((keysOf) => new Shown(keysOf(this.service) + this.id));
+    const write = (text: string): Promise<boolean> =>
+      value!.write(records, term, { value: JSON.parse(text), ttlMs: this.#ttlMs } satisfies Registered<V>);
     const signMs = this.#ttlMs * SIGN;
     // The engine may have a lease still that is lost by this process's count: etcd gives each its full time when it starts. Nobody gets the id until then, so signs go on
     // for as long as the engine takes them.
@@ -143,10 +184,7 @@ export class Registration<V> implements AsyncDisposable {
       try {
         const present = this.#value;
         if (this.#change.signal.aborted) this.#change = new AbortController();
-        if (written !== present) {
-          await value!.write(records, term, { value: JSON.parse(present), ttlMs: this.#ttlMs } satisfies Registered<V>);
-          written = present;
-        }
+        if (written !== present) written = await this.#say(write, present, written);
         // Others remove what they count as gone; then all of it is written again.
         if (!(await sign!.write(records, term, {}))) written = undefined;
         if (count % (SIGNS_KEPT / 2) === 0)

@@ -1,8 +1,9 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
 import type { Records } from '../ports.ts';
 import { pause } from '../world.ts';
@@ -15,7 +16,9 @@ interface Process {
 }
 
 /** Two processes around one engine, simulated in one. */
-async function simulated(run: (env: Env, first: Process, second: Process) => Promise<void>): Promise<void> {
+async function simulated(
+  run: (env: Env, first: Process, second: Process, engine: MemoryEngine) => Promise<void>,
+): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
   node.start(() => {});
@@ -26,11 +29,40 @@ async function simulated(run: (env: Env, first: Process, second: Process) => Pro
       return { link, shared: new Coordinator(link.before<never>(engine), env) };
     };
     const [first, second] = [open(), open()];
-    await run(env, first, second);
+    await run(env, first, second, engine);
     await Promise.all([first, second].map(({ shared }) => shared.close()));
   });
   await world.settle(called, 3_600_000);
 }
+
+describe('an instance whose writes are refused', () => {
+  test.each([
+    ['refused', (value?: Uint8Array) => (value?.length ?? 0) > 100, ['small']],
+    ['not-prepared', () => true, []],
+  ] as const)('says so once, and is seen again when that is over (%s)', (code, isRefused, meanwhile) =>
+    simulated(async (env, first, second, { records }) => {
+      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      const put = records.put.bind(records);
+      let isOver = true;
+      records.put = (key, value, ...more) =>
+        !isOver && value !== undefined && isRefused(value)
+          ? Promise.reject(new EngineError(code, 'no'))
+          : put(key, value, ...more);
+      const registration = await first.shared.register('web', 'small');
+      const web = await second.shared.instances('web');
+      isOver = false;
+      registration.update('large'.repeat(100));
+      await pause(env, 20_000);
+      expect(web.all.map(({ value }) => value)).toEqual(meanwhile);
+      isOver = true;
+      registration.update('next');
+      await pause(env, 3000);
+      expect(web.all.map(({ value }) => value)).toEqual(['next']);
+      expect(warn).toHaveBeenCalledOnce();
+      warn.mockRestore();
+    }),
+  );
+});
 
 describe('settings', () => {
   test('are in the end what was set last, also by who does not wait for the end of each change', () =>
