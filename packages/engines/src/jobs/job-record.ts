@@ -52,7 +52,7 @@ const ERROR_MAX = 500;
 /** A job that is new, or has another schedule, does not make up for times of before. */
 export function register(record: JobRecord | undefined, { calendar }: JobRules, now: number): JobRecord {
   if (record === undefined) return { schedule: calendar.text, doneUntil: now, runs: [] };
-  if (record.schedule === calendar.text) return record;
+  if (isSame(record.schedule, calendar.text)) return record;
   // While instances of both versions run, none may skip what is just due.
   return { ...record, schedule: calendar.text, doneUntil: Math.max(record.doneUntil, now - LATE_MS) };
 }
@@ -168,8 +168,12 @@ function openRun({ runs }: JobRecord): KeptRun | undefined {
 
 /** An instance of another version follows its own schedule, but does not make up for what that would have had. */
 function handledUntil({ schedule, doneUntil }: JobRecord, calendar: Calendar, now: number): number {
-  return schedule === calendar.text ? doneUntil : Math.max(doneUntil, now - LATE_MS);
+  return isSame(schedule, calendar.text) ? doneUntil : Math.max(doneUntil, now - LATE_MS);
 }
+
+const wordsOf = (schedule: string): string => schedule.trim().replace(/\s+/g, ' ').toLowerCase();
+/** Blanks and capitals make no other schedule. */
+const isSame = (a: string, b: string): boolean => a === b || wordsOf(a) === wordsOf(b);
 
 function replace(record: JobRecord, run: KeptRun, by: KeptRun): JobRecord {
   return { ...record, runs: record.runs.map((each) => (each === run ? by : each)) };

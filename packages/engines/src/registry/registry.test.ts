@@ -113,6 +113,15 @@ describe('settings', () => {
       expect(there.values.discount).toBe(0.1);
     }));
 
+  test('keep their defaults, and what was set, when somebody changes a list in the values', () =>
+    simulated(async (_env, { shared }) => {
+      const settings = await shared.settings('shop', { days: ['mon'], staff: ['ann'], size: 1 });
+      await settings.set({ staff: ['ben'] });
+      for (const list of [settings.values.days, settings.values.staff]) list.push('more');
+      await settings.set({ size: 2 });
+      expect(settings.values).toEqual({ days: ['mon'], staff: ['ben'], size: 2 });
+    }));
+
   test('follow an engine that was put back to an older copy, and can be changed there', () =>
     simulated(async (env, { shared }) => {
       const { records } = shared.engine;

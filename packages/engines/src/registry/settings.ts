@@ -56,9 +56,9 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.name = checkName(name);
     checkObject('the defaults', defaults);
     this.#records = inTime(place.env, place.engine.records);
-    this.#defaults = { ...defaults };
+    this.#defaults = copyOf({ ...defaults });
     this.#onChange = onChange;
-    this.#values = Object.freeze({ ...defaults });
+    this.#values = Object.freeze(copyOf(this.#defaults));
   }
 
   /** As they are now: another object after each change. A value that is not of its default's type is passed over, and the default stands. */
@@ -132,7 +132,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       const value = changed[setting];
       return [setting, value !== undefined && isAlike(value, preset) ? value : preset];
     });
-    const values = Object.fromEntries(alike) as T;
+    const values = copyOf(Object.fromEntries(alike) as T);
     if (JSON.stringify(values) === JSON.stringify(this.#values)) return;
     this.#values = Object.freeze(values);
     tell(this.#onChange, this.#values);
@@ -164,6 +164,13 @@ function changedIn({ value }: Stored): Changed {
     // Somebody has written it by hand.
     return {};
   }
+}
+
+/** Of lists and plain objects: who changes one in `values` changes neither a default nor what is written next. */
+function copyOf<V>(value: V): V {
+  if (Array.isArray(value)) return value.map(copyOf) as V;
+  if (kindOf(value) !== 'an object' || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value as object).map(([name, part]) => [name, copyOf(part)])) as V;
 }
 
 function checkObject(what: string, value: unknown): void {
