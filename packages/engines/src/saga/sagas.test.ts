@@ -1,4 +1,5 @@
 import type { Env } from '@quorate/env';
+import { SagaRefusal } from '@quorate/patterns/transactions';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
@@ -78,6 +79,32 @@ describe('sagas', () => {
       expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: expect.stringContaining('a second time') });
       expect(done).toEqual(['debit', 'undone']);
     }));
+
+  test.each([
+    [new EngineError('rate-limited', 'later', { outcome: 'not-applied' }), ['debit', 'credit']],
+    [new EngineError('refused', 'never'), ['debit', 'credit']],
+    [new SagaRefusal('it has written nothing'), ['debit']],
+  ])('what once has written is written once and undone once, unless the step itself refuses (%s)', (error, expected) =>
+    simulated(async (shared) => {
+      const done: string[] = [];
+      let undoings = 0;
+      const sagas = shared.sagas('move', [
+        {
+          name: 'debit',
+          async run(_, { once }) {
+            await once(() => done.push('debit'));
+            throw error;
+          },
+          async compensate(_, { once }) {
+            await once(() => done.push('credit'));
+            if (error.retryable && ++undoings < 3) throw error;
+          },
+        },
+      ]);
+      expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: error.message });
+      expect(done).toEqual(expected);
+    }),
+  );
 
   test('steps have once, however long the id and their names are', () =>
     simulated(async (shared) => {

@@ -1,4 +1,5 @@
 /** What an application says of its sagas, as a plan of the kernel. */
+import { reasonOf } from '@quorate/patterns/base';
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
@@ -10,7 +11,7 @@ export interface StepTools<Tx> {
   readonly signal: AbortSignal;
   /**
    * For what the step does in the engine's own database: `fn` is done once for this attempt, in a transaction with the record of its answer, and not at all once another
-   * instance has taken over. A step has one: put all that it writes into that.
+   * instance has taken over. A step has one: put all that it writes into that. A `SagaRefusal` belongs within `fn`: after it, nothing undoes what was written.
    */
   once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T>;
 }
@@ -59,24 +60,41 @@ export function checkSteps<Tx, I, R>(steps: readonly Step<Tx, I, R>[]): void {
 /** Together with the pauses between them: whom a step calls may be away for an hour. */
 const INSIST_MAX = 20;
 
-export type ToolsOf<Tx> = (key: string) => StepTools<Tx>;
+export interface CallTools<Tx> extends StepTools<Tx> {
+  /** Its `once` is done, or under way. */
+  mayHaveWritten(): boolean;
+}
+
+export type ToolsOf<Tx> = (key: string) => CallTools<Tx>;
 
 /** Whose steps they are, for those who look on. */
 export type SagasNamed = Pick<OperationCall<'saga.step'>, 'engine' | 'name'>;
 
 const OPERATION = new Operation('saga.step');
 
+/**
+ * An error that says `not-applied` speaks of one call within the step, not of what its `once` has written before. Believed, it would let the next attempt write that again
+ * under a new key, and nobody would undo it. Only a refusal of the application's own speaks for the whole step.
+ */
+function afterWrite(error: unknown): unknown {
+  const { outcome, retryable } = Object(error) as { readonly outcome?: unknown; readonly retryable?: unknown };
+  const isRefusal = retryable === false && !(error instanceof EngineError);
+  if (outcome !== 'not-applied' || isRefusal) return error;
+  return Object.assign(new Error(reasonOf(error), { cause: error }), { outcome: 'unknown', retryable });
+}
+
 /** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */
-async function outcome<R>(
+async function outcome<Tx, R>(
   step: { readonly name: string },
-  signal: AbortSignal,
-  work: () => R | Promise<R>,
+  { mayHaveWritten, ...tools }: CallTools<Tx>,
+  work: (tools: StepTools<Tx>) => R | Promise<R>,
 ): Promise<R> {
   let result: R;
   try {
-    result = await work();
+    result = await work(tools);
   } catch (error) {
-    throw signal.aborted ? new Error('this instance had to stop', { cause: error }) : error;
+    if (tools.signal.aborted) throw new Error('this instance had to stop', { cause: error });
+    throw mayHaveWritten() ? afterWrite(error) : error;
   }
   try {
     // Later steps get it as they would after a crash, and all who ask for the end as those who come later.
@@ -107,9 +125,8 @@ export function planOf<Tx, I, R>(
     const shared = {
       name,
       run(scope: SagaScope<I, R>, call: SagaCall): Promise<R> {
-        const tools = toolsOf(call.key);
         const run = (): Promise<R> =>
-          outcome(step, tools.signal, () => step.run(ownCopy(scope), { ...call, ...tools }));
+          outcome(step, toolsOf(call.key), (tools) => step.run(ownCopy(scope), { ...call, ...tools }));
         return observed(name, 'forward', call, run);
       },
       ...(attemptsMax === undefined ? {} : { attemptsMax }),
@@ -117,9 +134,9 @@ export function planOf<Tx, I, R>(
     if (step.compensate === undefined)
       return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
-      const tools = toolsOf(call.key);
-      const undo = async (): Promise<void> => void (await step.compensate!(ownCopy(scope), { ...call, ...tools }));
-      await observed(name, 'back', call, () => outcome(step, tools.signal, undo));
+      const undo = async (tools: StepTools<Tx>): Promise<void> =>
+        void (await step.compensate!(ownCopy(scope), { ...call, ...tools }));
+      await observed(name, 'back', call, () => outcome(step, toolsOf(call.key), undo));
     };
     return { ...shared, kind: 'compensatable', compensate };
   });
