@@ -101,6 +101,22 @@ describe('a limit', () => {
     }),
   );
 
+  test.each([{ waitMaxMs: 0 }, {}])(
+    'gives what is there at once to who has priority over one who needs more (%o)',
+    (options) =>
+      simulated(async (shared, env) => {
+        const limit = shared.limit('x', { max: 10, windowMs: 60_000 });
+        await limit.take({ amount: 5 });
+        const since = env.clock.monotonic();
+        const large = limit.take({ amount: 10 });
+        await pause(env, 100);
+        await limit.take({ ...options, priority: 1 });
+        expect(env.clock.monotonic() - since).toBeLessThan(200);
+        await large;
+        expect(env.clock.monotonic() - since).toBeLessThan(61_000);
+      }),
+  );
+
   test.each([{ waitMaxMs: 60_000 }, {}])(
     'lets who gives up go at once, however silent the engine is, first or behind others (%o)',
     (options) =>

@@ -197,8 +197,11 @@ export class Limit {
         // Another has spent ahead, and may again as soon as that is paid: so the next question must be there at that moment, or it is refused for ever.
         const debtMs = ahead && isAhead !== true ? this.#debtIn(waitMs, amount) : 0;
         const nextAt = debtMs > 0 ? askedAt + Math.max(1, debtMs) : turnAt;
+        // Who has spent nothing makes way at once: there may be enough for one who needs less.
+        const passed = isAhead === true ? undefined : this.#lines.whenPassed(this.name, priority);
         // What was spent ahead is a debt, which a reset forgives.
-        if (await this.#isResetBefore(nextAt, isAhead === true ? 0 : amount, stop)) this.#empty = NOTHING_KNOWN;
+        const enough = isAhead === true ? 0 : amount;
+        if (await this.#isResetBefore(nextAt, enough, stop, passed)) this.#empty = NOTHING_KNOWN;
         else if (isAhead === true && !this.#handOn(amount, priority)) return;
       }
     } finally {
@@ -219,14 +222,25 @@ export class Limit {
     return true;
   }
 
-  /** Waits until `turnAt`, unless `enough` is left before. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */
-  async #isResetBefore(turnAt: number, enough: number, stop: AbortSignal | undefined): Promise<boolean> {
+  /** Waits until `turnAt`, unless `enough` is left or it is `passed` before. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */
+  async #isResetBefore(
+    turnAt: number,
+    enough: number,
+    stop: AbortSignal | undefined,
+    passed: AbortSignal | undefined,
+  ): Promise<boolean> {
     const { clock } = this.#env;
     const { closing } = this.#lines;
     const { left } = this.#meters;
+    const sleep = async (ms: number): Promise<void> => {
+      await wait(this.#env, ms, stop, closing, passed).catch((error: unknown) => {
+        if (error !== passed?.reason) throw error;
+      });
+    };
     // There is the time for a pause and a look: an engine that is silent or away makes nobody late, and fails nobody.
     while (left !== undefined && turnAt - clock.monotonic() > 2 * KNOWN_MAX_MS) {
-      await wait(this.#env, KNOWN_MAX_MS, stop, closing);
+      await sleep(KNOWN_MAX_MS);
+      if (passed?.aborted) return false;
       const look = (): Promise<number> => left.call(this.#meters, this.name, this.#rule);
       const isThere = limited(this.#env, KNOWN_MAX_MS, `asking for ${this.name}`, look).then(
         (found) => found >= enough,
@@ -234,7 +248,7 @@ export class Limit {
       );
       if (await orAborted(isThere, stop)) return true;
     }
-    await wait(this.#env, Math.max(0, turnAt - clock.monotonic()), stop, closing);
+    await sleep(Math.max(0, turnAt - clock.monotonic()));
     return false;
   }
 

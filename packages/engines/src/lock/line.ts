@@ -16,6 +16,12 @@ interface Waiter {
   proceed(): void;
 }
 
+/** The first in line, while it sleeps. */
+interface Sleeper {
+  readonly priority: number;
+  readonly passed: AbortController;
+}
+
 /** Within that time after a lock was given back, others have asked for it. */
 const YIELD_MS = 50;
 /** Of more names than that the oldest are forgotten. */
@@ -28,6 +34,7 @@ const WANTED_MAX = 10_000;
 export class Lines {
   readonly #lines = new Map<string, Waiter[]>();
   readonly #turns = new Map<string, number>();
+  readonly #sleepers = new Map<string, Sleeper>();
   /** Names of which the first in line knows that others have them. */
   readonly #refused = new Set<string>();
   readonly #closing = new AbortController();
@@ -71,6 +78,14 @@ export class Lines {
   moreUrgent(name: string, priority: number): Want | undefined {
     const next = this.#lines.get(name)?.[0];
     return next !== undefined && next.priority > priority ? next.want : undefined;
+  }
+
+  /** For the first in line: aborts once somebody with more than `priority` stands behind it. */
+  whenPassed(name: string, priority: number): AbortSignal {
+    const passed = new AbortController();
+    if (this.moreUrgent(name, priority) === undefined) this.#sleepers.set(name, { priority, passed });
+    else passed.abort();
+    return passed.signal;
   }
 
   /** Who is first in line says whether it waits for another process, rather than for the engine. */
@@ -141,6 +156,8 @@ export class Lines {
         other.priority < priority || (other.priority === priority && want?.hasYielded === true);
       while (place > 0 && passes(line[place - 1]!)) place--;
       line.splice(place, 0, waiter);
+      const first = this.#sleepers.get(name);
+      if (first !== undefined && first.priority < priority) first.passed.abort();
     });
     return this.#wayOut(name);
   }
@@ -157,6 +174,7 @@ export class Lines {
   #next(name: string): void {
     const next = this.#lines.get(name)?.shift();
     this.#turns.delete(name);
+    this.#sleepers.delete(name);
     this.#refused.delete(name);
     if (next === undefined) this.#lines.delete(name);
     else next.proceed();
