@@ -47,10 +47,16 @@ export function retryAfterMs(value: unknown, wallMs: () => number): number | und
   const said = headerOf(from, 'retry-after');
   if (said === undefined) return undefined;
   if (/^\s*\d+(\.\d+)?\s*$/.test(said)) return Number(said) * 1000;
-  const at = Date.parse(said);
+  const at = instantOf(said);
   if (Number.isNaN(at)) return undefined;
-  const sentAt = Date.parse(headerOf(from, 'date') ?? '');
+  const sentAt = instantOf(headerOf(from, 'date') ?? '');
   return Math.max(0, at - (Number.isNaN(sentAt) ? wallMs() : sentAt));
+}
+
+/** `Date.parse` takes `-3` for a day long ago, and the form of asctime, which names no zone, for local time. */
+function instantOf(date: string): number {
+  if (!/\d:\d\d/.test(date)) return Number.NaN;
+  return Date.parse(/:\d\d \d{4}\s*$/.test(date) ? `${date} GMT` : date);
 }
 
 function headerOf(headers: unknown, name: string): string | undefined {

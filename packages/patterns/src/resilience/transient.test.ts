@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { InvariantError } from '../base/index.ts';
 import {
   compose,
@@ -161,6 +161,7 @@ describe('when to ask again', () => {
     [{ 'retry-after': 'Wed, 21 Oct 2015 12:00:10 GMT' }, 10_000],
     [{ 'retry-after': 'Wed, 21 Oct 2015 11:00:00 GMT' }, 0],
     [{ 'retry-after': 'Wed, 21 Oct 2015 12:00:10 GMT', date: 'Wed, 21 Oct 2015 12:00:07 GMT' }, 3_000],
+    [{ 'retry-after': '-3' }, undefined],
     [{ 'retry-after': 'soon' }, undefined],
     [{ 'retry-after': '7 s' }, undefined],
     [{}, undefined],
@@ -168,6 +169,14 @@ describe('when to ask again', () => {
     expect(retryAfterMs(headers(fields), noon)).toBe(ms);
     expect(retryAfterMs({ headers: fields }, noon)).toBe(ms);
     expect(retryAfterMs(error({ response: headers(fields) }), noon)).toBe(ms);
+  });
+
+  test('a date without a zone is one of Greenwich, wherever it is read', () => {
+    const parse = vi.spyOn(Date, 'parse');
+    const ms = retryAfterMs(headers({ 'retry-after': 'Wed Oct 21 12:00:10 2015' }), noon);
+    const [read] = parse.mock.calls[0]!;
+    parse.mockRestore();
+    expect([ms, read]).toEqual([10_000, 'Wed Oct 21 12:00:10 2015 GMT']);
   });
 
   test('nothing, where there are no headers', () => {
