@@ -13,6 +13,7 @@ import { Gone, marksOf, mayBeMarked } from './gone.ts';
 import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 import type { Marks } from './marks.ts';
 import { Namespace } from './namespace.ts';
+import { otherType } from './other-type.ts';
 
 /** 4,096 buckets. */
 const TREE_LEVELS = 3;
@@ -94,11 +95,13 @@ export class Records {
       this.#namespaces.set(name, made as unknown as Namespace);
       return made;
     }
-    if (found.kind !== kind)
-      throw new TypeError(
-        `store "${name}" holds values of type ${found.kind}, not ${kind}: give the new one another name`,
-      );
+    if (found.kind !== kind) throw new TypeError(otherType(name, found.kind, kind));
     return found as unknown as Namespace<K>;
+  }
+
+  /** Undefined when there is no such namespace. */
+  kindOf(namespace: string): KindName | undefined {
+    return this.#namespaces.get(namespace)?.kind;
   }
 
   /** All that there are, in no order that means anything. */

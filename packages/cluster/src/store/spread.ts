@@ -70,9 +70,8 @@ export class Spread<K extends KindName> {
   async read(key: string, { answers, timeoutMs, session }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
     if (answers !== undefined) expectCount('answers', answers, this.#replicas);
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
-    const written = this.#partitions.order.written(this.#nameOf(key));
-    if (written !== undefined) await written;
-    const state = await this.#partitions.read(target, { ...this.#call({ answers, timeoutMs }), sight });
+    const call = { ...this.#call({ answers, timeoutMs }), sight };
+    const state = await this.#partitions.order.read(this.#nameOf(key), () => this.#partitions.read(target, call));
     this.#times.saw(this.#kind, state, session);
     return state;
   }

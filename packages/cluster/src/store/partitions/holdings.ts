@@ -7,6 +7,7 @@ import type { Shares } from '../disk/shares.ts';
 import { stateOf } from '../entry.ts';
 import { excerptOf, keysOf } from '../expiring-record.ts';
 import { KIND_NAMES, type KindName } from '../kinds.ts';
+import { otherType } from '../other-type.ts';
 import type { Change } from '../records.ts';
 import { Holding } from './holding.ts';
 import { type Answer, Asked, type Question } from './line.ts';
@@ -26,7 +27,9 @@ export interface HoldingsOptions {
   readonly warn: (what: string, details: Readonly<Record<string, string>>) => void;
 }
 
-const NOT_YET: Answer = { kind: 'refused', why: 'this process does not have all yet' };
+type Refusal = Extract<Answer, { kind: 'refused' }>;
+
+const NOT_YET: Refusal = { kind: 'refused', why: 'this process does not have all yet' };
 
 /** Questions of those who only want to know what there is. */
 const PROMISING_NOTHING: ReadonlySet<number> = new Set([Asked.state, Asked.excerpt, Asked.keys, Asked.hashes]);
@@ -96,10 +99,26 @@ export class Holdings {
     return taken;
   }
 
-  /** What this process has of a key; undefined when it may not say. A read that hears `answers` owners asks; 0: one that takes what there is. */
-  state({ place, namespace, kind, key, within }: Target, answers: number): Uint8Array | undefined {
+  /**
+   * Why a store may not be written as one of that type. Where the partition has nothing of it yet, the others say what it is: else a single write would make it one of the wrong type
+   * here, and all others would be refused.
+   */
+  objectionToWrite(target: Target): Refusal | undefined {
+    const { place, namespace, kind } = target;
+    if (this.at(place)?.records.kindOf(namespace) !== undefined) return this.#objection(target);
+    const others = [...this].filter((holding) => holding.place.replicas === place.replicas);
+    const kinds = others.flatMap(({ records }) => records.kindOf(namespace) ?? []);
+    if (kinds.length === 0 || kinds.includes(kind)) return undefined;
+    return { kind: 'refused', why: otherType(namespace, kinds[0]!, kind) };
+  }
+
+  /** What this process has of a key, or why it may not say. A read that hears `answers` owners asks; 0: one that takes what there is. */
+  state(target: Target, answers: number): Uint8Array | Refusal {
+    const { place, namespace, kind, key, within } = target;
     this.#options.pace.served();
-    if (answers > 0 && !this.#mayAnswer(place, answers)) return undefined;
+    if (answers > 0 && !this.#mayAnswer(place, answers)) return NOT_YET;
+    const objection = this.#objection(target);
+    if (objection !== undefined) return objection;
     const entry = this.at(place)?.records.find({ namespace, key });
     if (entry === undefined) return new Uint8Array(0);
     return within === undefined ? entry.encoded : stateOf({ kind, state: excerptOf(entry.state as never, within) });
@@ -164,13 +183,22 @@ export class Holdings {
   #stateAsked(place: Place, body: ByteReader, asked: number): Uint8Array | Answer {
     const [answers, target] = [body.uint(), readTarget(place, body)];
     const within = asked === Asked.excerpt ? readTexts(body) : undefined;
-    return this.state({ ...target, within }, answers) ?? NOT_YET;
+    return this.state({ ...target, within }, answers);
   }
 
-  #keys(holding: Holding, body: ByteReader): Uint8Array {
+  #objection({ place, namespace, kind }: Omit<Target, 'key'>): Refusal | undefined {
+    const held = this.at(place)?.records.kindOf(namespace) ?? kind;
+    return held === kind ? undefined : { kind: 'refused', why: otherType(namespace, held, kind) };
+  }
+
+  #keys(holding: Holding, body: ByteReader): Uint8Array | Refusal {
     const namespace = body.text();
     const kind = KIND_NAMES[body.u8()] ?? 'register';
-    const records = [...holding.records.namespace(namespace, kind)];
+    const objection = this.#objection({ place: holding.place, namespace, kind });
+    if (objection !== undefined) return objection;
+    // A question must not decide of which type a store is.
+    const isHere = holding.records.kindOf(namespace) !== undefined;
+    const records = isHere ? [...holding.records.namespace(namespace, kind)] : [];
     const nowMs = kind === 'cells' ? body.int() : 0;
     const keys = records.flatMap((entry): [string, boolean][] =>
       kind === 'cells' ? keysOf(entry.state as never, nowMs) : [[entry.key, entry.isHeld]],

@@ -30,16 +30,28 @@ class Line {
 
 export class KeyOrder {
   readonly #lines: Map<string, Line> = new Map();
+  readonly #readsOfTurn: Map<string, Promise<unknown>[]> = new Map();
 
-  /** Resolves when the writes that were called before have ended, well or not; undefined when there are none. */
-  written(name: string): Promise<unknown> | undefined {
+  /**
+   * Begins when the writes that were called before have ended, well or not. Writes that are called in the same turn wait for it. Later ones do not: the reads and writes of all who
+   * use a hot key would go one by one.
+   */
+  read<T>(name: string, work: () => Promise<T>): Promise<T> {
     const line = this.#lines.get(name);
-    return line && Promise.allSettled(line.all);
+    const done = line === undefined ? work() : Promise.allSettled(line.all).then(work);
+    if (this.#readsOfTurn.size === 0) void Promise.resolve().then(() => this.#readsOfTurn.clear());
+    const reads = this.#readsOfTurn.get(name) ?? [];
+    reads.push(done);
+    this.#readsOfTurn.set(name, reads);
+    return done;
   }
 
   write<T>(name: string, scope: Scope, work: () => Promise<T>): Promise<T> {
     const line = this.#lines.get(name) ?? new Line();
     this.#lines.set(name, line);
+    const reads = this.#readsOfTurn.get(name);
+    if (reads !== undefined) void this.#whole(name, line, undefined, () => Promise.allSettled(reads));
+    this.#readsOfTurn.delete(name);
     if (scope.kind === 'whole') return this.#whole(name, line, scope.likeness, work) as Promise<T>;
     const part = scope.kind === 'part' ? scope.part : undefined;
     const before = [line.whole?.done, part === undefined ? undefined : line.parts.get(part)];

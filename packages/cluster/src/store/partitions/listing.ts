@@ -6,7 +6,7 @@ import { KIND_NAMES, type KindName, kinds } from '../kinds.ts';
 import { pause } from '../within.ts';
 import { Asked } from './line.ts';
 import type { Place } from './placement.ts';
-import { byNearness, type QuorumOptions, type ReadSettings, type Reads } from './reads.ts';
+import { bodyOf, byNearness, type QuorumOptions, type ReadSettings, type Reads } from './reads.ts';
 import { PARTITIONS } from './ring.ts';
 
 /** Partitions that are asked for at once. */
@@ -96,12 +96,12 @@ export class Listing {
     writer.u8(KIND_NAMES.indexOf(kind));
     if (kind === 'cells') writer.int(Math.floor(env.clock.wall()));
     const body = writer.take();
-    if (owner === line.self) {
-      const answer = holdings.answer({ asked: Asked.keys, place, body: new ByteReader(body) });
-      return answer instanceof Uint8Array ? read(answer) : undefined;
-    }
-    const answer = await line.ask(owner, Asked.keys, place, body, leftMs(until, env.clock.monotonic()));
-    return answer.kind === 'done' ? read(answer.body) : undefined;
+    const bytes = bodyOf(
+      owner === line.self
+        ? holdings.answer({ asked: Asked.keys, place, body: new ByteReader(body) })
+        : await line.ask(owner, Asked.keys, place, body, leftMs(until, env.clock.monotonic())),
+    );
+    return bytes && read(bytes);
   }
 }
 

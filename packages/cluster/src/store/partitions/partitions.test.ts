@@ -177,3 +177,37 @@ test.each([{ copies: 2 }, { replicas: 2 }])('with %j a large write is given more
   await apps.within('a', (node) => node.store('large', options).set('k', 'x'.repeat(2_200_000)));
   expect(apps.world.nowMs - startedMs).toBeGreaterThan(2000);
 });
+
+test('a read does not see the writes that are called behind it in one go', async () => {
+  const apps = await started('abc');
+  await apps.within('a', async (node) => {
+    for (const type of ['register', 'expiring'] as const) {
+      const store = node.store(type, { type: type as 'register', replicas: 2 });
+      for (const key of 'uvwxyz') {
+        const set = (value: number) => store.set(key, value);
+        const seen = await Promise.all([set(0), set(1), store.get(key), set(2), store.get(key), store.delete(key)]);
+        expect([seen[2], seen[4], await store.get(key)]).toEqual([1, 2, undefined]);
+      }
+    }
+  });
+});
+
+test.each(['counter', 'expiring'] as const)('who takes a store for a %s is refused, and harms nobody', async (type) => {
+  const apps = await started('abc');
+  const keys = Array.from({ length: 40 }, (_, at) => `key ${at}`);
+  const names = (node: DataNode) => node.store('names', { replicas: 2 });
+  await apps.within('a', (node) => names(node).setMany(keys.slice(0, 10).map((key) => [key, 1])));
+  await apps.within('b', async (node) => {
+    const store = node.store('names', { type, replicas: 2 });
+    const refusal = /store "names" holds values of type register/;
+    await expect(store.keys()).rejects.toThrow(refusal);
+    for (const key of keys) {
+      await expect('add' in store ? store.add(key) : store.set(key, 2)).rejects.toThrow(TypeError);
+      await store.get(key).catch((error) => expect(error.message).toMatch(refusal));
+    }
+  });
+  await apps.within('c', async (node) => {
+    await names(node).setMany(keys.map((key) => [key, 3]));
+    expect(await names(node).keys()).toHaveLength(keys.length);
+  });
+});

@@ -9,11 +9,12 @@ import { writeChanges } from '../codec.ts';
 import { stateOf } from '../entry.ts';
 import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
+import { expectSameType } from '../other-type.ts';
 import { BEHIND, type Sight, seenOf } from '../seen.ts';
 import { pause } from '../within.ts';
 import { Attempts } from './attempts.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
-import { Asked, type Line } from './line.ts';
+import { type Answer, Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
 import { majority, type Place, type Placement } from './placement.ts';
 import type { Ring } from './ring.ts';
@@ -128,8 +129,13 @@ export class Reads {
       timeoutMs: left,
       hedgeMs: HEDGE_MS,
     });
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       let timer: Disposable | undefined;
+      const follow = (answer: Promise<ReadRepairInput<string, States[K]>>): void =>
+        void answer.then(step).catch((error) => {
+          timer?.[Symbol.dispose]();
+          reject(error);
+        });
       const lookAt = (at: number): void => {
         timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? env.clock.monotonic() + HEDGE_MS : end)), due);
       };
@@ -150,11 +156,11 @@ export class Reads {
           switch (effect.kind) {
             case 'read':
               turnedTo.push(effect.to);
-              void this.#ask(effect.to, target, isSloppy ? 0 : answers, left).then(step);
+              follow(this.#ask(effect.to, target, isSloppy ? 0 : answers, left));
               break;
             case 'repair':
               this.repairs += 1;
-              void this.#mend(effect.to, target, placement, complete(effect.state), left).then(step);
+              follow(this.#mend(effect.to, target, placement, complete(effect.state), left));
               break;
             case 'done':
               resolve(resultOf(effect.state));
@@ -196,17 +202,17 @@ export class Reads {
     timeoutMs: number,
   ): Promise<ReadRepairInput<string, States[K]>> {
     const { line, holdings } = this.#options;
-    let bytes: Uint8Array | undefined;
-    if (from === line.self) bytes = holdings.state(target, answers);
+    let answer: Uint8Array | Answer;
+    if (from === line.self) answer = holdings.state(target, answers);
     else {
       const writer = new ByteWriter(64);
       writer.uint(answers);
       writeTarget(target, writer);
       if (target.within !== undefined) writeTexts(target.within, writer);
       const question = target.within === undefined ? Asked.state : Asked.excerpt;
-      const answer = await line.ask(from, question, target.place, writer.take(), timeoutMs);
-      if (answer.kind === 'done') bytes = answer.body;
+      answer = await line.ask(from, question, target.place, writer.take(), timeoutMs);
     }
+    const bytes = bodyOf(answer);
     if (bytes === undefined) return { kind: 'error', from };
     const state = bytes.length === 0 ? undefined : (decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
     return { kind: 'state', from, state };
@@ -233,6 +239,13 @@ export class Reads {
     }
     return { kind: 'repaired', from: member };
   }
+}
+
+/** Of an answer of this process or another one; undefined when there is none. Throws `TypeError` when the store is of another type there. */
+export function bodyOf(answer: Uint8Array | Answer): Uint8Array | undefined {
+  if (answer instanceof Uint8Array) return answer;
+  if (answer.kind === 'refused') expectSameType(answer.why);
+  return answer.kind === 'done' ? answer.body : undefined;
 }
 
 /** Why nobody keeps a partition. */

@@ -11,6 +11,7 @@ import { Taken } from '../comparing.ts';
 import { deltaOf, type Edit, isReplacing, keysIn } from '../edits.ts';
 import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
+import { expectSameType } from '../other-type.ts';
 import type { Change } from '../records.ts';
 import { Sight, seenOf } from '../seen.ts';
 import { carryingMs } from '../store-options.ts';
@@ -122,6 +123,7 @@ export class Writes {
       if (answer.kind === 'moved') return 'it is moving';
       if (answer.kind === 'failed' && answer.outcome !== 'not-applied') throw uncertain(target, answer.why);
       why = answer.why;
+      expectSameType(why);
     }
     if (why !== undefined) throw notWritten(target, why);
     if (!settings.isSloppy || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
@@ -139,6 +141,8 @@ export class Writes {
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));
     const isPossible = isSloppy ? up.length >= copies : placement.isWritten(new Set(up), copies);
     if (!isPossible) throw notWritten(target, `${copies} processes must have it, and ${up.length} that may are there`);
+    const objection = holdings.objectionToWrite(target);
+    if (objection !== undefined) throw new TypeError(objection.why);
     // From here to the merge nothing else runs: no two changes are made from the same state.
     const holding = holdings.hold(place);
     const space = holding.records.namespace(namespace, kind);
@@ -204,7 +208,7 @@ export class Writes {
         for (const member of to) if (!asked.has(member)) void give(member);
         const isDone = isSloppy ? has.size >= copies : placement.isWritten(has, copies);
         if (isDone) resolve();
-        else if (waiting === 0) reject(uncertain(target, `${has.size} processes have it`));
+        else if (waiting === 0) reject(uncertain(target, `${has.size} of ${copies} processes have it`));
       };
       if (written !== undefined) void keep(written);
       look();

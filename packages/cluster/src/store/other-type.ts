@@ -1,0 +1,11 @@
+/** A store that is used with two types, as by two releases of an application. Those who keep it refuse the other one in these words, and the caller is told so by a `TypeError`. */
+import type { KindName } from './kinds.ts';
+
+export function otherType(store: string, held: KindName, asked: KindName): string {
+  return `store "${store}" holds values of type ${held}, not ${asked}: give the new one another name`;
+}
+
+/** Throws when that is why somebody has refused. */
+export function expectSameType(why: string): void {
+  if (/^store ".*" holds values of type \w+, not /s.test(why)) throw new TypeError(why);
+}
