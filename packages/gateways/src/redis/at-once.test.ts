@@ -9,6 +9,7 @@ type Change = (edit: ValueEdit) => unknown;
 
 const BYTES = new Uint8Array([97]);
 const keyspaces: Keyspace[] = [];
+let nowMs = 0;
 const closing: (() => unknown)[] = [];
 
 beforeAll(async () => {
@@ -17,7 +18,7 @@ beforeAll(async () => {
     const env = createNodeEnv({ log: { level: 'error' } });
     const node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds });
     seeds.push(node.address);
-    keyspaces.push(new Keyspace(node.cells('keys', { copies: 2 }), () => 0));
+    keyspaces.push(new Keyspace(node.cells('keys', { copies: 2 }), () => nowMs));
     closing.push(
       () => node.stop(),
       () => env[Symbol.dispose](),
@@ -116,4 +117,33 @@ test('so it is with a score, and the key goes with its last member', async () =>
   await expect.poll(scores, PATIENTLY).toEqual(['a,2 b,3', 'a,2 b,3']);
   await atOnce('ranks', (edit) => [edit.removeScore('a'), edit.removeScore('b')]);
   expect(keyspaces.map((each) => each.read('ranks').type)).toEqual(['none', 'none']);
+});
+
+/** The first node writes just before the end, and the second takes the key away without knowing of that. */
+function lateAndOver(key: string, late: Change, ...then: readonly Change[]): Promise<unknown> {
+  const [a, b] = keyspaces as [Keyspace, Keyspace];
+  const written = a.edit(key, late);
+  nowMs += 1000;
+  return Promise.all([written, b.edit(key, () => {}), ...then.map((change) => b.edit(key, change))]);
+}
+
+test.each<[string, Change]>([
+  ['a count', (edit) => edit.add(1)],
+  ['a field', (edit) => edit.addToField('a', 1)],
+  ['a member', (edit) => edit.addMember('a')],
+])('%s that is written just before its key expires elsewhere does not stay for ever', async (key, change) => {
+  await atOnce(key, (edit) => [change(edit), edit.expireAt(nowMs + 1000)]);
+  await lateAndOver(key, change);
+  await expect.poll(() => keyspaces.map((each) => each.read(key).type), PATIENTLY).toEqual(['none', 'none']);
+});
+
+test('a text that is set where a count has just expired does not end with it', async () => {
+  await atOnce('window', (edit) => [edit.add(1), edit.expireAt(nowMs + 1000)]);
+  await lateAndOver(
+    'window',
+    (edit) => edit.add(1),
+    (edit) => edit.setText(BYTES, false),
+  );
+  await atOnce('in between', (edit) => edit.add(1));
+  expect(textsOf('window')).toEqual(['a', 'a']);
 });

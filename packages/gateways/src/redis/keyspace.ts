@@ -1,6 +1,7 @@
 import type { CellChange, CellStore, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
+import { ADDED, EXPIRY } from './letters.ts';
 import { Orders } from './orders.ts';
 import { Removals } from './removals.ts';
 import { TAKEN, takenText } from './taken.ts';
@@ -58,10 +59,12 @@ export class Keyspace implements Disposable {
   async edit<T>(key: string, change: (edit: ValueEdit) => T): Promise<T> {
     let result: T | undefined;
     await this.#store.edit(key, (edit) => {
+      // Another node may be giving that count its expiry back.
+      const wasCount = edit.cells.size === 0 ? this.#removals.wasCount(key) : isCount(edit.cells);
       const valueEdit = new ValueEdit(key, edit, this.#orders, this.nowMs);
       const wasDeleted = edit.cells.size === 0 && this.#removals.wasDeleted(key);
       result = change(valueEdit);
-      if (wasDeleted || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
+      if (wasDeleted || wasCount || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
     });
     return result as T;
   }
@@ -104,6 +107,7 @@ export class Keyspace implements Disposable {
   #follow(key: string, change: CellChange, cells: Cells, { type }: Value): void {
     const { before } = change;
     if (type === 'none' && this.#valueOf(key, before).type !== 'none') this.#removals.noteDeleted(key);
+    if (type !== 'none' && before.has(EXPIRY) && !cells.has(EXPIRY)) this.#endRest(key, before, cells);
     const isUnsaid = this.#removals.follow(key, change, cells);
     const isLeftOver = type === 'none' && cells.has(TAKEN) && this.#removals.hasShares(key);
     if (!(isUnsaid || isLeftOver) || this.#mending.has(key)) return;
@@ -111,6 +115,24 @@ export class Keyspace implements Disposable {
     // Not within the change, but before the next command. Whoever cannot be reached hears of it later.
     Promise.resolve()
       .then(() => this.#mend(key))
+      .catch(() => {});
+  }
+
+  /**
+   * Another node has taken a key away with its expiry, and did not know of what was written here just before: that would stay for ever. A count gets the expiry back, which also
+   * ends what is added to it meanwhile: nobody gives it one, since `INCR` does not say 1. Anything else goes, if its time is over.
+   */
+  #endRest(key: string, before: Cells, rest: Cells): void {
+    const { expiresAt } = this.#valueOf(key, before);
+    if (expiresAt === undefined || !isPartOf(rest, before)) return;
+    const end = async (): Promise<void> => {
+      const cells = this.#store.read(key);
+      if (cells.size === 0 || cells.has(EXPIRY)) return;
+      if (isCount(cells)) await this.edit(key, (edit) => edit.expireAt(expiresAt));
+      else if (expiresAt <= this.nowMs && isPartOf(cells, before)) await this.edit(key, (edit) => edit.clear());
+    };
+    Promise.resolve()
+      .then(end)
       .catch(() => {});
   }
 
@@ -126,6 +148,18 @@ export class Keyspace implements Disposable {
   #valueOf(key: string, cells: Cells): Value {
     return new Value(key, cells, this.#orders, this.nowMs);
   }
+}
+
+/** A number that was only added to. */
+const isCount = (cells: Cells): boolean => cells.has(ADDED.s!) && !cells.has('s');
+
+/** Whether nothing was written there that the other does not have. */
+function isPartOf(part: Cells, whole: Cells): boolean {
+  const isThere = (name: string): boolean =>
+    part
+      .shares(name)
+      .every((own) => whole.shares(name).some(({ actor, count }) => actor === own.actor && count === own.count));
+  return part.names.every((name) => name === TAKEN || isThere(name));
 }
 
 export const nameOf = (bytes: Uint8Array): string => binaryFromBytes(bytes, 0, bytes.length);

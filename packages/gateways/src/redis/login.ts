@@ -119,7 +119,7 @@ export class Login {
 
 /** Whose password was changed lacks no permission: he has to say who he is anew. */
 function refusalFor({ code, message }: CoreError, what: string): Refusal {
-  return new Refusal(code === 'invalid-token' ? NAMELESS : `NOPERM ${message}: ${what}`);
+  return new Refusal(code === 'invalid-token' ? NAMELESS : `NOPERM ${message.replace(/^etcdserver: /, '')}: ${what}`);
 }
 
 function refuse(error: unknown): Promise<Caller> {

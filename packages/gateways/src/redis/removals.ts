@@ -47,6 +47,11 @@ export class Removals {
     return this.#of(key)?.shares !== undefined;
   }
 
+  /** Whether it has seen a count go that was all of this key. */
+  wasCount(key: string): boolean {
+    return this.#of(key)?.shares?.has(ADDED.s!) === true;
+  }
+
   /** What the cell `TAKEN` is to say; undefined when it says all that this node knows. */
   takenOf(key: string, cells: Cells): Taken[] | undefined {
     const names = new Set([...namesTaken(cells), ...(this.#of(key)?.shares?.keys() ?? [])]);
