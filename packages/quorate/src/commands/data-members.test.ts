@@ -48,6 +48,7 @@ test('the ring is shown by who keeps how much, and what is on its way', () => {
       '',
     ].join('\n'),
   );
+  expect(ringText({ keepers: [{ name: 'a:1' }], partitions })).toContain('b:1      -     2\n');
   const some = [stays, partition({ epoch: 4, isCommitted: true })];
   expect(ringText({ keepers, partitions: some })).toMatch(/committed by the core: 1 of 2 partitions, up to epoch 4\n$/);
   expect(ringText({ keepers: [], partitions: [] })).toMatch(/^no store says replicas/);

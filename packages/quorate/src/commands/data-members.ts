@@ -31,19 +31,20 @@ function silenceText(suspicion: number): string {
 }
 
 export function ringText({ keepers, partitions }: SeenRing): string {
-  if (keepers.length === 0) return 'no store says replicas: all processes have all data\n';
+  // One that drains, or is gone, takes nothing more, and may still keep something.
+  const names = new Set([...keepers.map(({ name }) => name), ...partitions.flatMap(({ owners }) => owners)]);
+  if (names.size === 0) return 'no store says replicas: all processes have all data\n';
   const counts = [...new Set(partitions.map(({ replicas }) => replicas))].sort((a, b) => a - b);
-  const rows = keepers
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, zone = '-' }) => {
-      const kept = counts.map((replicas) => {
-        const own = partitions.filter((each) => each.replicas === replicas);
-        const now = own.filter(({ owners }) => owners.includes(name)).length;
-        const coming = own.filter(({ owners, next }) => next.includes(name) && !owners.includes(name)).length;
-        return coming === 0 ? String(now) : `${now} +${coming}`;
-      });
-      return [name, zone, ...kept];
+  const rows = [...names].sort().map((name) => {
+    const zone = keepers.find((keeper) => keeper.name === name)?.zone ?? '-';
+    const kept = counts.map((replicas) => {
+      const own = partitions.filter((each) => each.replicas === replicas);
+      const now = own.filter(({ owners }) => owners.includes(name)).length;
+      const coming = own.filter(({ owners, next }) => next.includes(name) && !owners.includes(name)).length;
+      return coming === 0 ? String(now) : `${now} +${coming}`;
     });
+    return [name, zone, ...kept];
+  });
   const moving = partitions.filter(isMoving).length;
   const heads = counts.map((replicas) => (replicas === 1 ? '1 COPY' : `${replicas} COPIES`));
   const last = moving === 0 ? '' : `partitions on their way: ${moving}\n`;
