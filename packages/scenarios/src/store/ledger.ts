@@ -78,11 +78,13 @@ export class Ledger {
   /** That process has lost all that it had. What no more processes had to have than have done so may be lost. */
   lost(process: string): void {
     this.losses += 1;
-    for (const entry of this.#all()) {
-      if (entry.copies === 1 && entry.process !== process && !this.isMadeElsewhere) continue;
-      entry.failures += 1;
-      if (entry.failures >= entry.copies && entry.fate === 'kept') entry.fate = 'open';
-    }
+    for (const entry of this.#all())
+      if (entry.copies > 1 || entry.process === process || this.isMadeElsewhere) fail(entry);
+  }
+
+  /** The same loss, for what was begun after it was counted. */
+  lostSince(sinceMs: number): void {
+    for (const entry of this.#all()) if (entry.begunMs > sinceMs) fail(entry);
   }
 
   /** All that is kept, so many processes have now. */
@@ -124,4 +126,9 @@ export class Ledger {
     yield* this.removals;
     yield* this.settings.values();
   }
+}
+
+function fail(entry: Entry): void {
+  entry.failures += 1;
+  if (entry.failures >= entry.copies && entry.fate === 'kept') entry.fate = 'open';
 }

@@ -117,9 +117,12 @@ export class Strikes {
   }
 
   #dismiss(name: string, how: 'leave' | 'drain'): void {
-    const { processes, keeping } = this.#options;
-    void processes.dismiss(name, how);
-    if (keeping.isLoss(how)) keeping.lost(name);
+    const { processes, keeping, ledger } = this.#options;
+    const [gone, sinceMs] = [processes.dismiss(name, how), processes.world.nowMs];
+    if (!keeping.isLoss(how)) return;
+    keeping.lost(name);
+    // While it looks for somebody to take its part it goes on acknowledging.
+    if (ledger.isMadeElsewhere) void gone.then(() => ledger.lostSince(sinceMs));
   }
 
   /** All lose power at once, and one may lose its disk too. */
