@@ -32,6 +32,22 @@ async function simulated(count: number, run: (env: Env, ...instances: Instance[]
 }
 
 describe('a cache', () => {
+  test('refreshes behind outside the lock of who asked, but refuses a load that would wait for its caller', () =>
+    simulated(1, async (env, { shared }) => {
+      const lock = shared.lock('k');
+      let loads = 0;
+      const cache = shared.cache('c', () => lock.run(() => ++loads), { freshMs: 1000, staleMs: 60_000 });
+      await cache.get('a');
+      await pause(env, 2000);
+      await lock.run(async () => {
+        expect(await cache.get('a')).toBe(1);
+        await expect(cache.get('b')).rejects.toThrow('within the lock');
+        await pause(env, 500);
+      });
+      await pause(env, 800);
+      expect(loads).toBe(2);
+    }));
+
   test('gives no value that is older than its own freshMs, though that was longer when the value was fetched', () =>
     simulated(2, async (env, before, after) => {
       let count = 0;

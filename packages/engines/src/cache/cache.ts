@@ -11,6 +11,7 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { checkResult } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
+import { whileAwaited } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Fence, Leases, Records, Stored, Taken } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
@@ -133,7 +134,7 @@ export class Cache<V> {
     checkKnown('cache.get', options, GET);
     const { signal } = options;
     checkName(`${this.name}/${key}`, 'the name of the cache with the key');
-    return (await this.#own.get(key, () => this.#fetch(key), signal)).value.value;
+    return (await whileAwaited(() => this.#own.get(key, () => this.#fetch(key), signal))).value.value;
   }
 
   /** The next `get` fetches anew. Other processes keep theirs for as long as it is fresh. */

@@ -67,6 +67,35 @@ async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryEng
 const MINUTE_MS = 60_000;
 
 describe('a job', () => {
+  test.each([
+    [45_000, 45],
+    [1, 10],
+    [1e12, 600],
+  ])('whose error asks for a pause of %d ms is repeated after %d seconds', (retryAfterMs, seconds) =>
+    simulated(async (shared, env) => {
+      const times: number[] = [];
+      const job = await shared.job('x', { everyMs: 1e10, attemptsMax: 2, onError() {} }, () => {
+        times.push(env.clock.monotonic());
+        throw Object.assign(new Error('later'), { retryAfterMs });
+      });
+      await job.runNow();
+      await pause(env, 11 * MINUTE_MS);
+      expect(Math.round((times[1]! - times[0]!) / 1000)).toBe(seconds);
+    }),
+  );
+
+  test('that was set up within a lock waits for that lock', () =>
+    simulated(async (shared, env) => {
+      const errors: unknown[] = [];
+      await shared.lock('k').run(async () => {
+        await shared.job('x', { everyMs: 1000, onError: (error) => errors.push(error) }, () =>
+          shared.lock('k').run(() => {}),
+        );
+        await pause(env, 3000);
+      });
+      expect(errors).toEqual([]);
+    }));
+
   test('that fails is repeated after a longer pause each time, and says so', () =>
     simulated(async (shared, env) => {
       const [attempts, told]: [number[], unknown[]] = [[], []];

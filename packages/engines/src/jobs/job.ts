@@ -1,10 +1,11 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { Backoff, type BackoffOptions } from '@quorate/patterns/resilience';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
+import { askedPauseMs } from '../asked-pause.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
-import { isWithin, runWithin } from '../lock/scopes.ts';
+import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Fence } from '../ports.ts';
 import { limited, wait } from '../world.ts';
@@ -73,6 +74,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #work: JobWork<Tx>;
   readonly #rules: JobRules;
   readonly #backoff: Backoff;
+  readonly #capMs: number;
   readonly #lock: Lock<Tx>;
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
@@ -101,6 +103,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#work = work;
     this.#rules = { calendar, missed, attemptsMax, historyMax };
     this.#backoff = new Backoff({ baseMs, capMs: Math.max(baseMs, capMs), jitter: { kind: 'none' } });
+    this.#capMs = capMs;
     this.#lock = new Lock(place, JOBS + name, options);
     this.#ttlMs = options.ttlMs ?? 10_000;
     this.#timeoutMs = options.timeoutMs ?? 5000;
@@ -116,7 +119,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       const now = await job.#now();
       await job.#change((record) => register(record, job.#rules, now));
     });
-    job.#ended = job.#follow();
+    job.#ended = outsideAll(() => job.#follow());
     return job;
   }
 
@@ -280,7 +283,8 @@ export class Job<Tx = never> implements AsyncDisposable {
       if (isStopped && !this.#isOver) return undefined;
       // Who was told to stop has not failed, and another begins anew: but not what may be begun only once.
       if (isStopped && this.#rules.attemptsMax > 1) return { kind: 'interrupted' };
-      return { kind: 'failed', error, retryAfterMs: this.#backoff.delayMs(attempts, 0, () => 0) };
+      const pauseMs = this.#backoff.delayMs(attempts, 0, () => 0);
+      return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, Math.ceil(askedPauseMs(error, this.#capMs))) };
     } finally {
       this.#running = undefined;
       offAbort(this.#stop.signal, interrupt);

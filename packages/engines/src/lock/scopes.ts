@@ -4,9 +4,9 @@ import type { Held } from './held.ts';
 import type { Lines } from './line.ts';
 
 interface Scope {
-  readonly lines: Lines;
-  readonly held: Held<never>;
-  readonly outer: Scope | undefined;
+  readonly lines?: Lines;
+  readonly held?: Held<never>;
+  outer: Scope | undefined;
 }
 
 /** Undefined where there is no such module, as in a browser: there nobody is warned. An import would keep everything from being loaded. */
@@ -44,6 +44,16 @@ export function outsideAll<T>(fn: () => T): T {
   return scopes?.getStore() === undefined ? fn() : scopes.run(undefined, fn);
 }
 
+/** What `fn` leaves running is within nothing once it has ended, since its caller does not wait for that. */
+export function whileAwaited<T>(fn: () => Promise<T>): Promise<T> {
+  const outer = scopes?.getStore();
+  if (outer === undefined) return fn();
+  const scope: Scope = { outer };
+  return scopes!.run(scope, fn).finally(() => {
+    scope.outer = undefined;
+  });
+}
+
 /** Whether this code runs within `held`, whether or not that is lost by now. */
 export function isWithin<Tx>(lines: Lines, held: Held<Tx>): boolean {
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer)
@@ -56,7 +66,8 @@ export function heldAround<Tx>(lines: Lines, isMeant: (name: string) => boolean)
   const found: Held<Tx>[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer) {
     const { held } = scope;
-    if (scope.lines === lines && isMeant(held.name) && !held.signal.aborted) found.push(held as unknown as Held<Tx>);
+    if (held === undefined || scope.lines !== lines) continue;
+    if (isMeant(held.name) && !held.signal.aborted) found.push(held as unknown as Held<Tx>);
   }
   return found;
 }

@@ -4,6 +4,7 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import { Lock, type Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import type { Engine } from '../ports.ts';
 import { drawId } from '../world.ts';
 import type { Deliver, Message } from './delivery.ts';
@@ -117,7 +118,7 @@ export class Outbox<Tx = never, M = unknown> {
     const own = { store: this.#store, outbox: this.name, bells: this.#bells };
     const parts = { ...own, env, engine: engine.name, deliver, pollMs };
     try {
-      await new Election(lock, env).run((term) => new RelayTerm(parts, rest, term).run(), { signal });
+      await new Election(lock, env).run((term) => outsideAll(() => new RelayTerm(parts, rest, term).run()), { signal });
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;

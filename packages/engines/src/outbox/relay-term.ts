@@ -1,4 +1,5 @@
 /** Drives an `OutboxRelay` over the store of an engine for as long as one instance has the office. */
+
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import {
   OutboxRelay,
@@ -6,6 +7,7 @@ import {
   type OutboxRelayInput,
   type OutboxRelayOptions,
 } from '@quorate/patterns/transactions';
+import { askedPauseMs } from '../asked-pause.ts';
 import type { Bells } from '../bells.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
@@ -60,11 +62,6 @@ function pauseOf(outbox: string, delayMs: (attempt: number) => number): (attempt
 
 /** A receiver's mistake must not keep its key waiting for longer. */
 const ASKED_PAUSE_MAX_MS = 3_600_000;
-
-function askedPauseMs(error: unknown): number {
-  const { retryAfterMs } = Object(error) as { readonly retryAfterMs?: unknown };
-  return typeof retryAfterMs === 'number' && retryAfterMs > 0 ? Math.min(retryAfterMs, ASKED_PAUSE_MAX_MS) : 0;
-}
 
 type Effect<Kind> = OutboxRelayEffect<NumberedMessage> & { readonly kind: Kind };
 
@@ -226,7 +223,14 @@ export class RelayTerm<Tx, M> {
       // Anything may be thrown, and nothing too.
       const isPoison = (error as { retryable?: unknown } | undefined)?.retryable === false;
       const why = reasonOf(error);
-      answer = { kind: 'failed', position, isPoison, why, attempt, retryAfterMs: askedPauseMs(error) };
+      answer = {
+        kind: 'failed',
+        position,
+        isPoison,
+        why,
+        attempt,
+        retryAfterMs: askedPauseMs(error, ASKED_PAUSE_MAX_MS),
+      };
     }
     timer[Symbol.dispose]();
     this.#step(answer);

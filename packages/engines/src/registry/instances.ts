@@ -3,6 +3,7 @@ import { ServiceRegistry } from '@quorate/patterns/discovery';
 import { checkAbove } from '../arguments.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import { follow, tell } from './follow.ts';
@@ -63,7 +64,7 @@ export class Instances<V> implements AsyncDisposable {
     const instances = new Instances<V>(place as unknown as Place<unknown>, service, options);
     await instances.#look();
     const { signal } = instances.#closing;
-    void follow(place, valuesOf(service), instances.#pollMs, signal, () => instances.#look());
+    void outsideAll(() => follow(place, valuesOf(service), instances.#pollMs, signal, () => instances.#look()));
     return instances;
   }
 

@@ -4,6 +4,7 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
 import { follow, tell } from './follow.ts';
 
@@ -48,7 +49,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     const settings = new Settings(place as unknown as Place<unknown>, name, defaults, options);
     await settings.#look();
     const pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
-    void follow(place, settings.#key, pollMs, settings.#closing.signal, () => settings.#look());
+    void outsideAll(() => follow(place, settings.#key, pollMs, settings.#closing.signal, () => settings.#look()));
     return settings;
   }
 

@@ -106,6 +106,45 @@ describe('sagas', () => {
     }),
   );
 
+  test('a step that finds a lock busy comes again under the same key, and is undone', () =>
+    simulated(async (shared) => {
+      await using _held = await shared.lock('stock').take();
+      const keys: string[] = [];
+      const sagas = shared.sagas('order', [
+        {
+          name: 'pay',
+          run(_, { key }) {
+            keys.push(key);
+            return shared.lock('stock').run(() => {}, { waitMaxMs: 50 });
+          },
+          compensate: (_, { undoes }) => keys.push(undoes),
+        },
+      ]);
+      expect((await sagas.run('1', 0)).kind).toBe('compensated');
+      expect(keys).toEqual(Array(4).fill(keys[0]));
+    }));
+
+  test('a step waits for as long as its error asks', () =>
+    simulated(async (shared) => {
+      const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
+      await limit.take();
+      const sagas = shared.sagas('order', [{ name: 'pay', run: () => limit.take({ waitMaxMs: 0 }), compensate() {} }]);
+      expect((await sagas.run('1', 0)).kind).toBe('completed');
+    }));
+
+  test('under an id that is new again once is done anew, and its answers go with the end', () =>
+    simulated(async (shared, env, { records }) => {
+      const sagas = shared.sagas('echo', [{ name: 'a', run: ({ input }, { once }) => once(() => input) }], {
+        keepMs: 1000,
+      });
+      for (const input of ['old', 'new']) {
+        expect(shown(await sagas.run('1', input))).toEqual([['a', input]]);
+        await pause(env, 2000);
+        await records.removeIfOver!('saga/echo/ended/1');
+      }
+      for (const { key } of await records.list('')) expect(await records.removeIfOver!(key), key).toBe(true);
+    }));
+
   test('steps have once, however long the id and their names are', () =>
     simulated(async (shared) => {
       const steps = ['a', 'b'].map((last) => `${'é'.repeat(200)}${last}`);

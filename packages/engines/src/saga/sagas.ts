@@ -6,6 +6,7 @@ import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import type { Records } from '../ports.ts';
 import { orAborted, rest } from '../world.ts';
 import { type Begun, decode, readJournal } from './journal.ts';
@@ -293,7 +294,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       if (worker === undefined) continue;
       // Whoever was here before may have left something.
       this.#uses += 1;
-      void worker.adopt(this.#warn).then(this.#used, this.#used);
+      void outsideAll(() => worker.adopt(this.#warn)).then(this.#used, this.#used);
       return worker;
     }
     throw new EngineError('unavailable', `${NUMBERS_MAX} instances run sagas ${this.name}, which is as many as may`);
@@ -317,7 +318,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     }
     for (const number of numbers) {
       const worker = await this.#take(number);
-      void worker?.adopt(this.#warn).then(
+      if (worker === undefined) continue;
+      void outsideAll(() => worker.adopt(this.#warn)).then(
         () => worker.leave(),
         () => worker.leave(),
       );

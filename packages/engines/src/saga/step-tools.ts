@@ -1,24 +1,62 @@
 import { NAME_MAX_BYTES } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
+import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
+import { recordName } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { once } from '../once/once.ts';
 import type { CallTools } from './steps.ts';
 
 const encoder = new TextEncoder();
 
+const onceKeyOf = (key: string): string =>
+  encoder.encode(key).length > NAME_MAX_BYTES ? `saga/${fingerprintOf([key])}` : key;
+
+/** Where the answer of a step's `once` is kept. */
+export const onceRecordOf = (key: string): string => recordName(onceKeyOf(key));
+
+/** What the steps of one saga let its runner know. */
+export interface StepNotes {
+  /** Of the calls that have used `once`. */
+  readonly keys: Set<string>;
+  /** What the last call that failed has thrown. */
+  error?: unknown;
+}
+
+/** An answer whose time is up is that of a saga which had this id before, and is forgotten. */
+async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Promise<T>): Promise<T> {
+  let isDone = false;
+  const work = (tx: Tx): Promise<T> => {
+    isDone = true;
+    return fn(tx);
+  };
+  const answer = await once(place, onceKeyOf(key), work, {});
+  if (isDone || place.engine.records.removeIfOver === undefined) return answer;
+  try {
+    await inTime(place.env, place.engine.records).removeIfOver?.(onceRecordOf(key));
+  } catch (error) {
+    // Older tables keep everything, and so does who may not delete.
+    if (error instanceof EngineError && !error.retryable) return answer;
+    throw error;
+  }
+  // Also when somebody else has removed it just now.
+  return once(place, onceKeyOf(key), fn, {});
+}
+
 /**
  * For one call of a step. All its `once` have one key. Numbering them would do the work twice for a step that repeats itself, so one that comes after another is
  * refused if it is other code, and warned of if it is the same: a repetition cannot be told from a loop over several things.
  */
-export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string): CallTools<Tx> {
-  const onceKey = encoder.encode(key).length > NAME_MAX_BYTES ? `saga/${fingerprintOf([key])}` : key;
+export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, notes: StepNotes): CallTools<Tx> {
   /** Under way, or done. */
   let first: unknown;
   return {
     signal: held.signal,
     mayHaveWritten: () => first !== undefined,
+    failed(error) {
+      notes.error = error;
+    },
     async once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T> {
       const isFirst = first === undefined;
       if (isFirst) first = fn;
@@ -28,12 +66,13 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string): Ca
         if (String(fn) !== String(first)) throw new EngineError('invalid-argument', message, { outcome: 'unknown' });
         globalThis.process?.emitWarning?.(message, { code: 'QUORATE_SAGA' });
       }
+      notes.keys.add(key);
       const guarded = async (tx: Tx): Promise<T> => {
         if (place.engine.joined !== undefined) await held.guard(tx);
         return fn(tx);
       };
       try {
-        return await once(place, onceKey, guarded, {});
+        return await onceAnew(place, key, guarded);
       } catch (error) {
         if (isFirst) first = undefined;
         throw error;

@@ -63,6 +63,8 @@ const INSIST_MAX = 20;
 export interface CallTools<Tx> extends StepTools<Tx> {
   /** Its `once` is done, or under way. */
   mayHaveWritten(): boolean;
+  /** Told what the call has failed with. */
+  failed(error: unknown): void;
 }
 
 export type ToolsOf<Tx> = (key: string) => CallTools<Tx>;
@@ -73,10 +75,10 @@ export type SagasNamed = Pick<OperationCall<'saga.step'>, 'engine' | 'name'>;
 const OPERATION = new Operation('saga.step');
 
 /**
- * An error that says `not-applied` speaks of one call within the step, not of what its `once` has written before. Believed, it would let the next attempt write that again
- * under a new key, and nobody would undo it. Only a refusal of the application's own speaks for the whole step.
+ * An error that says `not-applied` speaks of one call within the step, not of what the step has done before. Believed, it would let the next attempt do that again
+ * under a new key, and nobody would undo it. So that of a lock or a limit is never believed, and after `once` has written, only a refusal of the application's own.
  */
-function afterWrite(error: unknown): unknown {
+function ofWholeStep(error: unknown): unknown {
   const { outcome, retryable } = Object(error) as { readonly outcome?: unknown; readonly retryable?: unknown };
   const isRefusal = retryable === false && !(error instanceof EngineError);
   if (outcome !== 'not-applied' || isRefusal) return error;
@@ -86,7 +88,7 @@ function afterWrite(error: unknown): unknown {
 /** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */
 async function outcome<Tx, R>(
   step: { readonly name: string },
-  { mayHaveWritten, ...tools }: CallTools<Tx>,
+  { mayHaveWritten, failed, ...tools }: CallTools<Tx>,
   work: (tools: StepTools<Tx>) => R | Promise<R>,
 ): Promise<R> {
   let result: R;
@@ -94,7 +96,8 @@ async function outcome<Tx, R>(
     result = await work(tools);
   } catch (error) {
     if (tools.signal.aborted) throw new Error('this instance had to stop', { cause: error });
-    throw mayHaveWritten() ? afterWrite(error) : error;
+    failed(error);
+    throw error instanceof EngineError || mayHaveWritten() ? ofWholeStep(error) : error;
   }
   try {
     // Later steps get it as they would after a crash, and all who ask for the end as those who come later.

@@ -1,11 +1,12 @@
 import { runSaga, type SagaEnd, type SagaPlan, type SagaRecord } from '@quorate/patterns/transactions';
+import { askedPauseMs } from '../asked-pause.ts';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { drawId, rest } from '../world.ts';
 import { type Begun, SagaJournal } from './journal.ts';
-import { stepTools } from './step-tools.ts';
+import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, strangeEdition } from './steps.ts';
 
 export type Ended<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
@@ -149,32 +150,52 @@ export class SagaWorker<Tx, I, R> {
         return false;
       }
     };
+    const notes: StepNotes = { keys: new Set() };
+    const pauseMs = (starts: number): number =>
+      Math.max(Math.min(PAUSE_MAX_MS, 1000 * 2 ** (starts - 1)), askedPauseMs(notes.error, PAUSE_MAX_MS));
     const world = {
       log: { read: async () => records, append },
-      pause: (starts: number) => rest(place.env, Math.min(PAUSE_MAX_MS, 1000 * 2 ** (starts - 1)), this.#held.signal),
+      pause: (starts: number) => rest(place.env, pauseMs(starts), this.#held.signal),
     };
-    const end = await runSaga(this.planFor(log, begun as Begun<I>), world, { id: log, input: begun.input });
+    const end = await runSaga(this.planFor(log, begun as Begun<I>, notes), world, { id: log, input: begun.input });
     if (isReplaced) return this.#run(id);
     if (end.kind === 'superseded') {
       await this.#journal.forget(this.#open(id));
       return undefined;
     }
-    await this.#close(id, end);
+    // Whether what was started before this runner came has used `once` is not known.
+    for (const each of records)
+      if (each.kind === 'started') notes.keys.add(`${log}/${each.step}/${each.direction}/${each.attempt}`);
+    await this.#close(id, end, notes.keys);
     return end;
   }
 
   /** The journal goes when all of the end is known without it, and only then. */
-  async #close(id: string, end: Ended<R>): Promise<void> {
+  async #close(id: string, end: Ended<R>, onceKeys: ReadonlySet<string>): Promise<void> {
     const { keys, keepMs, place } = this.#parts;
     if (end.kind === 'stuck') await this.#journal.note(keys.stuck(id), end);
     else if (await this.#noteEnd(keys.ended(id), end)) {
+      // Should either fail, the end stays for ever, which does no harm.
+      const mayGo = await this.#expireAnswers(onceKeys).then(
+        () => true,
+        () => false,
+      );
       await this.#journal.remove(keys.log(id));
-      // Should it fail, the end stays for ever, which does no harm.
-      await inTime(place.env, place.engine.records)
-        .expire?.(keys.ended(id), keepMs)
-        .catch(() => {});
+      if (mayGo)
+        await inTime(place.env, place.engine.records)
+          .expire?.(keys.ended(id), keepMs)
+          .catch(() => {});
     }
     await this.#journal.forget(this.#open(id));
+  }
+
+  /** Before the end does: a saga that comes under the same id must not find them. */
+  async #expireAnswers(onceKeys: ReadonlySet<string>): Promise<void> {
+    const { keepMs, place } = this.#parts;
+    if (place.engine.records.expire === undefined) return;
+    const records = inTime(place.env, place.engine.records);
+    for (const name of [...onceKeys].map(onceRecordOf))
+      if ((await records.get(name)) !== undefined) await records.expire?.(name, keepMs);
   }
 
   /** False when the record is without the results. */
@@ -192,12 +213,12 @@ export class SagaWorker<Tx, I, R> {
     return kept?.kind === 'completed' && kept.results !== undefined;
   }
 
-  planFor(saga: string, begun: Edition): SagaPlan<I, R> {
+  planFor(saga: string, begun: Edition, notes: StepNotes = { keys: new Set() }): SagaPlan<I, R> {
     const steps = this.#parts.stepsOf(begun.version);
     const isSame = steps?.length === begun.steps.length && steps.every(({ name }, i) => name === begun.steps[i]);
     if (!isSame) throw strangeEdition(saga, begun);
     const { name, place } = this.#parts;
-    return planOf(steps, (key) => stepTools(place, this.#held, key), { engine: place.engine.name, name });
+    return planOf(steps, (key) => stepTools(place, this.#held, key, notes), { engine: place.engine.name, name });
   }
 }
 
