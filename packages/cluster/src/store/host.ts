@@ -50,6 +50,7 @@ export class Host implements StoreHost {
   readonly #makePartitions: () => Partitions;
   #partitions: Partitions | undefined;
   #isClosed = false;
+  #diskFailure: Error | undefined;
 
   constructor(
     env: Env,
@@ -60,6 +61,9 @@ export class Host implements StoreHost {
   ) {
     this.#env = env;
     this.#disk = disk;
+    void disk?.failed.then((reason) => {
+      this.#diskFailure = reason;
+    });
     this.heat = new Heat(env);
     this.suspicions = new Suspicions(env, transport);
     this.records = disk?.records ?? new Records();
@@ -129,6 +133,12 @@ export class Host implements StoreHost {
 
   expectOpen(): void {
     if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
+  }
+
+  expectDisk(): void {
+    const cause = this.#diskFailure;
+    if (cause !== undefined)
+      throw new CoreError('unavailable', `nothing was written, for the disk has failed: ${cause.message}`, { cause });
   }
 
   feed<T>(what: string, ended: () => void): Feed<T> {

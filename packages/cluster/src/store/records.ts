@@ -33,6 +33,8 @@ export const PRESENCE = 'quorate/presence';
 /** Who keeps which partitions, and who takes part. */
 export const PLACEMENTS = 'quorate/placements';
 export const KEEPERS = 'quorate/keepers';
+/** Of which type the stores in partitions are. */
+export const TYPES = 'quorate/types';
 
 /** A change on its way to others, or a whole state: merged in the same way. */
 export interface Change extends RecordName {

@@ -11,6 +11,8 @@ export interface StoreHost extends DataHost {
   readonly partitions: Partitions;
   /** Throws when the process has left. */
   expectOpen(): void;
+  /** Throws when the disk has failed. */
+  expectDisk(): void;
   /** A feed that ends at the latest when the process leaves. `ended` is called once. */
   feed<T>(what: string, ended: () => void): Feed<T>;
   /** Begins something that goes on for a store until the process leaves, unless it has begun: there may be many objects for one store. */

@@ -6,7 +6,7 @@ import { deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
-import type { ChangeListener, Merged } from './records.ts';
+import { type ChangeListener, type Merged, PRESENCE } from './records.ts';
 import { expectSeeable, type Sight, seenOf } from './seen.ts';
 import type { FollowedKey } from './session.ts';
 import { keysOf } from './session-keys.ts';
@@ -173,6 +173,8 @@ export abstract class Store<K extends KindName> {
     const { copies = this.#copies, timeoutMs, waitForDisk = this.#waitForDisk } = options ?? {};
     expectCount('copies', copies);
     this.#host.expectOpen();
+    // Who is present is on no disk.
+    if (this.name !== PRESENCE) this.#host.expectDisk();
     this.note('write', key);
     const before = this.state(key);
     const { kind, name: namespace } = this.#namespace;

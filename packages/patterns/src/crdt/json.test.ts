@@ -31,7 +31,7 @@ test('what is kept is a copy that nobody can change', () => {
 test.each([
   ['undefined', undefined, 'a value must be what JSON can hold, not undefined'],
   ['no number', Number.NaN, 'a value must be what JSON can hold, not NaN'],
-  ['a large integer', 1n, 'a value must be what JSON can hold, not 1'],
+  ['a large integer', 1n, 'a value must be what JSON can hold, not 1n'],
   ['a map, within', { a: [0, new Map()] }, 'a value.a[1] must be what JSON can hold, not a Map'],
   [
     'an object of no class',

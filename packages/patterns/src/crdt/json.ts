@@ -13,7 +13,8 @@ export function frozenJson(value: unknown, where: string): Json {
     const known = Object.entries(value).filter(([, each]) => each !== undefined);
     return Object.freeze(Object.fromEntries(known.map(([name, each]) => [name, frozenJson(each, `${where}.${name}`)])));
   }
-  const found = typeof value === 'object' ? `a ${value.constructor?.name}` : String(value);
+  const text = typeof value === 'bigint' ? `${value}n` : value;
+  const found = typeof value === 'object' ? `a ${value.constructor?.name}` : String(text);
   throw new TypeError(`${where} must be what JSON can hold, not ${found}`);
 }
 

@@ -109,7 +109,11 @@ test('a write fails when the disk is full, and what was acknowledged before stay
   disk.capacityBytes = disk.usedBytes;
   const large = apps.within('a', (node) => node.store('names').set('ann', 'x'.repeat(2_000_000)));
   await expect(large).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
-  await expect(add(apps, 'a', 'milk')).rejects.toThrow('the disk has failed');
+  await expect(add(apps, 'a', 'milk')).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  const hasty = apps.within('a', (node) => node.store('names').set('ben', 1, { waitForDisk: false }));
+  await expect(hasty).rejects.toThrow('the disk has failed');
+  expect(await cart(apps, 'a')).toEqual(['tea']);
+  await apps.within('a', (node) => node.presence('room').join('ann'));
   expect((await apps.within('a', (node) => node.fatal)).message).toContain('no space');
   disk.capacityBytes = 1 << 30;
   await cutPower(apps);

@@ -1,14 +1,14 @@
 /** Looks for keys that hold several values, set at once by processes that did not know of each other's. Little by little: there may be millions of keys, and they are looked at while others wait. */
 import { latestFirst } from '@quorate/patterns/crdt';
 import { type KindName, registerType, type States } from '../kinds.ts';
-import { KEEPERS, PLACEMENTS, type Records } from '../records.ts';
+import { KEEPERS, PLACEMENTS, type Records, TYPES } from '../records.ts';
 import type { SeenSiblings } from './questions.ts';
 
 const LOOKS = 10_000;
 const SHOWN = 50;
 const VALUES_SHOWN = 5;
 const TEXT_LENGTH = 100;
-const INNER: readonly string[] = [PLACEMENTS, KEEPERS];
+const INNER: readonly string[] = [PLACEMENTS, KEEPERS, TYPES];
 
 export class Siblings {
   /** On its way through all keys. */

@@ -15,6 +15,7 @@ import type { News } from './news.ts';
 import type { Pace } from './pace.ts';
 import { keyOf, type Place } from './placement.ts';
 import type { Ring } from './ring.ts';
+import type { StoreTypes } from './store-types.ts';
 
 export interface HoldingsOptions {
   readonly ring: Ring;
@@ -23,6 +24,7 @@ export interface HoldingsOptions {
   readonly actor: string;
   readonly shares: Shares;
   readonly news: News;
+  readonly types: StoreTypes;
   readonly pace: Pick<Pace, 'served'>;
   readonly warn: (what: string, details: Readonly<Record<string, string>>) => void;
 }
@@ -100,16 +102,20 @@ export class Holdings {
   }
 
   /**
-   * Why a store may not be written as one of that type. Where the partition has nothing of it yet, the others say what it is: else a single write would make it one of the wrong type
-   * here, and all others would be refused.
+   * Why a store may not be written as one of that type. Where the partition has nothing of it yet, the others and its first writer say what it is: else a single write would make it
+   * one of the wrong type here, and all others would be refused. A store that nobody has written is of that type from now on.
    */
-  objectionToWrite(target: Target): Refusal | undefined {
+  admitWrite(target: Target): Refusal | undefined {
     const { place, namespace, kind } = target;
     if (this.at(place)?.records.kindOf(namespace) !== undefined) return this.#objection(target);
     const others = [...this].filter((holding) => holding.place.replicas === place.replicas);
-    const kinds = others.flatMap(({ records }) => records.kindOf(namespace) ?? []);
-    if (kinds.length === 0 || kinds.includes(kind)) return undefined;
-    return { kind: 'refused', why: otherType(namespace, kinds[0]!, kind) };
+    const { types } = this.#options;
+    const held = others.flatMap(({ records }) => records.kindOf(namespace) ?? []);
+    const kinds = [...held, ...types.of(place.replicas, namespace)];
+    if (kinds.length > 0 && !kinds.includes(kind))
+      return { kind: 'refused', why: otherType(namespace, kinds[0]!, kind) };
+    types.note(place.replicas, namespace, kind);
+    return undefined;
   }
 
   /** What this process has of a key, or why it may not say. A read that hears `answers` owners asks; 0: one that takes what there is. */

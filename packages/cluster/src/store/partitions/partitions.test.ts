@@ -192,6 +192,18 @@ test('a read does not see the writes that are called behind it in one go', async
   });
 });
 
+test('a store of one key is not taken for another type by those who keep nothing of it', async () => {
+  const apps = await started('abc');
+  const keys = Array.from({ length: 20 }, (_, at) => `key ${at}`);
+  const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 2 });
+  await apps.within('a', (node) => carts(node).add('ann', 'tea'));
+  await apps.within('b', async (node) => {
+    const store = node.store('carts', { type: 'counter', replicas: 2 });
+    for (const key of keys) await expect(store.add(key)).rejects.toThrow('holds values of type set, not counter');
+  });
+  await apps.within('c', (node) => Promise.all(keys.map((key) => carts(node).add(key, 'milk'))));
+});
+
 test.each(['counter', 'expiring'] as const)('who takes a store for a %s is refused, and harms nobody', async (type) => {
   const apps = await started('abc');
   const keys = Array.from({ length: 40 }, (_, at) => `key ${at}`);

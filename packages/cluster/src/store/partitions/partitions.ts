@@ -28,6 +28,7 @@ import { Reads } from './reads.ts';
 import { PARTITIONS, Ring } from './ring.ts';
 import { RingView } from './ring-view.ts';
 import { SharedReads } from './shared-reads.ts';
+import { StoreTypes } from './store-types.ts';
 import { Sweep } from './sweep.ts';
 import { type WriteSettings, Writes } from './writes.ts';
 
@@ -115,7 +116,7 @@ export class Partitions implements Disposable {
     const news = new News(env, actor);
     const pace = new Pace(env);
     this.#pace = pace;
-    const holdings = new Holdings({ ring, self, actor, shares, news, pace, warn });
+    const holdings = new Holdings({ ring, self, actor, shares, news, pace, warn, types: new StoreTypes(host) });
     this.#gatheringUntil = Instant.add(env.clock.monotonic(), GATHERING_MS);
     const quorum = { env, ring, line, holdings, news, gatheringUntil: this.#gatheringUntil };
     this.view = new RingView(ring, holdings);

@@ -141,7 +141,7 @@ export class Writes {
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));
     const isPossible = isSloppy ? up.length >= copies : placement.isWritten(new Set(up), copies);
     if (!isPossible) throw notWritten(target, `${copies} processes must have it, and ${up.length} that may are there`);
-    const objection = holdings.objectionToWrite(target);
+    const objection = holdings.admitWrite(target);
     if (objection !== undefined) throw new TypeError(objection.why);
     // From here to the merge nothing else runs: no two changes are made from the same state.
     const holding = holdings.hold(place);
