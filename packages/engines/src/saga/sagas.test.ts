@@ -1,25 +1,12 @@
-import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
-import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine, memory } from '../memory/index.ts';
+import { memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 import { ordered } from './orders.fixture.ts';
+import { simulated } from './simulated.fixture.ts';
 import type { Ended } from './worker.ts';
-
-/** In one process, simulated. */
-async function simulated<T>(run: (shared: Coordinator, env: Env, engine: MemoryEngine) => Promise<T>): Promise<T> {
-  const world = new World({ seed: 1n });
-  const node = world.node('a');
-  node.start(() => {});
-  const called = node.call((env) => {
-    const engine = new MemoryEngine(env);
-    return run(new Coordinator(engine, env), env, engine);
-  });
-  return world.settle(called, 36_000_000);
-}
 
 const shown = (end: Ended<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);
 

@@ -1,5 +1,5 @@
 import { NAME_MAX_BYTES } from '../arguments.ts';
-import { EngineError } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
@@ -51,13 +51,20 @@ async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Pr
 export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, notes: StepNotes): CallTools<Tx> {
   /** Under way, or done. */
   let first: unknown;
+  let hasEnded = false;
+  const begun: Promise<unknown>[] = [];
   return {
     signal: held.signal,
     mayHaveWritten: () => first !== undefined,
+    end() {
+      hasEnded = true;
+      return Promise.allSettled(begun);
+    },
     failed(error) {
       notes.error = error;
     },
     async once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T> {
+      if (hasEnded) throw invalid(`${key} calls once after the step has ended, which does nothing: await it there`);
       const isFirst = first === undefined;
       if (isFirst) first = fn;
       else {
@@ -69,10 +76,13 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, not
       notes.keys.add(key);
       const guarded = async (tx: Tx): Promise<T> => {
         if (place.engine.joined !== undefined) await held.guard(tx);
+        else if (held.isOver) throw new EngineError('lease-lost', `${key} is left to another instance`);
         return fn(tx);
       };
       try {
-        return await onceAnew(place, key, guarded);
+        const doing = onceAnew(place, key, guarded);
+        begun.push(doing);
+        return await doing;
       } catch (error) {
         if (isFirst) first = undefined;
         throw error;

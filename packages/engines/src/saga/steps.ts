@@ -12,6 +12,7 @@ export interface StepTools<Tx> {
   /**
    * For what the step does in the engine's own database: `fn` is done once for this attempt, in a transaction with the record of its answer, and not at all once another
    * instance has taken over. A step has one: put all that it writes into that. A `SagaRefusal` belongs within `fn`: after it, nothing undoes what was written.
+   * The step does not end before its `once` has, and one that is called after the step has ended is refused.
    */
   once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T>;
 }
@@ -63,6 +64,8 @@ const INSIST_MAX = 20;
 export interface CallTools<Tx> extends StepTools<Tx> {
   /** Its `once` is done, or under way. */
   mayHaveWritten(): boolean;
+  /** Refuses further `once`, and waits for those under way: what they write must not come after the next attempt, or after the undoing. */
+  end(): Promise<unknown>;
   /** Told what the call has failed with. */
   failed(error: unknown): void;
 }
@@ -88,12 +91,16 @@ function ofWholeStep(error: unknown): unknown {
 /** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */
 async function outcome<Tx, R>(
   step: { readonly name: string },
-  { mayHaveWritten, failed, ...tools }: CallTools<Tx>,
+  { mayHaveWritten, end, failed, ...tools }: CallTools<Tx>,
   work: (tools: StepTools<Tx>) => R | Promise<R>,
 ): Promise<R> {
   let result: R;
   try {
-    result = await work(tools);
+    try {
+      result = await work(tools);
+    } finally {
+      await end();
+    }
   } catch (error) {
     if (tools.signal.aborted) throw new Error('this instance had to stop', { cause: error });
     failed(error);

@@ -36,8 +36,10 @@ export interface SagaParts<Tx, I, R> {
 }
 
 const PAUSE_MAX_MS = 300_000;
-/** Sagas of one that has died, at once. */
+/** Sagas of one that has died, begun at once. */
 const ADOPTED_MAX = 50;
+/** Then one of them makes room for the next: it may wait for a service for an hour, or for a saga behind it. */
+const ADOPTED_TURN_MS = 2000;
 
 /**
  * Runs sagas under the lease of one numbered place. What is open stands under that number, and all that is written is fenced by the lease. So whoever gets the place next
@@ -114,14 +116,20 @@ export class SagaWorker<Tx, I, R> {
   /** Goes on with all that is open here. `failed`: told what cannot be gone on with. */
   async adopt(failed: (id: string, error: unknown) => void): Promise<void> {
     const ids = (await this.#journal.list(this.#open(''))).values();
+    const { env } = this.#parts.place;
+    const all: Promise<unknown>[] = [];
     const work = async (): Promise<void> => {
       for (const id of ids) {
         if (this.isOver) return;
         while (this.#beginning.has(id)) await this.#beginning.get(id)!.catch(() => {});
-        await this.go(id).catch((error: unknown) => failed(id, error));
+        const ended = new AbortController();
+        const going = this.go(id).catch((error: unknown) => failed(id, error));
+        all.push(going.finally(() => ended.abort()));
+        await rest(env, ADOPTED_TURN_MS, ended.signal);
       }
     };
     await Promise.all(Array.from({ length: ADOPTED_MAX }, work));
+    await Promise.all(all);
   }
 
   #open(id: string): string {

@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { pause } from '../world.ts';
+import { simulated } from './simulated.fixture.ts';
+import type { Step } from './steps.ts';
+
+test.each([
+  ['under way is waited for', 0, ['done', 'undone']],
+  ['called later is refused', 200, ['undone']],
+])('when a step fails, a once that is %s', (_, afterMs, expected) =>
+  simulated(async (shared, env) => {
+    const seen: string[] = [];
+    const step: Step = {
+      name: 'reserve',
+      attemptsMax: 1,
+      run: (_scope, { once }) =>
+        Promise.all([
+          pause(env, afterMs).then(() => once(() => pause(env, 500).then(() => seen.push('done')))),
+          pause(env, 100).then(() => Promise.reject(new Error('away'))),
+        ]),
+      compensate: () => seen.push('undone'),
+    };
+    await shared.sagas('order', [step]).run('1', 0);
+    await pause(env, 1000);
+    expect(seen).toEqual(expected);
+  }),
+);
+
+test('once does nothing where the lease has been lost, also without transactions', () =>
+  simulated(async (shared, env, engine) => {
+    const done: number[] = [];
+    let calls = 0;
+    const step: Step = {
+      name: 'reserve',
+      async run(_scope, { once }) {
+        const call = ++calls;
+        if (call === 1) engine.leases.forget();
+        await pause(env, 20_000);
+        await once(() => done.push(call));
+      },
+    };
+    await shared.sagas('order', [step]).run('1', 0);
+    expect(done).toEqual([2]);
+  }));
+
+test('sagas that go on failing do not hold up the others that an instance has left', () =>
+  simulated(async (shared, env, engine) => {
+    let isDone = false;
+    const first = new Coordinator(engine, env);
+    const failing = first.sagas('order', [{ name: 'pay', run: () => Promise.reject(new Error('away')) }]);
+    for (let i = 100; i <= 150; i++) failing.run(`${i}`, i).catch(() => {});
+    await pause(env, 500);
+    await first.close();
+    const step: Step = {
+      name: 'pay',
+      run({ input }) {
+        if (input !== 150) throw new Error('away');
+        isDone = true;
+      },
+    };
+    void shared.sagas('order', [step]).recover();
+    await pause(env, 20_000);
+    await shared.close();
+    expect(isDone).toBe(true);
+  }));
+
+test('the text of an error is cut, so that every engine can keep it', () =>
+  simulated(async (shared) => {
+    const run = (): Promise<never> => Promise.reject(new Error('x'.repeat(20_000)));
+    const end = await shared.sagas('order', [{ name: 'pay', attemptsMax: 1, run }]).run('1', 0);
+    expect(end).toMatchObject({ kind: 'stuck', why: `${'x'.repeat(10_000)}…` });
+  }));
