@@ -7,6 +7,7 @@ const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
 const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.js');
 const codec = await built('cluster/dist/store/codec.js');
 const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/holdings.js');
+const epochs = await built('cluster/dist/protocol/epoch-records.js');
 const { RequestReader } = await built('gateways/dist/redis/request-reader.js');
 const { parseScript } = await built('gateways/dist/redis/consistent/scripts/parser.js');
 
@@ -44,6 +45,14 @@ export const DATA = {
     samples: [encoded((writer) => codec.writeChanges(changes, writer))],
     decode: (input) => codec.readChanges(new ByteReader(input)),
     encode: (value) => encoded((writer) => codec.writeChanges(value, writer)),
+  },
+  'records with epochs': {
+    errors: ['BytesError'],
+    samples: [
+      encoded((writer) => epochs.writeEpochRecords(writer, [{ name: '3/7', epoch: 2, value: text('owners') }])),
+    ],
+    decode: (input) => epochs.readEpochRecords(new ByteReader(input)),
+    encode: (value) => encoded((writer) => epochs.writeEpochRecords(writer, value)),
   },
   'keys of partitions': {
     errors: ['BytesError'],

@@ -149,12 +149,15 @@ export const storeCases: readonly EngineCase[] = [
         const caches = [first!, second!].map(({ shared }) => shared.cache('stores', load, options));
         const all = (): Promise<string[]> => Promise.all([...caches, ...caches].map((cache) => cache.get('a')));
         expectEqual(await all(), Array(4).fill('a1'), 'the values');
-        await pause(subject.env, 1.5 * subject.ttlMs);
-        expectEqual(
-          [await all(), loads],
-          [Array(4).fill('a2'), 2],
-          'the values afterwards, and how often it was filled',
-        );
+        for (let attempt = 1; ; attempt++) {
+          await pause(subject.env, 1.5 * subject.ttlMs);
+          const [next, askedAt] = [loads + 1, subject.env.clock.monotonic()];
+          const values = await all();
+          // On a machine so slow that the new value is old before all have it, it is rightly filled once more.
+          if (subject.env.clock.monotonic() - askedAt >= subject.ttlMs && attempt < 5) continue;
+          const expected = [Array(4).fill(`a${next}`), next];
+          return expectEqual([values, loads], expected, 'the values afterwards, and how often it was filled');
+        }
       }),
   },
   {

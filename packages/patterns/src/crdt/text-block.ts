@@ -69,7 +69,7 @@ function mergeRuns(a: readonly TextRun[], b: readonly TextRun[]): TextRun[] {
 }
 
 /** Adds characters `from` to `end` of `source` to the last run if they fit there. */
-function append(runs: TextRun[], from: number, end: number, source: TextRun): void {
+export function append(runs: TextRun[], from: number, end: number, source: TextRun): void {
   const text = source.text?.slice(from - source.from, end - source.from);
   const last = runs[runs.length - 1];
   if (last === undefined || last.from + last.length !== from || (last.text === undefined) !== (text === undefined)) {

@@ -38,6 +38,8 @@ test('runs end within safe integers', () => {
   ]);
   expect(() => readText(ofRuns([2 * (half - 1), half + 1]))).toThrow(/run of text/);
   expect(() => readText(ofRuns([0, 0]))).toThrow(/must not be empty/);
+  expect(() => readText(ofRuns([3, 0]))).toThrow(/must not be empty/);
+  expect(readText(ofRuns([2, 0])).all).toEqual([]);
 });
 
 test('a text that was read goes on with names that were never used, and is written as it was', () => {

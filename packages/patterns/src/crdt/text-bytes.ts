@@ -5,7 +5,7 @@
 import { assert } from '../base/index.ts';
 import { type Dot, DotContext } from '../time/index.ts';
 import { readContext, type StateReader, type StateWriter, writeContext } from './state-bytes.ts';
-import { ROOT_OFFSET, type TextBlock, type TextRun } from './text-block.ts';
+import { append, ROOT_OFFSET, type TextBlock, type TextRun } from './text-block.ts';
 import type { TextBlocks } from './text-blocks.ts';
 
 /** What a block hangs on; with the number of its runs, it is what a block begins with. */
@@ -60,7 +60,8 @@ export function readText(reader: StateReader): { readonly all: TextBlock[][]; re
     const actor = reader.name();
     assert(last === undefined || last < actor, 'the actors of a text must be in ascending order');
     last = actor;
-    all.push(readBlocks(actor, collected, reader));
+    const blocks = readBlocks(actor, collected, reader).filter(({ runs }) => runs.length > 0);
+    if (blocks.length > 0) all.push(blocks);
   }
   return { all, collected };
 }
@@ -96,6 +97,7 @@ function readParent(id: Dot, kind: number, reader: StateReader): Dot {
   return { actor, counter };
 }
 
+/** Earlier builds wrote a deleted run of no length where something was inserted within a block. It says nothing, and is left out. */
 function readRuns(count: number, reader: StateReader): TextRun[] {
   const runs: TextRun[] = [];
   let last: TextRun | undefined;
@@ -104,15 +106,19 @@ function readRuns(count: number, reader: StateReader): TextRun[] {
     const from = at + Math.floor(head / 2);
     const text = head % 2 === 0 ? undefined : reader.text();
     const length = text === undefined ? reader.uint() : text.length;
-    assert(length > 0 && Number.isSafeInteger(from + length), 'a run of text must not be empty');
+    assert(
+      (length > 0 || (text === undefined && from > 0)) && Number.isSafeInteger(from + length),
+      'a run of text must not be empty',
+    );
     assert(
       last === undefined || from > at || (last.text === undefined) !== (text === undefined),
       'neighbouring runs of text that could be one must be one',
     );
     last = { from, length, text };
-    if (count === 1) return [last];
-    runs.push(last);
     at = from + length;
+    if (length === 0) continue;
+    if (count === 1) return [last];
+    append(runs, from, at, last);
   }
   return runs;
 }

@@ -216,3 +216,20 @@ test('a replica that knows nothing takes a state as it is', () => {
   expect(text.merge(text.empty, received)).toBe(received);
   expect(text.value(text.merge(text.empty, received))).toBe('milk');
 });
+
+test('to delete nothing within a block is a delta of nothing', () => {
+  const state = typed(text.empty, 'a', 0, 'abc');
+  expect(encodeCrdt(text, text.delete(state, 1, 0))).toEqual(encodeCrdt(text, text.empty));
+});
+
+test('what earlier builds wrote for an insertion within a block is read, as a delta and as a state', () => {
+  const before = typed(text.empty, 'a', 0, 'abc');
+  const inserted = text.insert(before, 1, 'x', 'b');
+  const read = (bytes: readonly number[]): Uint8Array => encodeCrdt(text, decodeCrdt(text, Uint8Array.from(bytes)));
+  expect(read([3, 12, 4, 0, 1, 97, 1, 0, 0, 2, 0, 1, 1, 98, 1, 0, 2, 0, 1, 2, 1, 1, 120])).toEqual(
+    encodeCrdt(text, inserted),
+  );
+  expect(read([3, 12, 4, 0, 1, 97, 1, 0, 0, 1, 3, 97, 98, 99, 1, 1, 98, 1, 0, 2, 0, 1, 2, 1, 1, 120])).toEqual(
+    encodeCrdt(text, text.merge(before, inserted)),
+  );
+});

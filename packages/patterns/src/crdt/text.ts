@@ -143,6 +143,7 @@ function remove(state: TextState, index: number, count: number): TextState {
   const end = index + count;
   boundary(state, index);
   boundary(state, end);
+  if (count === 0) return deltaOf([], undefined);
   const gone: TextBlock[] = [];
   state.spans.forEach(
     ({ block, from, text: { length } }) => {

@@ -9,7 +9,7 @@ import { print } from './with-client.ts';
 import { type DataFlags, dataCommand, fromAll, show, withData } from './with-data.ts';
 
 /** What presence and partitions are made of. What Redis's clients write is in `quorate/redis`. */
-const INNER = ['quorate/presence', 'quorate/placements', 'quorate/keepers'];
+const INNER = ['quorate/presence', 'quorate/placements', 'quorate/keepers', 'quorate/types'];
 const isOwn = ({ name }: Pick<SeenStore, 'name'>): boolean => !INNER.includes(name);
 
 function storesText(stores: readonly SeenStore[]): string {
