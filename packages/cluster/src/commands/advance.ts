@@ -8,7 +8,7 @@ import { coreError } from '../protocol/messages.ts';
 import type { CommandDefinition } from './command.ts';
 
 export const ADVANCE_SINCE = 7;
-export const EPOCH_RECORDS_MAX = 16_384;
+const EPOCH_RECORDS_MAX = 16_384;
 /** Of name and value together. */
 export const EPOCH_RECORD_BYTES_MAX = 16_384;
 

@@ -67,11 +67,7 @@ export function correctionOf(concluded: State, excerpts: readonly State[]): Stat
   const merged = excerpts.reduce((a, b) => cellsType.merge(a, b), concluded);
   const dots: Dot[] = [];
   for (const { store } of [merged, ...excerpts]) cellsType.store.forEachDot(store, (dot) => dots.push(dot));
-  // An excerpt that came after the merge may have later writes: to say that they were seen would delete them.
-  return {
-    store: merged.store,
-    context: DotContext.of(dots.filter((dot) => merged.context.has(dot.actor, dot.counter))),
-  };
+  return { store: merged.store, context: DotContext.of(dots) };
 }
 
 const NOTHING: State = cellsType.remove(cellsType.empty, '');

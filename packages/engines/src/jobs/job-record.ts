@@ -173,7 +173,7 @@ function handledUntil({ schedule, doneUntil }: JobRecord, calendar: Calendar, no
 
 const wordsOf = (schedule: string): string => schedule.trim().replace(/\s+/g, ' ').toLowerCase();
 /** Blanks and capitals make no other schedule. */
-const isSame = (a: string, b: string): boolean => a === b || wordsOf(a) === wordsOf(b);
+const isSame = (a: string, b: string): boolean => wordsOf(a) === wordsOf(b);
 
 function replace(record: JobRecord, run: KeptRun, by: KeptRun): JobRecord {
   return { ...record, runs: record.runs.map((each) => (each === run ? by : each)) };
