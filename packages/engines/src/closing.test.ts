@@ -1,8 +1,7 @@
-import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { Coordinator } from './coordinator.ts';
-import { MemoryEngine, memory } from './memory/index.ts';
-import { type EngineEnv, pause } from './world.ts';
+import { memory } from './memory/index.ts';
+import { simulated as inSimulation } from './simulated.fixture.ts';
+import { pause } from './world.ts';
 
 /** Rejections that nobody handles while `act` runs, and in the turns after it. */
 async function unhandled(act: () => Promise<void>): Promise<unknown[]> {
@@ -46,17 +45,7 @@ test('what fails for another reason is heard of', async () => {
   expect(found).toEqual([wrong]);
 });
 
-/** In one process, simulated. */
-function simulated(run: (shared: Coordinator, env: EngineEnv, engine: MemoryEngine) => Promise<void>): Promise<void> {
-  const world = new World({ seed: 1n });
-  const node = world.node('a');
-  node.start(() => {});
-  const called = node.call((env) => {
-    const engine = new MemoryEngine(env);
-    return run(new Coordinator(engine, env), env, engine);
-  });
-  return world.settle(called, 60_000);
-}
+const simulated = (run: Parameters<typeof inSimulation<void>>[0]): Promise<void> => inSimulation(run, 60_000);
 
 test.each([
   ['what was on its way to a waiter is given back when close ends', 100, 0],

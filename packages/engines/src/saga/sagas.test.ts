@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
+import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import { ordered } from './orders.fixture.ts';
-import { simulated } from './simulated.fixture.ts';
 import type { Ended } from './worker.ts';
 
 const shown = (end: Ended<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
-import { simulated } from './simulated.fixture.ts';
 import type { Step } from './steps.ts';
 
 test.each([

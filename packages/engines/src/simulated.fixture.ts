@@ -1,11 +1,12 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { Coordinator } from '../coordinator.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { Coordinator } from './coordinator.ts';
+import { MemoryEngine } from './memory/index.ts';
 
 /** In one process, simulated. */
 export async function simulated<T>(
   run: (shared: Coordinator, env: Env, engine: MemoryEngine) => Promise<T>,
+  withinMs: number = 36_000_000,
 ): Promise<T> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
@@ -14,5 +15,5 @@ export async function simulated<T>(
     const engine = new MemoryEngine(env);
     return run(new Coordinator(engine, env), env, engine);
   });
-  return world.settle(called, 36_000_000);
+  return world.settle(called, withinMs);
 }
