@@ -8,6 +8,7 @@ const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.j
 const codec = await built('cluster/dist/store/codec.js');
 const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/holdings.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');
+const { piecesOf, saidIn } = await built('cluster/dist/store/broadcast/said.js');
 const { RequestReader } = await built('gateways/dist/redis/request-reader.js');
 const { parseScript } = await built('gateways/dist/redis/consistent/scripts/parser.js');
 
@@ -53,6 +54,14 @@ export const DATA = {
     ],
     decode: (input) => epochs.readEpochRecords(new ByteReader(input)),
     encode: (value) => encoded((writer) => epochs.writeEpochRecords(writer, value)),
+  },
+  'messages of broadcast trees': {
+    errors: [],
+    samples: [
+      { kind: 'hello', run: 300, number: 2 },
+      { kind: 'tree', run: 300, message: { kind: 'gossip', id: '7', round: 1, body: text('news') } },
+    ].map((said) => Buffer.concat(piecesOf(said))),
+    decode: saidIn,
   },
   'keys of partitions': {
     errors: ['BytesError'],
