@@ -94,6 +94,11 @@ export class Keyspace implements Disposable {
     return this.#store.names.filter((key) => this.has(key));
   }
 
+  /** Also those of which only an expiry or the like is left. */
+  get stored(): string[] {
+    return this.#store.names;
+  }
+
   /** Some of them: see `CellStore.page`. */
   page(place: number, count: number): Page<string> {
     const { keys, next } = this.#store.page(place, count);

@@ -29,7 +29,7 @@ const removeAll: Command = {
   arity: -1,
   run: async ([option, ...more], { keyspace }) => {
     if (more.length > 0 || (option !== undefined && !/^(A?SYNC)$/i.test(nameOf(option)))) throw syntaxError();
-    const { keys } = keyspace;
+    const keys = keyspace.stored;
     while (keys.length > 0) {
       const some = keys.splice(-REMOVED_AT_ONCE);
       await Promise.all(some.map((key) => keyspace.edit(key, (edit) => edit.clear())));
