@@ -77,6 +77,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   #isIdle = false;
   /** Begun with steps that this program does not have. */
   readonly #strange = new Set<string>();
+  readonly #warned = new Set<string>();
 
   constructor(
     place: Place<Tx>,
@@ -329,8 +330,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly #warn = (id: string, error: unknown): void => {
     // What may pass is found again.
     if (error instanceof EngineError && (error.retryable || ['lease-lost', 'closed'].includes(error.code))) return;
-    if (!this.#strange.has(id)) process.emitWarning(reasonOf(error), { code: 'QUORATE_SAGA' });
-    this.#strange.add(id);
+    if (!this.#warned.has(id)) process.emitWarning(reasonOf(error), { code: 'QUORATE_SAGA' });
+    this.#warned.add(id);
+    // So is what an operator may mend, such as a right that is missing.
+    if (!(error instanceof EngineError) || error.code === 'mismatch') this.#strange.add(id);
   };
 }
 
