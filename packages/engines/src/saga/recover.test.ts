@@ -22,3 +22,36 @@ test('a saga goes on once the engine takes again what it has refused while the s
     expect(done).toBe(1);
     await other.close();
   }));
+
+test.each(['idle', 'busy'])(
+  'a saga goes on at an instance that has its steps, beside an older one that is %s',
+  (older) =>
+    simulated(async (old, env, engine) => {
+      let [isUp, done] = [false, 0];
+      const steps = [{ name: 'a', run: () => (isUp ? ++done : Promise.reject(new Error('away'))) }];
+      const [dying, other] = [new Coordinator(engine, env), new Coordinator(engine, env)];
+      const first = old.sagas('s', [{ name: 'a', run: () => pause(env, 400) }]);
+      void first.recover();
+      void Promise.allSettled([dying.sagas('s', steps, { version: 2 }).run('x', 1)]);
+      await pause(env, 500);
+      await dying.close();
+      isUp = true;
+      // The older one takes the place that is free now, and has work for it all the time.
+      const work = Array.from({ length: older === 'busy' ? 300 : 0 }, async (_, i) => {
+        await pause(env, 200 * i);
+        return (await first.run(`old ${i}`, 1)).kind;
+      });
+      await pause(env, 100);
+      void other.sagas('s', steps, { version: 2 }).recover();
+      await pause(env, 30_000);
+      expect(done).toBe(1);
+      expect((await Promise.all(work)).filter((kind) => kind !== 'completed')).toEqual([]);
+      await Promise.all([old.close(), other.close()]);
+    }),
+);
+
+test('a verdict that is none is refused with what one looks like', () =>
+  simulated(async (shared) => {
+    const sagas = shared.sagas('s', [{ name: 'a', run: () => 1 }]);
+    await expect(sagas.retry('x', null as never)).rejects.toThrow("verdict must be { kind: 'applied', result }");
+  }));

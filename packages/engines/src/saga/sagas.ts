@@ -1,4 +1,3 @@
-import { reasonOf } from '@quorate/patterns/base';
 import { resumeSaga, settleSaga } from '@quorate/patterns/transactions';
 import { checkAbove, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
@@ -6,12 +5,13 @@ import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
-import { outsideAll } from '../lock/scopes.ts';
+import { fingerprintOf } from '../once/fingerprint.ts';
 import type { Records } from '../ports.ts';
 import { orAborted, rest } from '../world.ts';
 import { type Begun, decode, readJournal } from './journal.ts';
+import { SagaPlaces } from './places.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
-import { type Ended, type KeptEnd, type SagaKeys, type SagaParts, SagaWorker } from './worker.ts';
+import type { Ended, KeptEnd, SagaKeys, SagaParts } from './worker.ts';
 
 const RUN: Names<SagaRunOptions> = { signal: true };
 const RECOVER: Names<RecoverOptions> = { signal: true, pollMs: true };
@@ -58,9 +58,6 @@ const LOOK_MIN_MS = 50;
 const LOOK_MAX_MS = 1000;
 /** Then who waits is told that the engine is away. The saga goes on when it is back. */
 const FAILURES_MAX = 8;
-const NUMBERS_MAX = 10_000;
-/** A place for which there is no work is given back after that. */
-const IDLE_MS = 1000;
 
 /** Work in several steps, in several systems: it goes on after a crash, on any instance, and is undone in reverse when a step is refused. */
 export class Sagas<Tx = never, I = unknown, R = unknown> {
@@ -69,15 +66,11 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly #records: Records;
   readonly #parts: SagaParts<Tx, I, R>;
   readonly #lockOptions: LockOptions;
-  #worker: Promise<SagaWorker<Tx, I, R>> | undefined;
+  readonly #places: SagaPlaces<Tx, I, R>;
+  /** One instance looks for what was left, of those that have the same steps: another may not be able to go on with it. */
+  readonly #election: string;
   /** What has been asked for here, so that nobody else in this process begins it too. */
   readonly #going = new Map<string, Promise<Ended<R> | undefined>>();
-  /** How many need the place of this process. */
-  #uses = 0;
-  #isIdle = false;
-  /** Begun with steps that this program does not have. */
-  readonly #strange = new Set<string>();
-  readonly #warned = new Set<string>();
 
   constructor(
     place: Place<Tx>,
@@ -104,6 +97,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const keys: SagaKeys = { open: at('open')(''), ended: at('ended'), stuck: at('stuck'), log: at('log') };
     const edition = { version, steps: steps.map((step) => step.name) };
     this.#parts = { name, place, keys, edition, keepMs, stepsOf: (number) => versions.get(number) };
+    this.#places = new SagaPlaces(this.#parts, this.#lockOptions);
+    const editions = [...versions].sort(([a], [b]) => a - b).map(([key, each]) => [key, each.map((step) => step.name)]);
+    this.#election = `saga/${name}/v${fingerprintOf([editions]).slice(0, 8)}`;
   }
 
   /**
@@ -144,7 +140,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const serve = async (term: Held<Tx>): Promise<void> => {
       while (!term.signal.aborted) {
         try {
-          await this.#adoptAll();
+          await this.#places.adoptAll();
         } catch (error) {
           if (!(error instanceof EngineError && error.retryable)) throw error;
         }
@@ -152,7 +148,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       }
     };
     try {
-      await new Election(new Lock(this.#place, `saga/${this.name}`, this.#lockOptions), env).run(serve, { signal });
+      await new Election(new Lock(this.#place, this.#election, this.#lockOptions), env).run(serve, { signal });
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;
@@ -181,7 +177,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.#checkId(id);
     if (verdict !== undefined) checkVerdict(verdict);
     const { keys } = this.#parts;
-    return this.#working(async (worker) => {
+    return this.#places.working(async (worker) => {
       const log = keys.log(id);
       const { journal } = worker;
       const [begun] = await journal.read(log);
@@ -240,105 +236,22 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
   async #begin(id: string, input: I): Promise<Ended<R> | undefined> {
     try {
-      return await this.#working(async (worker) => ((await worker.begin(id, input)) ? await worker.go(id) : undefined));
+      return await this.#places.working(async (worker) =>
+        (await worker.begin(id, input)) ? await worker.go(id) : undefined,
+      );
     } catch (error) {
       // Somebody else goes on with it.
       if (error instanceof EngineError && error.code === 'lease-lost') return undefined;
       throw error;
     }
   }
-
-  async #working<T>(work: (worker: SagaWorker<Tx, I, R>) => Promise<T>): Promise<T> {
-    this.#uses += 1;
-    try {
-      return await work(await this.#ownWorker());
-    } finally {
-      this.#used();
-    }
-  }
-
-  readonly #used = (): void => {
-    this.#uses -= 1;
-    if (this.#uses === 0 && !this.#isIdle) void this.#leaveIdle();
-  };
-
-  /** The lease of a place that nobody needs would keep a program from its end. */
-  async #leaveIdle(): Promise<void> {
-    this.#isIdle = true;
-    do await rest(this.#place.env, IDLE_MS, this.#place.lines.closing);
-    while (this.#uses > 0 && !this.#place.lines.closing.aborted);
-    this.#isIdle = false;
-    const worker = this.#worker;
-    this.#worker = undefined;
-    await worker?.then((own) => own.leave()).catch(() => {});
-  }
-
-  /** The place of this process, with the lowest number that is free. */
-  async #ownWorker(): Promise<SagaWorker<Tx, I, R>> {
-    for (;;) {
-      this.#worker ??= this.#takePlace();
-      const taking = this.#worker;
-      try {
-        const worker = await taking;
-        if (!worker.isOver) return worker;
-        if (this.#worker === taking) this.#worker = undefined;
-      } catch (error) {
-        if (this.#worker === taking) this.#worker = undefined;
-        throw error;
-      }
-    }
-  }
-
-  async #takePlace(): Promise<SagaWorker<Tx, I, R>> {
-    for (let number = 0; number < NUMBERS_MAX; number++) {
-      const worker = await this.#take(number);
-      if (worker === undefined) continue;
-      // Whoever was here before may have left something.
-      this.#uses += 1;
-      void outsideAll(() => worker.adopt(this.#warn)).then(this.#used, this.#used);
-      return worker;
-    }
-    throw new EngineError('unavailable', `${NUMBERS_MAX} instances run sagas ${this.name}, which is as many as may`);
-  }
-
-  async #take(number: number): Promise<SagaWorker<Tx, I, R> | undefined> {
-    const lock = new Lock(this.#place, `saga/${this.name}/${number}`, this.#lockOptions);
-    const held = await lock.tryTake();
-    if (held === undefined) return undefined;
-    const worker = new SagaWorker(this.#parts, number, held);
-    held.signal.addEventListener('abort', () => void worker.leave(), { once: true });
-    return worker;
-  }
-
-  async #adoptAll(): Promise<void> {
-    const { open } = this.#parts.keys;
-    const numbers = new Set<number>();
-    for (const { key } of await this.#records.list(open)) {
-      const [number = '', ...id] = key.slice(open.length).split('/');
-      if (!this.#strange.has(id.join('/'))) numbers.add(Number(number));
-    }
-    for (const number of numbers) {
-      const worker = await this.#take(number);
-      if (worker === undefined) continue;
-      void outsideAll(() => worker.adopt(this.#warn)).then(
-        () => worker.leave(),
-        () => worker.leave(),
-      );
-    }
-  }
-
-  readonly #warn = (id: string, error: unknown): void => {
-    // What may pass is found again.
-    if (error instanceof EngineError && (error.retryable || ['lease-lost', 'closed'].includes(error.code))) return;
-    if (!this.#warned.has(id)) process.emitWarning(reasonOf(error), { code: 'QUORATE_SAGA' });
-    this.#warned.add(id);
-    // So is what an operator may mend, such as a right that is missing.
-    if (!(error instanceof EngineError) || error.code === 'mismatch') this.#strange.add(id);
-  };
 }
 
 /** What is no verdict must not count as one: a payment that never was would be taken for done. */
-function checkVerdict({ kind, ...rest }: StepVerdict<unknown>): void {
+function checkVerdict(verdict: StepVerdict<unknown>): void {
+  if (typeof verdict !== 'object' || verdict === null)
+    throw invalid(`verdict must be { kind: 'applied', result } or { kind: 'not-applied', why }, not ${shown(verdict)}`);
+  const { kind, ...rest } = verdict;
   if (kind !== 'applied' && kind !== 'not-applied')
     throw invalid(`kind of the verdict must be 'applied' or 'not-applied', not ${shown(kind)}`);
   const { result, why } = rest as { readonly result?: unknown; readonly why?: unknown };

@@ -53,6 +53,7 @@ export class SagaWorker<Tx, I, R> {
   readonly #running = new Map<string, Promise<Ended<R> | undefined>>();
   /** Open, and perhaps without a journal yet: not left over. */
   readonly #beginning = new Map<string, Promise<boolean>>();
+  readonly #needs = new Set<Promise<unknown>>();
 
   constructor(parts: SagaParts<Tx, I, R>, number: number, held: Held<Tx>) {
     this.number = number;
@@ -69,6 +70,23 @@ export class SagaWorker<Tx, I, R> {
   async leave(): Promise<void> {
     while (this.#running.size > 0) await Promise.allSettled(this.#running.values());
     await this.#held[Symbol.asyncDispose]();
+  }
+
+  /** `retire` waits for that. */
+  async needed<T>(work: Promise<T>): Promise<T> {
+    this.#needs.add(work);
+    try {
+      return await work;
+    } finally {
+      this.#needs.delete(work);
+    }
+  }
+
+  /** Leaves when nobody needs it any more. */
+  async retire(): Promise<void> {
+    do await Promise.allSettled(this.#needs);
+    while (this.#needs.size > 0);
+    await this.leave();
   }
 
   /** Writes down that there is this saga. False when there was one with this id. */

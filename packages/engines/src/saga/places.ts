@@ -1,0 +1,128 @@
+/** The numbered places under which sagas run: that of this process, and those that others have left. */
+import { reasonOf } from '@quorate/patterns/base';
+import { EngineError } from '../engine-error.ts';
+import { inTime } from '../in-time.ts';
+import { Lock, type LockOptions } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
+import { rest } from '../world.ts';
+import { type SagaParts, SagaWorker } from './worker.ts';
+
+const NUMBERS_MAX = 10_000;
+/** A place for which there is no work is given back after that. */
+const IDLE_MS = 1000;
+
+export class SagaPlaces<Tx, I, R> {
+  readonly #parts: SagaParts<Tx, I, R>;
+  readonly #lockOptions: LockOptions;
+  #worker: Promise<SagaWorker<Tx, I, R>> | undefined;
+  /** How many need the place of this process. */
+  #uses = 0;
+  #isIdle = false;
+  /** Begun with steps that this program does not have. */
+  readonly #strange = new Set<string>();
+  /** Where they stand. An instance that has their steps gets at them only through that place, so this one does not stay there. */
+  readonly #avoided = new Set<number>();
+  readonly #warned = new Set<string>();
+
+  constructor(parts: SagaParts<Tx, I, R>, lockOptions: LockOptions) {
+    this.#parts = parts;
+    this.#lockOptions = lockOptions;
+  }
+
+  /** At the place of this process, which is taken if there is none. */
+  async working<T>(work: (worker: SagaWorker<Tx, I, R>) => Promise<T>): Promise<T> {
+    this.#uses += 1;
+    try {
+      const worker = await this.#ownWorker();
+      return await worker.needed(work(worker));
+    } finally {
+      this.#used();
+    }
+  }
+
+  /** Goes on with what is open at places that nobody has. */
+  async adoptAll(): Promise<void> {
+    const { keys, place } = this.#parts;
+    const numbers = new Set<number>();
+    for (const { key } of await inTime(place.env, place.engine.records).list(keys.open)) {
+      const [number = '', ...id] = key.slice(keys.open.length).split('/');
+      if (!this.#strange.has(id.join('/'))) numbers.add(Number(number));
+    }
+    for (const number of numbers) {
+      const worker = await this.#take(number);
+      const leave = (): Promise<void> | undefined => worker?.leave();
+      if (worker !== undefined) void this.#adopt(worker).then(leave, leave);
+    }
+  }
+
+  readonly #used = (): void => {
+    this.#uses -= 1;
+    if (this.#uses === 0 && !this.#isIdle) void this.#leaveIdle();
+  };
+
+  /** The lease of a place that nobody needs would keep a program from its end. */
+  async #leaveIdle(): Promise<void> {
+    const { env, lines } = this.#parts.place;
+    this.#isIdle = true;
+    do await rest(env, IDLE_MS, lines.closing);
+    while (this.#uses > 0 && !lines.closing.aborted);
+    this.#isIdle = false;
+    const worker = this.#worker;
+    this.#worker = undefined;
+    await worker?.then((own) => own.leave()).catch(() => {});
+  }
+
+  async #ownWorker(): Promise<SagaWorker<Tx, I, R>> {
+    for (;;) {
+      this.#worker ??= this.#takePlace();
+      const taking = this.#worker;
+      try {
+        const worker = await taking;
+        if (!worker.isOver && !this.#avoided.has(worker.number)) return worker;
+        if (this.#worker !== taking) continue;
+        this.#worker = undefined;
+        if (!worker.isOver) void worker.retire();
+      } catch (error) {
+        if (this.#worker === taking) this.#worker = undefined;
+        throw error;
+      }
+    }
+  }
+
+  /** With the lowest number that is free. */
+  async #takePlace(): Promise<SagaWorker<Tx, I, R>> {
+    for (let number = 0; number < NUMBERS_MAX; number++) {
+      const worker = this.#avoided.has(number) ? undefined : await this.#take(number);
+      if (worker === undefined) continue;
+      // Whoever was here before may have left something.
+      this.#uses += 1;
+      void worker.needed(this.#adopt(worker)).then(this.#used, this.#used);
+      return worker;
+    }
+    const { name } = this.#parts;
+    throw new EngineError('unavailable', `${NUMBERS_MAX} instances run sagas ${name}, which is as many as may`);
+  }
+
+  async #take(number: number): Promise<SagaWorker<Tx, I, R> | undefined> {
+    const { name, place } = this.#parts;
+    const held = await new Lock(place, `saga/${name}/${number}`, this.#lockOptions).tryTake();
+    if (held === undefined) return undefined;
+    const worker = new SagaWorker(this.#parts, number, held);
+    held.signal.addEventListener('abort', () => void worker.leave(), { once: true });
+    return worker;
+  }
+
+  #adopt(worker: SagaWorker<Tx, I, R>): Promise<void> {
+    return outsideAll(() => worker.adopt((id, error) => this.#failed(worker.number, id, error)));
+  }
+
+  #failed(number: number, id: string, error: unknown): void {
+    // What may pass is found again.
+    if (error instanceof EngineError && (error.retryable || ['lease-lost', 'closed'].includes(error.code))) return;
+    if (!this.#warned.has(id)) process.emitWarning(reasonOf(error), { code: 'QUORATE_SAGA' });
+    this.#warned.add(id);
+    // Also what an operator may mend, such as a right that is missing, waits for whoever takes the place next.
+    this.#avoided.add(number);
+    if (!(error instanceof EngineError) || error.code === 'mismatch') this.#strange.add(id);
+  }
+}
