@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
-import { type IdempotencyOptions, judge } from './requests.ts';
+import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
 import { follow, send } from './responses.ts';
 
 export type ExpressRequest = IncomingMessage & { readonly body?: unknown; readonly originalUrl?: string };
@@ -21,7 +21,8 @@ export async function answerExpress<Tx>(
     if (key !== undefined && body === undefined && hasBody(request))
       throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');
     const accepted = headers['accept-encoding'] as string | undefined;
-    const asked = { method, url: originalUrl ?? url, key, accepted, body, exchange: response, request };
+    const preset = headersOf(response.getHeaders());
+    const asked = { method, url: originalUrl ?? url, key, accepted, body, preset, exchange: response, request };
     const verdict = await judge(shared, asked, options);
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);

@@ -1,7 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
-import { type IdempotencyOptions, judge } from './requests.ts';
+import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
 import { follow, send } from './responses.ts';
+import { Upload } from './uploads.ts';
 
 interface Request {
   readonly raw: IncomingMessage;
@@ -29,10 +31,11 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     done();
   });
   instance.addHook('preHandler', async (request, reply) => {
-    const { method, url, headers, body } = request;
+    const { method, url, headers } = request;
     const key = headers['idempotency-key'] as string | undefined;
     const accepted = headers['accept-encoding'] as string | undefined;
-    const asked = { method, url, key, accepted, body: formOf(body), exchange: reply.raw, request };
+    const preset = headersOf(reply.getHeaders());
+    const asked = { method, url, key, accepted, ...bodyOf(request), preset, exchange: reply.raw, request };
     const verdict = await judge(shared, asked, options);
     if (verdict === undefined) return undefined;
     if ('claim' in verdict) {
@@ -40,13 +43,19 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
       return undefined;
     }
-    for (const [name, value] of Object.entries(reply.getHeaders()))
-      if (value !== undefined) reply.raw.setHeader(name, value as string);
     // As it was sent the first time: hooks that change what is sent have done so.
     send(reply.raw, verdict.answer);
     reply.hijack();
     return reply;
   });
+}
+
+/** A parser may hand the body on as a stream, or leave it to the handler altogether. */
+function bodyOf({ body, raw, headers }: Request): { readonly body: unknown; readonly upload?: Upload } {
+  const stream = (body === undefined ? raw : body) as Readable | null;
+  if (typeof stream?.pipe !== 'function') return { body: formOf(body) };
+  if (stream.readableDidRead) return { body: undefined };
+  return { body: undefined, upload: new Upload(stream, headers['content-type'] as string | undefined) };
 }
 
 /** By itself, or as the body of a `Response`. */

@@ -1,5 +1,6 @@
 import type { Coordinator } from '../coordinator.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
+import { boundaryOf } from './uploads.ts';
 
 export interface HonoContext {
   readonly req: {
@@ -11,7 +12,10 @@ export interface HonoContext {
   };
   /** Whether there is an answer: `res` gives an empty one when there is none. */
   readonly finalized: boolean;
-  readonly res: Response;
+  get res(): Response;
+  set res(answer: Response | undefined);
+  /** With the headers that have been set so far. */
+  newResponse(body: null): Response;
 }
 
 export async function answerHono<Tx>(
@@ -31,11 +35,17 @@ export async function answerHono<Tx>(
     key,
     accepted,
     body,
+    preset: key === undefined && options.required !== true ? [] : [...context.newResponse(null).headers],
     exchange: context,
     request: context,
   };
   const verdict = await judge(shared, asked, options);
-  if (verdict !== undefined && 'answer' in verdict) return responseOf(verdict.answer);
+  if (verdict !== undefined && 'answer' in verdict) {
+    // Otherwise the headers that were set so far replace those of the answer, its cookies among them.
+    context.res = undefined;
+    context.res = responseOf(verdict.answer);
+    return context.res;
+  }
   try {
     await next();
   } catch (error) {
@@ -50,10 +60,7 @@ export async function answerHono<Tx>(
 async function bodyOf(req: HonoContext['req']): Promise<Uint8Array> {
   // Whoever read it before has left it with the context.
   const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : req.raw.clone().arrayBuffer()));
-  const [, quoted, plain] =
-    /^multipart\/.*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(req.header('content-type') ?? '') ?? [];
-  const boundary = quoted ?? plain;
-  // Senders draw a new one each time, for the same form.
+  const boundary = boundaryOf(req.header('content-type'));
   return boundary === undefined
     ? bytes
     : Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll(boundary, ''), 'latin1');

@@ -4,8 +4,9 @@ import type { Coordinator } from '../coordinator.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Claim } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
-import type { Answer } from './answer.ts';
+import { type Answer, after, without } from './answer.ts';
 import { acceptable } from './codings.ts';
+import type { Upload, UploadRead } from './uploads.ts';
 
 export type { Answer } from './answer.ts';
 
@@ -37,10 +38,25 @@ export interface Asked {
   readonly request: unknown;
   /** As it came, or as a parser has left it. */
   readonly body: unknown;
+  /** In place of `body`, where that is still to be read. */
+  readonly upload?: Upload | undefined;
+  /** The headers that earlier middleware has given its answer: they belong to this request, and it gives them to a repetition anew. */
+  readonly preset?: Answer['headers'] | undefined;
+}
+
+/** The right to carry a request out. */
+export interface Claimed {
+  readonly key: Claim;
+  readonly preset: Answer['headers'];
+  readonly uploadRead: (() => UploadRead | undefined) | undefined;
+}
+
+interface Kept extends Answer {
+  readonly upload?: UploadRead | undefined;
 }
 
 /** Undefined: none of our business. An answer: send that. A claim: carry it out and `keepAnswer`. */
-export type Verdict = undefined | { readonly answer: Answer } | { readonly claim: Claim };
+export type Verdict = undefined | { readonly answer: Answer } | { readonly claim: Claimed };
 
 /** Longer ones are no keys, and would not fit beside their sender. */
 const KEY_MAX_CHARS = 255;
@@ -62,7 +78,12 @@ export function checkIdempotency({ sender, ttlMs, keepMs }: IdempotencyOptions):
 }
 
 export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
-  const { method, url, body, exchange } = asked;
+  const verdict = await verdictOn(shared, asked, options);
+  return verdict !== undefined && 'answer' in verdict ? { answer: after(asked.preset ?? [], verdict.answer) } : verdict;
+}
+
+async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
+  const { method, url, body, exchange, upload, preset = [] } = asked;
   if (!METHODS.includes(method)) return undefined;
   const key = asked.key === undefined ? undefined : unquoted(asked.key);
   if (key === undefined && options.required !== true) return undefined;
@@ -75,19 +96,21 @@ export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: 
   if (before.some((each) => each.shared === shared && each.name === name)) return undefined;
   try {
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), options.ttlMs, options.keepMs);
-    if (typeof claim === 'string') return { answer: await acceptable(decode(claim), asked.accepted) };
+    if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
     claimed.set(exchange, [...before, { shared, name }]);
-    return { claim };
+    return { claim: { key: claim, preset, uploadRead: upload?.follow() } };
   } catch (error) {
     const code = error instanceof EngineError ? error.code : undefined;
     if (code === 'in-progress')
       return { answer: problem(409, 'The first request is in progress', 'Ask again in a moment for its answer.') };
-    if (code === 'mismatch')
-      return {
-        answer: problem(422, 'Idempotency-Key was used for another request', 'Use a new key for each request.'),
-      };
+    if (code === 'mismatch') return { answer: ANOTHER };
     throw error instanceof EngineError && (error.retryable || code === 'closed') ? comeAgain(error) : error;
   }
+}
+
+async function again({ upload: first, ...answer }: Kept, { upload, accepted }: Asked): Promise<Answer> {
+  const isAnother = first !== undefined && upload !== undefined && !(await upload.isSameAs(first));
+  return isAnother ? ANOTHER : acceptable(answer, accepted);
 }
 
 /** What is no name would be the same for all, and they would get each other's answers. */
@@ -110,9 +133,11 @@ function comeAgain(error: EngineError): EngineError {
 }
 
 /** To be called before the answer is sent, so that whoever has seen it can rely on it. */
-export async function keepAnswer(claim: Claim, answer: Answer): Promise<void> {
+export async function keepAnswer({ key, preset, uploadRead }: Claimed, answer: Answer): Promise<void> {
+  const upload = uploadRead?.();
+  const kept = { ...without(preset, answer), upload };
   // The work is done: its sender gets the answer, also when nobody else will.
-  await (invitesRepeat(answer) ? claim.drop() : claim.keep(encode(answer), encode(TOO_LARGE))).catch(() => {});
+  await (invitesRepeat(answer) ? key.drop() : key.keep(encode(kept), encode({ ...TOO_LARGE, upload }))).catch(() => {});
 }
 
 /** Who comes again with the key, as the answer says, would get the same one for ever. All other errors are answers, as the draft has it: some of the work may have been done. */
@@ -129,7 +154,10 @@ export const headersOf = (headers: Readonly<Record<string, unknown>>): [string, 
 /** For frameworks that take several values of a name as a list. */
 export function headerLists({ headers }: Answer): Map<string, string | string[]> {
   const lists = new Map<string, string[]>();
-  for (const [name, value] of headers) lists.set(name, [...(lists.get(name) ?? []), value]);
+  for (const [anyCase, value] of headers) {
+    const name = [...lists.keys()].find((each) => each.toLowerCase() === anyCase.toLowerCase()) ?? anyCase;
+    lists.set(name, [...(lists.get(name) ?? []), value]);
+  }
   return new Map([...lists].map(([name, values]) => [name, values.length === 1 ? values[0]! : values]));
 }
 
@@ -143,25 +171,29 @@ const TOO_LARGE: Answer = problem(
   'The request was carried out, but its answer was too large.',
 );
 
+const ANOTHER = problem(422, 'Idempotency-Key was used for another request', 'Use a new key for each request.');
+
 function problem(status: number, title: string, detail: string): Answer {
   const body = Buffer.from(JSON.stringify({ title, status, detail }));
   const retry = status === 409 ? [['retry-after', '1'] as const] : [];
   return { status, headers: [['content-type', 'application/problem+json'], ...retry], body };
 }
 
-const encode = ({ status, headers, body }: Answer): string =>
+const encode = ({ status, headers, body, upload }: Kept): string =>
   JSON.stringify({
     status,
     headers: headers.filter(isKept),
     body: Buffer.from(body).toString('base64'),
+    upload,
   });
 
-function decode(reply: string): Answer {
-  const { status, headers, body } = JSON.parse(reply) as Omit<Answer, 'body'> & { body: string };
+function decode(reply: string): Kept {
+  const { status, headers, body, upload } = JSON.parse(reply) as Omit<Kept, 'body'> & { body: string };
   return {
     status,
     headers: [...headers.filter(isKept), ['idempotent-replayed', 'true']],
     body: Buffer.from(body, 'base64'),
+    upload,
   };
 }
 

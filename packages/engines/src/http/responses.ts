@@ -1,7 +1,6 @@
 /** Answers on Node.js's own response, which Express and Fastify write on as well. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Claim } from '../once/claims.ts';
-import { type Answer, BROKEN_OFF, headerLists, headersOf, keepAnswer } from './requests.ts';
+import { type Answer, BROKEN_OFF, type Claimed, headerLists, headersOf, keepAnswer } from './requests.ts';
 
 export function send(response: ServerResponse, answer: Answer): void {
   for (const [name, value] of headerLists(answer)) response.setHeader(name, value);
@@ -15,16 +14,16 @@ type Head = Pick<Answer, 'status' | 'headers'>;
 type Method = (...parameters: unknown[]) => unknown;
 
 /** For a request that will never be answered. Some of its work may have been done, so nobody must begin it a second time. */
-const giveUp = (claim: Claim): void => void keepAnswer(claim, BROKEN_OFF);
+const giveUp = (claim: Claimed): void => void keepAnswer(claim, BROKEN_OFF);
 
 /** Told of responses that nobody has any more, so that nobody can end them. */
-const lost = new FinalizationRegistry<Claim>(giveUp);
+const lost = new FinalizationRegistry<Claimed>(giveUp);
 
 /**
  * Listens to what the handler writes, and holds its end back until the answer is kept. What it gives is to be called when the body comes from a source that is cancelled once
  * the client has left.
  */
-export function follow(request: IncomingMessage, response: ServerResponse, claim: Claim): () => void {
+export function follow(request: IncomingMessage, response: ServerResponse, claim: Claimed): () => void {
   const chunks: Uint8Array[] = [];
   /** How many there were when the client left. */
   let chunksSeen: number | undefined;

@@ -1,0 +1,118 @@
+/** What of a repetition is its own: the headers of earlier middleware, and a body that is still to be read. */
+import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import express from 'express';
+import fastify from 'fastify';
+import { Hono } from 'hono';
+import { describe, expect, onTestFinished, test } from 'vitest';
+
+type Ask = () => Promise<Response>;
+const POST = { method: 'POST', headers: { 'idempotency-key': 'a', connection: 'close' } };
+
+/** Each has middleware that numbers the requests, and a handler that adds a cookie and replaces a header. */
+const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
+  async Express(next) {
+    const app = express();
+    app.use((_request, response, go) => {
+      const number = next();
+      response.set({ 'x-request-id': number, 'cache-control': 'no-store' }).append('set-cookie', `csrf=${number}`);
+      go();
+    });
+    app.use(idempotency(memory()));
+    app.post('/', (_request, response) => {
+      response.append('set-cookie', 'cart=7').set('cache-control', 'private').end();
+    });
+    const server = app.listen(0, '127.0.0.1');
+    await new Promise((resolve) => server.once('listening', resolve));
+    onTestFinished(() => void server.close());
+    return () => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, POST);
+  },
+  async Fastify(next) {
+    const app = fastify();
+    app.addHook('onRequest', async (_request, reply) => {
+      const number = next();
+      reply.headers({ 'x-request-id': number, 'cache-control': 'no-store', 'set-cookie': `csrf=${number}` });
+    });
+    await app.register(idempotency(memory()));
+    app.post('/', (_request, reply) => reply.headers({ 'set-cookie': 'cart=7', 'cache-control': 'private' }).send());
+    const url = await app.listen({ port: 0, host: '127.0.0.1' });
+    onTestFinished(() => app.close());
+    return () => fetch(url, POST);
+  },
+  async Hono(next) {
+    const app = new Hono();
+    app.use((context, go) => {
+      const number = next();
+      context.header('set-cookie', `csrf=${number}`);
+      // As its own middleware for CORS does.
+      context.res.headers.set('x-request-id', number);
+      context.header('cache-control', 'no-store');
+      return go();
+    });
+    app.use(idempotency(memory()));
+    app.post('/', (context) => {
+      context.header('set-cookie', 'cart=7', { append: true });
+      context.header('cache-control', 'private');
+      return context.body(null);
+    });
+    return async () => app.request('/', POST);
+  },
+};
+
+test.each(Object.entries(frameworks))(
+  'with %s a repetition has its own headers of earlier middleware, and the first ones of the handler',
+  async (_name, serve) => {
+    let count = 0;
+    const ask = await serve(() => String(++count));
+    await ask();
+    const { headers } = await ask();
+    expect(['idempotent-replayed', 'x-request-id', 'cache-control'].map((name) => headers.get(name))).toEqual([
+      'true',
+      '2',
+      'private',
+    ]);
+    expect(headers.getSetCookie()).toEqual(['csrf=2', 'cart=7']);
+  },
+);
+
+describe.each(['left to the handler', 'handed on'])('a body that is %s as a stream in Fastify', (how) => {
+  async function served(read: (stream: Readable) => Promise<unknown> = buffer) {
+    const app = fastify();
+    app.addContentTypeParser('*', (_request, stream, done) => done(null, how === 'handed on' ? stream : undefined));
+    await app.register(idempotency(memory()));
+    app.post('/', async ({ raw }) => String(await read(raw)));
+    onTestFinished(() => app.close());
+    return async (chunks: readonly string[], type: string = 'text/csv') => {
+      const payload = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
+      const headers = { ...POST.headers, 'content-type': type };
+      const { statusCode, body } = await app.inject({ method: 'POST', url: '/', payload, headers });
+      return statusCode === 200 ? body : statusCode;
+    };
+  }
+
+  test('is compared, however it is cut', async () => {
+    const ask = await served();
+    expect(await ask(['ab', 'c'])).toBe('abc');
+    expect([await ask(['a', 'bc']), await ask(['abd']), await ask(['ab']), await ask(['abcd'])]).toEqual([
+      'abc',
+      422,
+      422,
+      422,
+    ]);
+  });
+
+  test('is the same form with another boundary', async () => {
+    const ask = await served(async (stream) => (await buffer(stream)).length);
+    expect(await ask(['--one\r\ntea\r\n--o', 'ne--'], 'multipart/form-data; boundary=one')).toBe('19');
+    expect(await ask(['--oth', 'er\r\ntea\r\n--other--'], 'multipart/form-data; boundary="other"')).toBe('19');
+    expect(await ask(['--one\r\nrum\r\n--one--'], 'multipart/form-data; boundary=one')).toBe(422);
+  });
+
+  test('is not compared when nobody has read it', async () => {
+    const ask = await served(async () => 'unread');
+    expect([await ask(['a']), await ask(['b'])]).toEqual(['unread', 'unread']);
+  });
+});
