@@ -256,7 +256,7 @@ export class Cache<V> {
       const ageMs = (old?.ageMs ?? 0) + this.#time.now() - now;
       if (old === undefined || ageMs > freshMs + staleIfErrorMs) {
         const { name, message } = Object(error) as Partial<Failure>;
-        const failure = { name: String(name ?? 'Error'), message: String(message ?? error) };
+        const failure = { name: String(name ?? 'Error'), message: String(message ?? reasonOf(error)) };
         const kept =
           old === undefined
             ? { value: null, at: 0, isForgotten: true }

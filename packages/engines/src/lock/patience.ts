@@ -1,7 +1,7 @@
 /** How long a caller waits for what it wants to have. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove } from '../arguments.ts';
-import { EngineError } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import type { Place } from './place.ts';
 
 export interface TakeOptions {
@@ -31,6 +31,10 @@ export async function patiently<Tx, T>(
   work: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
   if (waitMaxMs === undefined) return work(signal);
+  if (waitMaxMs === 0)
+    throw invalid(
+      'waitMaxMs must be above 0, since the engine has to be asked; tryTake() of locks and semaphores waits for nobody',
+    );
   checkAbove('waitMaxMs', waitMaxMs, 0);
   signal?.throwIfAborted();
   const either = new AbortController();

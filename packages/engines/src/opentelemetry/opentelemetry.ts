@@ -1,4 +1,5 @@
 import { type Attributes, context, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
+import { reasonOf } from '@quorate/patterns/base';
 import { checkKnown, type Names } from '../arguments.ts';
 import { observeOnce } from '../operations/observe.ts';
 import type { OperationCall, OperationKind } from '../operations/operation.ts';
@@ -56,7 +57,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
       if (kind === 'once') span.setAttributes(attributesOf(call));
       span.setAttribute('quorate.outcome', outcome);
       if (outcome === 'failed') {
-        const error = call.error instanceof Error ? call.error : new Error(String(call.error));
+        const error = call.error instanceof Error ? call.error : new Error(reasonOf(call.error));
         span.recordException(error);
         span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
       }

@@ -12,6 +12,7 @@ test.each<[string, unknown, string]>([
   ['several addresses', new AggregateError([refused, new Error('b')]), `${refused.message}, b`],
   ['an error without a message', new TypeError(), 'TypeError'],
   ['only a code', { code: 'ETIMEDOUT' }, 'ETIMEDOUT'],
+  ['an object', { status: 402 }, '{"status":402}'],
   ['text', 'no paper', 'no paper'],
   ['nothing', undefined, 'undefined'],
   ['null', null, 'null'],
