@@ -10,6 +10,7 @@ export { ANSWER_MS, type Kernel, type KernelRun, type KernelSubject, tryKernel }
 export type {} from './language-types.ts';
 export { type RandomNumber, randomBelow, randomBits, randomSample } from './random-choice.ts';
 export { reasonOf } from './reason-of.ts';
+export { shownValue } from './shown-value.ts';
 export { textKey } from './text-key.ts';
 export { hintFor, objectionToNames } from './unknown-names.ts';
 export { expectWellFormed, wellFormedKey } from './well-formed.ts';

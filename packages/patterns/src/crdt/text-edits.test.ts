@@ -24,8 +24,22 @@ test('a character of two halves stays whole, or goes whole', () => {
 });
 
 test('what makes no sense is refused', () => {
-  expect(() => replaced('milk', -1, 0, 'a')).toThrow(/must not be negative/);
-  expect(() => replaced('milk', 0, 0.5, 'a')).toThrow(/must not be negative/);
+  expect(() => replaced('milk', -1, 0, 'a')).toThrow('an index in a text must be a whole number from 0 on, not -1');
+  expect(() => replaced('milk', 0, 0.5, 'a')).toThrow(
+    'a number of characters must be a whole number from 0 on, not 0.5',
+  );
+  expect(() => replaced('milk', '1' as never, 0, 'a')).toThrow('from 0 on, not "1"');
+  expect(() => replaced('milk', Number.POSITIVE_INFINITY, 0, 'a')).toThrow(
+    'not Infinity: to reach the end, say the length',
+  );
+  expect(() => replaced('milk', 0, 0, 5 as never)).toThrow('what is inserted must be a string, not 5: make one of it');
+  expect(() => changedPart('milk', 5 as never)).toThrow('the new text must be a string, not 5');
+  expect(() => changedPart('milk', ['a'] as never)).toThrow('the new text must be a string, not an array');
+  expect(() => text.insert(of('milk'), 0.5, 'a', 'b')).toThrow(
+    'index 0.5 must be within the text: a whole number from 0 to 4',
+  );
+  expect(() => text.insert(of('milk'), 0, 5 as never, 'b')).toThrow('must be text, and not empty, but is 5');
+  expect(() => text.delete(of('milk'), 0, 0.5)).toThrow('not negative, but is 0.5');
   expect(() => replaced('milk', 0, 0, '\ud83d')).toThrow(/half of a surrogate pair/);
 });
 

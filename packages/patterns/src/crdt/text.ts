@@ -10,7 +10,7 @@
  * Immutable. Indexes are UTF-16 units, as in strings. An edit is O(log blocks + depth of its block); the order after a merge from elsewhere is worked
  * out when it is next asked for, O(blocks log blocks).
  */
-import { assert, wellFormedKey } from '../base/index.ts';
+import { assert, InvariantError, shownValue, wellFormedKey } from '../base/index.ts';
 import { type Dot, DotContext } from '../time/index.ts';
 import type { Crdt } from './crdt.ts';
 import { endOf, isGone, ROOT_OFFSET, type TextBlock } from './text-block.ts';
@@ -104,7 +104,8 @@ function without(blocks: TextBlocks, collected: DotContext): TextBlocks {
 }
 
 function insert(state: TextState, index: number, inserted: string, actor: string): TextState {
-  assert(inserted.length > 0 && !/\p{Surrogate}/u.test(inserted), 'what is inserted must be text, and not empty');
+  if (typeof inserted !== 'string' || inserted === '' || /\p{Surrogate}/u.test(inserted))
+    throw new InvariantError(`what is inserted must be text, and not empty, but is ${shownValue(inserted)}`);
   const at = boundary(state, index);
   const name = wellFormedKey(actor, 'an actor');
   const block = placeFor(state, placeOf(state.spans.at(index - 1)), placeOf(at), name, inserted);
@@ -136,10 +137,10 @@ function placeFor(
 }
 
 function remove(state: TextState, index: number, count: number): TextState {
-  assert(
-    Number.isSafeInteger(count) && count >= 0,
-    'a number of characters must be a safe integer that is not negative',
-  );
+  if (!Number.isSafeInteger(count) || count < 0)
+    throw new InvariantError(
+      `a number of characters must be a safe integer that is not negative, but is ${shownValue(count)}`,
+    );
   const end = index + count;
   boundary(state, index);
   boundary(state, end);
@@ -167,7 +168,10 @@ function deltaOf(changed: readonly TextBlock[], hint: TextState['hint']): TextSt
 /** Where the visible character at `index` is; undefined for the end. */
 function boundary(state: TextState, index: number): SpanPlace | undefined {
   const { spans } = state;
-  assert(Number.isSafeInteger(index) && index >= 0 && index <= spans.length, `index ${index} must be within the text`);
+  if (!Number.isSafeInteger(index) || index < 0 || index > spans.length)
+    throw new InvariantError(
+      `index ${shownValue(index)} must be within the text: a whole number from 0 to ${spans.length}`,
+    );
   const at = spans.at(index);
   if (at !== undefined && at.within > 0) {
     const before = at.span.text.codePointAt(at.within - 1)!;
