@@ -1,7 +1,7 @@
 import type { FramedConnection } from './framed-connection.ts';
 
 /** Bulk bytes that wait for a congested socket; more are not taken. */
-const BULK_QUEUED_BYTES_MAX: number = 64 * 1024 * 1024;
+export const BULK_QUEUED_BYTES_MAX: number = 64 * 1024 * 1024;
 /** Bytes that a socket may hold before even urgent frames are dropped: the peer has long stopped reading. */
 const SOCKET_BYTES_MAX: number = 16 * 1024 * 1024;
 

@@ -200,6 +200,29 @@ test('a peer that falls silent without closing is given up, and one that merely 
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)), 5_000);
 });
 
+test('a frame that is on its way for longer than a peer may be silent arrives, and so does the next', async () => {
+  const [a, b] = [await start(1), await start(2)];
+  await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
+  await world.run(1000);
+  // A thousand bytes in 100 ms.
+  const handler = [...world.host('n2').sockets][0]!.handler!;
+  const take = handler.data.bind(handler);
+  let freeAt = 0;
+  handler.data = (chunk) => {
+    for (let at = 0; at < chunk.length; at += 1000) {
+      const piece = chunk.slice(at, at + 1000);
+      freeAt = Math.max(freeAt, world.now) + piece.length / 10;
+      world.at(freeAt, undefined, () => take(piece));
+    }
+  };
+  const heard: (number | boolean)[] = [];
+  a.onReachable((_peer, isReachable) => heard.push(isReachable));
+  b.receive(1, (_from, payload) => heard.push(payload.length));
+  for (const size of [100_000, 1]) a.send(NodeId.of(2), 1, 'bulk', new Uint8Array(size));
+  await world.run(12_000);
+  expect(heard).toEqual([100_000, 1]);
+});
+
 test('a node reaches one that does not know it yet', async () => {
   const stranger = await start(2);
   const { env } = world.host('n1');

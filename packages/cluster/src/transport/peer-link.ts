@@ -34,6 +34,8 @@ export class PeerLink implements FrameListener {
   /** Bytes that had come when the owner last looked, and for how many looks there have been no more. */
   heardBytes = 0;
   silentLooks = 0;
+  /** Whole frames that had come by then. */
+  heardFrames = 0;
   dropped = 0;
   /** When it was last asked whether it is there; undefined once it has answered. */
   pingedAt: Instant | undefined;

@@ -272,8 +272,12 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
       const heard = link.framed.bytesIn;
       link.silentLooks = heard === link.heardBytes ? link.silentLooks + 1 : 0;
       link.heardBytes = heard;
+      const isWithinFrame = link.silentLooks === 0 && link.framed.framesIn === link.heardFrames;
+      link.heardFrames = link.framed.framesIn;
       if (link.silentLooks >= looksMax) link.framed.destroy(new Error('nothing heard any more'));
       else if (link.silentLooks > 0 || this.#looks % LOOKS_PER_ROUND_TRIP === 1) this.#ping(link);
+      // The pings of who sends a long frame wait behind it: he would hear nothing, and give up the connection.
+      else if (isWithinFrame) link.ping();
     }
     if (this.links.length > 0) this.#lookLater();
   }
