@@ -4,14 +4,18 @@ import { Waiting } from './waiting.ts';
 
 /** Changes that travel together, and those who wait until enough others have them. */
 export class Batch {
-  readonly timeoutMs: number;
+  /** Undefined: as long as its size takes. */
+  readonly timeoutMs: number | undefined;
   readonly changes: Change[] = [];
+  sizeBytes = 0;
   /** So many others have it. */
   taken = 0;
+  /** To so many it was sent. */
+  #others = 0;
   /** By how many others must have it. */
   readonly #waiting: Map<number, Waiting> = new Map();
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number | undefined) {
     this.timeoutMs = timeoutMs;
   }
 
@@ -22,10 +26,16 @@ export class Batch {
   /** Resolves when `wanted` others have it; undefined for none. */
   add(change: Change, wanted: number): Promise<void> | undefined {
     this.changes.push(change);
+    this.sizeBytes += change.state.length;
     if (wanted === 0) return undefined;
     const waiting = this.#waiting.get(wanted) ?? new Waiting();
     this.#waiting.set(wanted, waiting);
     return waiting.done;
+  }
+
+  sentTo(others: number): void {
+    this.#others = others;
+    this.judge(others);
   }
 
   /** `asked`: so many may still answer. */
@@ -39,8 +49,12 @@ export class Batch {
   }
 
   #tooFew(wanted: number): CoreError {
-    const found = `${this.taken + 1} of ${wanted + 1} processes have it`;
-    const message = `${found}: it stays, and spreads when others can be reached`;
+    const there = this.#others + 1;
+    // One that is alone and wants a second is cut off sooner than mistaken.
+    const message =
+      wanted > Math.max(1, this.#others)
+        ? `copies: ${wanted + 1} needs as many processes, and ${there === 1 ? 'this one is alone' : `${there} are there`}: the write stays, and spreads; start more, or ask for fewer copies`
+        : `${this.taken + 1} of ${wanted + 1} processes have it: it stays, and spreads when others can be reached`;
     return new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' });
   }
 }

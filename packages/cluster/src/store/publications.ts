@@ -2,6 +2,7 @@
 import { ByteReader, BytesError, Instant } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { CoreError } from '../protocol/errors.ts';
+import { BULK_QUEUED_BYTES_MAX } from '../transport/index.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast/broadcast.ts';
 import type { Feed } from './feed.ts';
 import type { StoreHost } from './store-host.ts';
@@ -22,18 +23,17 @@ export class Publications implements Disposable {
     this.#broadcast = new Broadcast({ ...ways, deliver: (payload) => this.#receive(payload) });
   }
 
+  /** Throws, with nothing sent, what is too large, and what a connection would drop. */
   publish(channel: string, message: Json): void {
     this.#host.expectOpen();
+    this.#expectRoom(channel, BULK_QUEUED_BYTES_MAX, 'publish more slowly');
     this.#broadcast.send(channel, JSON.stringify(message));
     this.#tell(channel, message);
   }
 
   /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
   async publishInTurn(channel: string, message: Json): Promise<void> {
-    if (this.#broadcast.behindBytes > QUEUED_BYTES_MAX)
-      throw new CoreError('unavailable', `channel "${channel}": another process does not keep up; await each publish`, {
-        retryable: true,
-      });
+    this.#expectRoom(channel, QUEUED_BYTES_MAX, 'await each publish');
     this.publish(channel, message);
     const { timers } = this.#host;
     while (this.#broadcast.behindBytes > QUEUED_BYTES)
@@ -65,6 +65,12 @@ export class Publications implements Disposable {
 
   [Symbol.dispose](): void {
     this.#broadcast[Symbol.dispose]();
+  }
+
+  #expectRoom(channel: string, behindBytesMax: number, advice: string): void {
+    if (this.#broadcast.behindBytes <= behindBytesMax) return;
+    const message = `channel "${channel}": another process does not keep up; ${advice}`;
+    throw new CoreError('unavailable', message, { retryable: true });
   }
 
   #receive(payload: Uint8Array): void {

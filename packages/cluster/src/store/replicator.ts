@@ -11,6 +11,7 @@ import { Batch } from './batch.ts';
 import { difference, Question, readChanges, writeChanges } from './codec.ts';
 import { differenceFrom, settle, Taken } from './comparing.ts';
 import type { Change, Records } from './records.ts';
+import { carryingMs, SIZE_BYTES_MAX, TIMEOUT_MS } from './store-options.ts';
 
 /** Of one round of a comparison. */
 const BUCKETS_AT_ONCE = 64;
@@ -86,10 +87,11 @@ export class Replicator implements Disposable {
 
   /**
    * Sends a change that was made here to all others. Resolves when `copies` processes have it, this one included; undefined when that is so already. Rejects when that cannot be known: the change stays, and spreads
-   * as far as it can.
+   * as far as it can. Without `timeoutMs` it waits as long as it takes to carry all that goes with it, or before it.
    */
-  spread(change: Change, copies: number, timeoutMs: number): Promise<void> | undefined {
-    if (this.#batch?.timeoutMs !== timeoutMs) this.#send();
+  spread(change: Change, copies: number, timeoutMs: number | undefined): Promise<void> | undefined {
+    const isFull = (this.#batch?.sizeBytes ?? 0) + change.state.length > SIZE_BYTES_MAX;
+    if (isFull || this.#batch?.timeoutMs !== timeoutMs) this.#send();
     if (this.#batch === undefined) {
       this.#batch = new Batch(timeoutMs);
       this.#options.env.tasks.defer(() => this.#send());
@@ -144,13 +146,14 @@ export class Replicator implements Disposable {
     if (isAwaited) writer.u8(Question.changes);
     writeChanges(batch.changes, writer);
     const payload = writer.take();
-    batch.judge(this.#reachable.size);
+    batch.sentTo(this.#reachable.size);
     let asked = this.#reachable.size;
     this.counts.changesSent += batch.changes.length * asked;
     for (const peer of this.#reachable) {
+      const timeoutMs = batch.timeoutMs ?? TIMEOUT_MS + carryingMs(payload.length + transport.queuedBytes(peer));
       if (!isAwaited) transport.send(peer, Channels.store, 'bulk', payload);
       else
-        transport.request(peer, Channels.store, payload, batch.timeoutMs, (_error, reply) => {
+        transport.request(peer, Channels.store, payload, timeoutMs, (_error, reply) => {
           asked -= 1;
           if (reply !== undefined && reply[0] !== Taken.refused) batch.taken += 1;
           batch.judge(asked);
@@ -258,7 +261,7 @@ export class Replicator implements Disposable {
     asked[0] = question;
     asked.set(payload, 1);
     return new Promise((resolve, reject) =>
-      this.#options.transport.request(peer, Channels.store, asked, ASK_MS, (error, reply) =>
+      this.#options.transport.request(peer, Channels.store, asked, ASK_MS + carryingMs(asked.length), (error, reply) =>
         reply === undefined ? reject(error) : resolve(reply),
       ),
     );

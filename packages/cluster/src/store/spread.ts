@@ -1,4 +1,5 @@
 /** A store whose keys are kept by some processes each. */
+import { shownValue } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { describeReadWrite, type ReadWriteFacts, readWriteFacts } from '@quorate/patterns/quorum';
 import { deltaOf, type Edit, scopeOf, sizeOf } from './edits.ts';
@@ -12,6 +13,7 @@ import type { KeySource } from './session-keys.ts';
 import type { StoreHost } from './store-host.ts';
 import {
   carryingMs,
+  expectCarriable,
   type ListOptions,
   type ReadOptions,
   type StoreOptions,
@@ -88,7 +90,9 @@ export class Spread<K extends KindName> {
     // Their owner may change them before it is their turn.
     const edit = { ...given, args: frozenJson(given.args, 'a value') as readonly Json[] };
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
-    const moreMs = carryingMs(sizeOf(edit.args));
+    const sizeBytes = sizeOf(edit.args);
+    expectCarriable('a write to store', this.#namespace, sizeBytes);
+    const moreMs = carryingMs(sizeBytes);
     const waitMs = timeoutMs ?? (moreMs === 0 ? undefined : TIMEOUT_MS + moreMs);
     const call = { ...this.#call({ copies, timeoutMs: waitMs }), sight };
     const settings = this.#partitions.settings(call);
@@ -159,5 +163,5 @@ export function describeEverywhere(copies: number): string[] {
 export function expectCount(name: string, count: number, max: number = Number.MAX_SAFE_INTEGER): number {
   if (Number.isSafeInteger(count) && count >= 1 && count <= max) return count;
   const until = max === Number.MAX_SAFE_INTEGER ? 'on' : `to ${max}`;
-  throw new TypeError(`${name} must be a whole number from 1 ${until}, not ${count}`);
+  throw new TypeError(`${name} must be a whole number from 1 ${until}, not ${shownValue(count)}`);
 }

@@ -1,4 +1,5 @@
-import { objectionToNames } from '@quorate/patterns/base';
+import { objectionToNames, shownValue } from '@quorate/patterns/base';
+import { CoreError } from '../protocol/errors.ts';
 import type { Sight } from './seen.ts';
 import { Session } from './session.ts';
 
@@ -40,6 +41,8 @@ export interface StoreOptions {
 export const TIMEOUT_MS: number = 2000;
 /** A write has a second more for so much. */
 const BYTES_PER_SECOND = 2 * 1024 * 1024;
+/** Of a change or a message. Each travels in one frame, which may have twice as much. */
+export const SIZE_BYTES_MAX: number = 256 * 1024 * 1024;
 const TIMEOUT_MAX_MS = 86_400_000;
 const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk'];
 const READ = ['answers', 'timeoutMs', 'session'];
@@ -56,6 +59,17 @@ export function carryingMs(sizeBytes: number): number {
   return 1000 * Math.floor(sizeBytes / BYTES_PER_SECOND);
 }
 
+/** Throws `CoreError`, `request-too-large`, for what no other process would be sure to get. */
+export function expectCarriable(
+  what: 'a write to store' | 'a message of channel',
+  name: string,
+  sizeBytes: number,
+): void {
+  if (sizeBytes <= SIZE_BYTES_MAX) return;
+  const sizes = `has ${Math.ceil(sizeBytes / 2 ** 20)} MiB, and may have ${SIZE_BYTES_MAX / 2 ** 20}`;
+  throw new CoreError('request-too-large', `${what} "${name}" ${sizes}: nothing was sent; split it`);
+}
+
 /** Throws `TypeError` for an option that is misspelt. */
 export function expectStoreOptions(store: string, options: StoreOptions): void {
   expectKnown(store, options, STORE);
@@ -67,7 +81,9 @@ export function expectCallOptions(store: string, options: ReadOptions | undefine
   expectKnown(store, options, known);
   const { timeoutMs, session } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS))
-    throw new TypeError(`timeoutMs must be a number of milliseconds above 0, and at most a day, not ${timeoutMs}`);
+    throw new TypeError(
+      `timeoutMs must be a number of milliseconds above 0, and at most a day, not ${shownValue(timeoutMs)}`,
+    );
   if (session !== undefined && !(session instanceof Session))
     throw new TypeError(`session must be what node.session(token) gives, not ${JSON.stringify(session)}`);
 }

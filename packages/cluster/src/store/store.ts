@@ -14,13 +14,12 @@ import { describeEverywhere, expectCount, Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
 import {
   CALLS,
-  carryingMs,
   expectCallOptions,
+  expectCarriable,
   type ListOptions,
   type ReadOptions,
   type StoreOptions,
   sightOf,
-  TIMEOUT_MS,
   type WriteOptions,
 } from './store-options.ts';
 
@@ -159,16 +158,18 @@ export abstract class Store<K extends KindName> {
     }
     return this.change(key, options, (state, actor) => {
       const change = deltaOf(kind, edit, state, actor);
-      sight?.saw(seenOf(kind, change));
-      return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K] };
+      return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K], sight };
     });
   }
 
-  /** Makes a change from what is here, keeps it, and tells the others. */
+  /** Makes a change from what is here, keeps it, and tells the others; and the `sight` of a session, unless it is refused. */
   protected async change(
     key: string,
     options: WriteOptions | undefined,
-    make: (state: States[K], actor: string) => Pick<Merged<States[K]>, 'change' | 'merged'>,
+    make: (
+      state: States[K],
+      actor: string,
+    ) => Pick<Merged<States[K]>, 'change' | 'merged'> & { sight?: Sight | undefined },
   ): Promise<void> {
     const { copies = this.#copies, timeoutMs, waitForDisk = this.#waitForDisk } = options ?? {};
     expectCount('copies', copies);
@@ -178,11 +179,12 @@ export abstract class Store<K extends KindName> {
     this.note('write', key);
     const before = this.state(key);
     const { kind, name: namespace } = this.#namespace;
-    const { change, merged } = make(before, this.#host.writers.of(kind, before));
+    const { change, merged, sight } = make(before, this.#host.writers.of(kind, before));
     const bytes = stateOf({ kind, state: change });
+    expectCarriable('a write to store', namespace, bytes.length);
+    sight?.saw(seenOf(kind, change));
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
-    const waitMs = timeoutMs ?? TIMEOUT_MS + carryingMs(bytes.length);
-    const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, waitMs);
+    const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, timeoutMs);
     const written = waitForDisk ? this.#host.written() : undefined;
     await (spread && written ? this.#both(spread, written) : (spread ?? written));
   }

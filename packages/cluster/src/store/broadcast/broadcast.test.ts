@@ -2,9 +2,10 @@ import { ByteReader } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { Channels, type PeerTransport } from '../../transport/index.ts';
+import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
 import { SimApps } from '../apps.fixture.ts';
 import { Broadcast } from './broadcast.ts';
+import { InOrder } from './in-order.ts';
 
 type Handler = Parameters<PeerTransport['receive']>[1];
 
@@ -20,6 +21,8 @@ class Group {
   readonly sentBytes: number[] = [];
   /** Nothing leaves them. */
   readonly mute: Set<number> = new Set();
+  /** That wait for each connection. */
+  queuedBytes = 0;
   /** They are of a release without trees. */
   readonly #old: readonly number[];
   readonly #handlers: Map<number, Handler>[] = [];
@@ -55,7 +58,7 @@ class Group {
     this.sentBytes.push(0);
     const sendParts = (to: NodeId, channel: number, _lane: string, parts: Uint8Array[]): void => {
       const isUnknown = channel === Channels.trees && (this.#old.includes(at) || this.#old.includes(to - 1));
-      if (this.mute.has(at) || isUnknown) return;
+      if (this.mute.has(at) || isUnknown || this.queuedBytes > BULK_QUEUED_BYTES_MAX) return;
       const payload = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
       payload.set(parts[0]!);
       if (parts.length > 1) payload.set(parts[1]!, parts[0]!.length);
@@ -67,7 +70,7 @@ class Group {
       self: NodeId.of(at + 1),
       sendParts,
       send: (to: NodeId, channel: number, lane: string, payload: Uint8Array) => sendParts(to, channel, lane, [payload]),
-      queuedBytes: () => 0,
+      queuedBytes: () => this.queuedBytes,
       receive: (channel: number, handler: Handler) => handlers.set(channel, handler),
       onReachable: (listener: never) => this.#listeners.push(listener),
     } as unknown as PeerTransport;
@@ -102,6 +105,35 @@ test('when nobody passes them on, the publisher knows that others are behind, an
   expect(group.all[0]!.behindBytes).toBeGreaterThan(5 * LARGE);
   await group.world.run({ forMs: 800 });
   group.expectAll(0, 10);
+});
+
+test('it does not take for sent what a full connection would drop', async () => {
+  const group = new Group(16);
+  await group.world.run({ forMs: 20 });
+  for (const at of upTo(16).slice(1)) group.mute.add(at);
+  await group.publish([0], 3, () => LARGE);
+  group.queuedBytes = 70_000_000;
+  await group.world.run({ forMs: 800 });
+  group.queuedBytes = 0;
+  await group.world.run({ forMs: 100 });
+  group.expectAll(0, 3);
+});
+
+test('a message of megabytes goes to each directly, and once', async () => {
+  const group = new Group(14);
+  await group.publish([0], 2, (nth) => (nth === 0 ? 5_000_000 : 10));
+  await group.world.run({ forMs: 10 });
+  group.expectAll(0, 2);
+  expect(Math.floor(group.sentBytes.reduce((a, b) => a + b) / 5_000_000)).toBe(13);
+  expect(group.sentBytes[0]).toBeGreaterThan(13 * 5_000_000);
+});
+
+test('one of 70 MB that overtakes another waits for it', () => {
+  const heard: number[] = [];
+  const inOrder = new InOrder(({ length }) => heard.push(length));
+  inOrder.take(2, 1, new Uint8Array(70_000_000));
+  inOrder.take(1, 0, new Uint8Array(1));
+  expect(heard).toEqual([1, 70_000_000]);
 });
 
 test('a publisher that stops leaves nothing to others', async () => {

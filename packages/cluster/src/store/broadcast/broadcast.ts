@@ -7,7 +7,8 @@
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import { Channels, type PeerTransport } from '../../transport/index.ts';
+import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
+import { expectCarriable } from '../store-options.ts';
 import { InOrder } from './in-order.ts';
 import { Neighbours } from './neighbours.ts';
 import { Outbox } from './outbox.ts';
@@ -17,6 +18,8 @@ import { Trees } from './trees.ts';
 /** A publisher has some six neighbours, and each process announces a publication to as many: the tree pays from twice as many processes on, and for what is much larger than those announcements. */
 const TREE_PEERS_MIN = 12;
 const TREE_BYTES_MIN = 1024;
+/** More takes longer from one to the next than the tree waits: it would go several times, and be given up for those that overtake it. */
+const TREE_BYTES_MAX = 4 * 1024 * 1024;
 const LOOK_MS = 50;
 /** After so much the publisher is told at once, and else with the next look. */
 const UNTOLD_BYTES_MAX = 256 * 1024;
@@ -59,7 +62,11 @@ export class Broadcast implements Disposable {
     const { env, transport } = options;
     const random = env.random.stream('store/broadcast');
     this.#run = random.uint32() * 0x1_0000 + (random.uint32() >>> 16);
-    this.#outbox = new Outbox((to, payload) => transport.send(to, Channels.publications, 'bulk', payload));
+    this.#outbox = new Outbox((to, payload) => {
+      const hasRoom = transport.queuedBytes(to) <= BULK_QUEUED_BYTES_MAX;
+      if (hasRoom) transport.send(to, Channels.publications, 'bulk', payload);
+      return hasRoom;
+    });
     this.#neighbours = new Neighbours(transport.self, {
       chose: (peer, kind) => this.#say(peer, { kind }),
       changed: (peer, kind) => this.#trees.changed(peer, kind, env.clock.monotonic()),
@@ -81,22 +88,26 @@ export class Broadcast implements Disposable {
     return most;
   }
 
+  /** Throws `CoreError`, with nothing sent, when it is too large. */
   send(channel: string, json: string): void {
     const { env, transport, others } = this.#options;
-    const number = ++this.#published;
+    const number = this.#published + 1;
     const writer = new ByteWriter(64);
     writer.text(channel);
     writer.text(json);
     writer.uint(number);
     writer.uint(this.#lastByTree);
     const payload = writer.take();
-    const pays = this.#peers.size >= TREE_PEERS_MIN && payload.length >= TREE_BYTES_MIN;
+    expectCarriable('a message of channel', channel, payload.length);
+    this.#published = number;
+    const isLarge = payload.length > TREE_BYTES_MAX;
+    const pays = this.#peers.size >= TREE_PEERS_MIN && payload.length >= TREE_BYTES_MIN && !isLarge;
     const isByTree = (pays || this.#peers.size < others()) && this.#neighbours.all.length > 0;
     for (const [peer, publisher] of this.#peers)
-      if (!isByTree || publisher === undefined) transport.send(peer, Channels.publications, 'bulk', payload);
+      if (!isByTree || isLarge || publisher === undefined) transport.send(peer, Channels.publications, 'bulk', payload);
     if (!isByTree) return;
     this.#lastByTree = number;
-    this.#outbox.keep(number, payload);
+    if (!isLarge) this.#outbox.keep(number, payload);
     this.#trees.broadcast(this.#run, number, payload, env.clock.monotonic());
     this.#lookLater();
   }

@@ -48,9 +48,11 @@ export class InOrder {
       this.#deliver(payload);
       this.#goOn();
     } else if (!this.#held.has(number)) {
+      // Without this one, which may be larger by itself.
+      const isFull = this.#heldBytes > HELD_BYTES_MAX;
       this.#held.set(number, payload);
       this.#heldBytes += payload.length;
-      if (this.#heldBytes > HELD_BYTES_MAX) this.#giveUpTo(number);
+      if (isFull) this.#giveUpTo(number);
     }
   }
 

@@ -8,6 +8,9 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 /** Who gets no further for so long is sent the rest directly. */
 const PATIENCE_MS = 600;
 
+/** False when the connection has no room for it now. */
+type Send = (to: NodeId, payload: Uint8Array) => boolean;
+
 interface Kept {
   readonly number: number;
   /** As it is sent directly. */
@@ -20,12 +23,12 @@ interface Progress {
 }
 
 export class Outbox {
-  readonly #send: (to: NodeId, payload: Uint8Array) => void;
+  readonly #send: Send;
   readonly #progress: Map<NodeId, Progress> = new Map();
   #kept: Kept[] = [];
   #bytes = 0;
 
-  constructor(send: (to: NodeId, payload: Uint8Array) => void) {
+  constructor(send: Send) {
     this.#send = send;
   }
 
@@ -78,7 +81,7 @@ export class Outbox {
   #sendRest(peer: NodeId, progress: Progress): void {
     for (const { number, payload } of this.#kept) {
       if (number <= progress.has) continue;
-      this.#send(peer, payload);
+      if (!this.#send(peer, payload)) return;
       progress.has = number;
     }
     progress.stuckSince = undefined;

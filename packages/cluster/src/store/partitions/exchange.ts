@@ -15,6 +15,7 @@ import { writeBuckets, writeChanges } from '../codec.ts';
 import { partsOf, settle } from '../comparing.ts';
 import type { Entry } from '../entry.ts';
 import type { Records } from '../records.ts';
+import { carryingMs } from '../store-options.ts';
 import { HandOver } from './hand-over.ts';
 import type { Holding } from './holding.ts';
 import { type Holdings, listedOf } from './holdings.ts';
@@ -269,7 +270,8 @@ export class Exchange implements Disposable {
 
   async #ask(member: string, asked: number, place: Place, body: Uint8Array): Promise<Uint8Array> {
     const { line, pace } = this.#options;
-    const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, ASK_MS));
+    const timeoutMs = ASK_MS + carryingMs(body.length);
+    const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, timeoutMs));
     if (answer.kind === 'done') return answer.body;
     throw new Interrupted(answer.kind === 'moved' ? 'the partition is moving' : answer.why);
   }
