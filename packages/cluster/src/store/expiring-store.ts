@@ -1,5 +1,5 @@
 /** Values that end by themselves: sessions, answers that are kept for a while. */
-import { wellFormedKey } from '@quorate/patterns/base';
+import { shownValue, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { ExpiringEverywhere } from './expiring-everywhere.ts';
@@ -54,6 +54,7 @@ export class ExpiringStore<T = Json> {
 
   /** Gives what is there another end. False when nothing is. */
   async touch(key: string, options: ExpiringOptions): Promise<boolean> {
+    if (options === undefined) throw new TypeError('touch needs the new end: say touch(key, { ttlMs })');
     expectCallOptions(this.name, options, CALLS.expiring);
     const endMs = this.#endMs(options.ttlMs);
     this.#host.heat.note('write', this.name, key);
@@ -114,8 +115,8 @@ export class ExpiringStore<T = Json> {
 
   #endMs(ttlMs: number | undefined): number {
     if (ttlMs === undefined) return NEVER;
-    if (!(ttlMs > 0 && ttlMs < Number.MAX_SAFE_INTEGER))
-      throw new TypeError(`ttlMs must be a number of milliseconds above 0, not ${ttlMs}`);
+    if (!(typeof ttlMs === 'number' && ttlMs > 0 && ttlMs < Number.MAX_SAFE_INTEGER))
+      throw new TypeError(`ttlMs must be a number of milliseconds above 0, not ${shownValue(ttlMs)}`);
     return Math.ceil(this.#host.wallMs() + ttlMs);
   }
 }

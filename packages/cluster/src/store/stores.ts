@@ -1,5 +1,6 @@
 /** Data that processes of an application share, as its code sees it: a store for each type. */
 
+import { shownValue } from '@quorate/patterns/base';
 import { setMany } from '@quorate/patterns/channels';
 import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
 import { counterType, mapType, registerType, setType } from './kinds.ts';
@@ -47,7 +48,8 @@ export class CounterStore extends ValueStore<'counter', number> {
 
   /** `by`: a whole number, below 0 to count down. Default 1. */
   async add(key: string, by: number = 1, options?: WriteOptions): Promise<void> {
-    if (!Number.isSafeInteger(by)) throw new TypeError(`what is added to "${key}" must be a whole number, not ${by}`);
+    if (!Number.isSafeInteger(by))
+      throw new TypeError(`what is added to "${key}" must be a whole number, not ${shownValue(by)}`);
     if (by === 0) return;
     await this.act(key, options, 'add', by);
   }

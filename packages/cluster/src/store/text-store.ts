@@ -1,3 +1,4 @@
+import { isBytes, shownValue } from '@quorate/patterns/base';
 import { encodeCrdt, text } from '@quorate/patterns/crdt';
 import { textOfBytes } from './bytes-in-json.ts';
 import type { StoreHost } from './store-host.ts';
@@ -39,6 +40,10 @@ export class TextStore extends ValueStore<'text', string> {
 
   /** Takes in what the `changes` or `save` of such a `sharedText` gave: in any order, as often as it comes. */
   async merge(key: string, received: Uint8Array, options?: WriteOptions): Promise<void> {
+    if (!isBytes(received))
+      throw new TypeError(
+        `merge takes the bytes that \`changes\` or \`save\` of a sharedText gave, not ${shownValue(received)}`,
+      );
     await this.act(key, options, 'merge', textOfBytes(received));
   }
 }
