@@ -78,7 +78,7 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
     '--to-redis',
     `redis://127.0.0.1:${nodes.ports[0]}`,
   );
-  expect(stdout).toMatch(/^copied 2 keys .*\nnot "huge": .*\nnot 1 keys of database 2: .*\n$/);
+  expect(stdout).toMatch(/^copied 2 keys .*\nnot "huge": .*\nnot 1 key of database 2: .*\n$/);
   expect([await target.llen('long'), await target.lindex('long', 1), await target.lindex('long', 4)]).toEqual([
     5,
     'a',

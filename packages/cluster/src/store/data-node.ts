@@ -73,12 +73,15 @@ export class DataNode implements AsyncDisposable {
     this.#host = new Host(env, transport, members, (member) => this.#idOf(member), config);
     this.#presences = new Presences(this.#host, members);
     this.#publications = new Publications(this.#host, { env, transport, others: () => members.others.size });
+    const { replicator } = this.#host;
+    const isHeard = (member: string): boolean => member === members.self || replicator.heard.has(this.#idOf(member));
     this.#inspector = new Inspector({
       members,
       records: this.#host.records,
       replicator: this.#host.replicator,
       heat: this.#host.heat,
       isConnected: (member) => this.#isConnected(member),
+      isHeard,
       suspicionOf: (member) => this.#host.suspicions.of(this.#idOf(member)),
       partitionFigures: () => this.#host.partitionFigures,
       ring: () => this.ring,
@@ -86,8 +89,6 @@ export class DataNode implements AsyncDisposable {
       parts: () => this.#host.parts,
       wallMs: () => env.clock.wall(),
     });
-    const { replicator } = this.#host;
-    const isHeard = (member: string): boolean => member === members.self || replicator.heard.has(this.#idOf(member));
     this.#gathering = new Gathering(env, () => this.members.filter(isHeard));
     replicator.onHeard(() => this.#gathering.look());
     members.onChange(() => {

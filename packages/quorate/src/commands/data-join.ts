@@ -1,7 +1,7 @@
 /** `join`: processes that run, and do not know of each other, share data from then on. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoreError } from '@quorate/cluster/client';
-import type { SeenMember } from '@quorate/cluster/store';
+import type { DataClient, SeenMember } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { address } from './arguments.ts';
 import { print } from './with-client.ts';
@@ -27,24 +27,43 @@ export function joinCommand(): Command {
     .action(async (seed: string, flags: DataFlags & { dryRun: boolean }) => {
       await withData(flags, async (client, connect) => {
         using other = await connect(seed);
-        const theirs = await other.ask({ ask: 'members' });
-        const plan = joiningText(await client.ask({ ask: 'members' }), theirs);
-        if (plan === undefined) return print('they share data already: quorate members shows who is there');
-        print(plan);
-        if (flags.dryRun) return;
+        const [theirs, ours] = [await other.ask({ ask: 'members' }), await client.ask({ ask: 'members' })];
+        const end = (
+          outcome: 'already-joined' | 'planned' | 'joined',
+          members: readonly string[],
+          text?: string,
+        ): void => {
+          if (flags.json)
+            print(JSON.stringify({ outcome, ours: namesOf(ours), theirs: namesOf(theirs), members }, null, 2));
+          else if (text !== undefined) print(text);
+        };
+        const plan = joiningText(ours, theirs);
+        if (plan === undefined)
+          return end('already-joined', namesOf(ours), 'they share data already: quorate members shows who is there');
+        if (!flags.json) print(plan);
+        if (flags.dryRun) return end('planned', namesOf(ours));
         await client.ask({ ask: 'join', seeds: [seed] });
-        const { address: expected } = theirs.find(({ isSelf }) => isSelf)!;
-        for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_MS) {
-          await pause(LOOK_MS);
-          const there = namesOf(await client.ask({ ask: 'members' }));
-          if (there.includes(expected)) return print(`${there.length} processes share data`);
-        }
-        throw new CoreError(
-          'unavailable',
-          `they have not found each other within ${PATIENCE_MS / 1000} s: the data ports must be open for UDP too, and both sides must have the same \`cluster\``,
-        );
+        const members = await untilMet(client, theirs);
+        end('joined', members, `${members.length} processes share data`);
       });
     });
+}
+
+/** Resolves with who is there, once the data of the others has come too; where that is much, when it is on its way. */
+async function untilMet(client: DataClient, theirs: readonly SeenMember[]): Promise<string[]> {
+  const { address: expected } = theirs.find(({ isSelf }) => isSelf)!;
+  for (let waitedMs = LOOK_MS; ; waitedMs += LOOK_MS) {
+    await pause(LOOK_MS);
+    const members = await client.ask({ ask: 'members' });
+    const there = namesOf(members);
+    const isHeard = members.every(({ address, isHeard }) => isHeard !== false || address !== expected);
+    if (there.includes(expected) && (isHeard || waitedMs >= PATIENCE_MS)) return there;
+    if (waitedMs >= PATIENCE_MS)
+      throw new CoreError(
+        'unavailable',
+        `they have not found each other within ${PATIENCE_MS / 1000} s: the data ports must be open for UDP too, and both sides must have the same \`cluster\``,
+      );
+  }
 }
 
 function namesOf(members: readonly SeenMember[]): string[] {

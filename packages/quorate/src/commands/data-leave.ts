@@ -3,34 +3,51 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { SeenMember, SeenRing } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { address } from './arguments.ts';
+import { counted } from './counted.ts';
 import { print } from './with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
 const LOOK_MS = 500;
+
+interface Leaving {
+  readonly plan: string;
+  /** How many it keeps, or is to keep. */
+  readonly partitions: number;
+  /** Who gets them. */
+  readonly takers: readonly string[];
+}
 
 /** What would come of it; an `objection` when it would have no end, or leave data behind. */
 export function leavingText(
   leaving: string,
   members: readonly SeenMember[],
   { keepers, partitions }: SeenRing,
-): { readonly objection: string } | { readonly plan: string } {
+): { readonly objection: string } | Leaving {
   const others = members.filter(({ address, state, isConnected }) => {
     return address !== leaving && state === 'alive' && isConnected;
   });
   if (others.length === 0)
     return { objection: `nobody else is there who could take what ${leaving} has: start another process first` };
   const kept = partitions.filter(({ owners, next }) => [...owners, ...next].includes(leaving));
-  const takers = keepers.map(({ name }) => name).filter((name) => others.some(({ address }) => address === name));
+  const takers = keepers
+    .map(({ name }) => name)
+    .filter((name) => others.some(({ address }) => address === name))
+    .sort();
   const replicas = Math.max(0, ...kept.map((partition) => partition.replicas));
   // More than half of the copies.
   const least = Math.floor(replicas / 2) + 1;
   if (kept.length > 0 && takers.length < least)
     return {
-      objection: `stores with replicas: ${replicas} need ${least} others that use them, and there is ${takers[0] ?? 'none'}: start another process first`,
+      objection: `stores with replicas: ${replicas} need ${counted(least, 'other that uses', 'others that use')} them, and there ${takers.length > 1 ? 'are' : 'is'} ${takers.join(', ') || 'none'}: start another process first`,
     };
   const copies = takers.length < replicas ? `; then there are ${takers.length} copies instead of ${replicas}` : '';
-  const given = `gives ${kept.length === 1 ? '1 partition' : `${kept.length} partitions`} to ${takers.sort().join(', ')}${copies}`;
-  return { plan: `${leaving} ${kept.length === 0 ? 'keeps nothing that others lack' : given}` };
+  const given = `gives ${counted(kept.length, 'partition')} to ${takers.join(', ')}${copies}`;
+  if (kept.length === 0) return { plan: `${leaving} keeps nothing that others lack`, partitions: 0, takers: [] };
+  return { plan: `${leaving} ${given}`, partitions: kept.length, takers };
+}
+
+export function leftText(left: number): string {
+  return left === 0 ? 'it keeps nothing any more: stop it' : `${counted(left, 'partition is', 'partitions are')} left`;
 }
 
 export function leaveCommand(name: string): Command {
@@ -48,14 +65,17 @@ export function leaveCommand(name: string): Command {
         const leaving = members.find(({ isSelf }) => isSelf)!.address;
         const said = leavingText(leaving, members, await client.ask({ ask: 'ring' }));
         if ('objection' in said) throw new Error(said.objection);
-        print(said.plan);
-        if (flags.dryRun) return;
-        for (let before = Number.NaN; before !== 0; ) {
+        const { plan, ...facts } = said;
+        const tell = flags.json ? () => {} : print;
+        tell(plan);
+        for (let before = Number.NaN; !flags.dryRun && before !== 0; ) {
           const { left } = await client.ask({ ask: 'drain' });
-          if (left !== before) print(left === 0 ? 'it keeps nothing any more: stop it' : `${left} partitions are left`);
+          if (left !== before) tell(leftText(left));
           if (left > 0) await pause(LOOK_MS);
           before = left;
         }
+        const outcome = flags.dryRun ? 'planned' : 'drained';
+        if (flags.json) print(JSON.stringify({ outcome, address: leaving, ...facts }, null, 2));
       });
     });
 }

@@ -56,6 +56,12 @@ test('values that expire are shown by their own keys, and of stores with replica
   expect(await said(storeCommand(), ['list'])).toMatch(
     /^logins +expiring +1 +0\nparts +register, all copies +\d+ +0$/m,
   );
+  for (const words of [['list'], ['list', '--json'], ['hot', '--json']])
+    expect(await said(storeCommand(), words)).not.toContain('quorate/');
+  expect(await said(storeCommand(), ['list', '--all'])).toContain('quorate/types');
+  await node.store('logins', { type: 'expiring' }).set('one', 1);
+  expect(await said(storeCommand(), ['get', 'logins', 'one'])).toBe('1\n(expiring, 1 byte)\n');
+  await node.store('logins', { type: 'expiring' }).delete('one');
   expect(await said(storeCommand(), ['keys', 'logins'])).toBe('ann\n');
   expect(await said(storeCommand(), ['get', 'logins', 'ann'])).toContain('"name": "Ann"');
   expect(await said(storeCommand(), ['keys', 'parts'])).toBe(`${keys.join('\n')}\n`);

@@ -3,6 +3,7 @@ import type { DataFigures, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { Command } from 'commander';
 import { wholeNumber } from './arguments.ts';
 import { columns } from './columns.ts';
+import { counted } from './counted.ts';
 import { heatOfAll, hotText } from './data-heat.ts';
 import { keyOf, keysOf, storesOf } from './data-holdings.ts';
 import { print } from './with-client.ts';
@@ -26,7 +27,7 @@ export function keyText({ type, value, bytes }: SeenKey): string {
   const siblings = type === 'register' ? (value as readonly unknown[]) : [value];
   const lines = siblings.map((each) => JSON.stringify(each, null, type === 'register' ? 0 : 2));
   const several = siblings.length < 2 ? '' : `, ${siblings.length} values that were set at once, the latest first`;
-  return `${lines.join('\n') || 'nothing: it was removed'}\n(${type}, ${bytes} bytes${several})`;
+  return `${lines.join('\n') || 'nothing: it was removed'}\n(${type}, ${counted(bytes, 'byte')}${several})`;
 }
 
 function figuresText(figures: DataFigures): string {

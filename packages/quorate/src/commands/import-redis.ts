@@ -3,6 +3,7 @@ import { loginOf } from '../login.ts';
 import { SettingsError } from '../settings-error.ts';
 import { RedisConnection } from '../transfer/redis-connection.ts';
 import { copyRedis, type RedisCopied } from '../transfer/redis-copy.ts';
+import { counted } from './counted.ts';
 import { formatBytes } from './status.ts';
 import { Progress } from './terminal.ts';
 
@@ -30,7 +31,8 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
   using progress = new Progress();
   const copied = await copyRedis({
     ...{ source, target, prefix: flags.prefix },
-    progress: ({ keys, bytes }, total) => progress.show(() => `${keys} of ${total} keys, ${formatBytes(bytes)}`),
+    progress: ({ keys, bytes }, total) =>
+      progress.show(() => `${keys} of ${counted(total, 'key')}, ${formatBytes(bytes)}`),
   });
   return flags.json ? jsonOf(copied) : textOf(copied, flags.dryRun);
 }
@@ -42,10 +44,11 @@ function textOf({ keys, bytes, left, tooLarge, databases, isOfCluster }: RedisCo
   const others = [...left].map(([type, count]) => `${count} of type ${type}`).join(', ');
   const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
   return [
-    `${isDryRun ? 'would copy' : 'copied'} ${keys} keys (${formatBytes(bytes)})${omitted}`,
+    `${isDryRun ? 'would copy' : 'copied'} ${counted(keys, 'key')} (${formatBytes(bytes)})${omitted}`,
     ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here`),
     ...[...databases].map(
-      ([number, count]) => `not ${count} keys of database ${number}: end the address with /${number} for them`,
+      ([number, count]) =>
+        `not ${counted(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,
     ),
     ...(isOfCluster ? ['not the keys of the other nodes of that cluster: import from each of its masters'] : []),
   ].join('\n');

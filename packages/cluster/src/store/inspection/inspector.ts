@@ -44,6 +44,7 @@ export interface Inspected {
   readonly replicator: Replicator;
   readonly heat: Heat;
   isConnected(member: string): boolean;
+  isHeard(member: string): boolean;
   suspicionOf(member: string): number;
   /** Undefined for a process that has used no store with `replicas`. */
   partitionFigures(): PartitionFigures | undefined;
@@ -172,6 +173,7 @@ export class Inspector {
       sinceMs,
       startedMs: state.epoch,
       isConnected: member === members.self || this.#of.isConnected(member),
+      isHeard: this.#of.isHeard(member),
       suspicion: Math.round(this.#of.suspicionOf(member)),
       isSelf: member === members.self,
     }));

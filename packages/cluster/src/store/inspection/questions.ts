@@ -41,6 +41,8 @@ export interface SeenMember {
   readonly startedMs: number;
   /** Data goes to and fro. Of the process itself: true. */
   readonly isConnected: boolean;
+  /** All that it had when that began has come here. Of the process itself: true. An earlier release does not say. */
+  readonly isHeard?: boolean;
   /** φ: how surprising it is that it has not answered what it was asked about partitions. From 8 on calls go round it. An earlier release does not say. */
   readonly suspicion?: number;
   /** The process that answers. */
