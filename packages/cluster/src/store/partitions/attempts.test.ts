@@ -30,8 +30,8 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
       return answer(env.clock.monotonic() - startedAt);
     };
     const line = { self: 'a', isUp: () => true, isSilent: () => isSilent, ask };
-    const options = { env, line, ring: { at: () => placement }, gatheringUntil: startedAt };
-    const reads = new Reads(options as unknown as QuorumOptions);
+    const options = { env, line, ring: { at: () => placement, earlier: () => [] }, gatheringUntil: startedAt };
+    const reads = new Reads(options as unknown as QuorumOptions, {} as never);
     const target = { place: { replicas: 3, partition: 0 }, namespace: 'n', kind: 'set', key: 'k' } as const;
     const settings = { answers: 1, copies: 3, isSloppy: false, until: Instant.add(startedAt, 2000) };
     return Promise.allSettled(Array.from({ length: READS }, () => reads.read(target, settings)));

@@ -34,7 +34,13 @@ type Refusal = Extract<Answer, { kind: 'refused' }>;
 const NOT_YET: Refusal = { kind: 'refused', why: 'this process does not have all yet' };
 
 /** Questions of those who only want to know what there is. */
-const PROMISING_NOTHING: ReadonlySet<number> = new Set([Asked.state, Asked.excerpt, Asked.keys, Asked.hashes]);
+const PROMISING_NOTHING: ReadonlySet<number> = new Set([
+  Asked.state,
+  Asked.excerpt,
+  Asked.keys,
+  Asked.hashes,
+  Asked.owed,
+]);
 
 /** One key of one store. */
 export interface Target<K extends KindName = KindName> {
@@ -140,6 +146,7 @@ export class Holdings {
 
   answer({ asked, place, body }: Question): Uint8Array | Answer {
     if (asked === Asked.lent) return this.#given(this.hold(place), readChanges(body));
+    if (asked === Asked.owed) return this.owed(place, body);
     if (asked === Asked.state || asked === Asked.excerpt) return this.#stateAsked(place, body, asked);
     if (this.#options.ring.at(place)?.writers.includes(this.#options.self) !== true)
       return { kind: 'refused', why: 'this process does not keep the partition' };
@@ -161,6 +168,25 @@ export class Holdings {
       default:
         return { kind: 'refused', why: 'this version does not know that question' };
     }
+  }
+
+  /** The answer to `Asked.owed`. */
+  owed(place: Place, body: ByteReader): Uint8Array {
+    const { ring, self } = this.#options;
+    const [holding, placement] = [this.at(place), ring.at(place)];
+    if (holding === undefined || placement === undefined) return Uint8Array.of(0);
+    const isMet = (member: string): boolean => member === self || holding.timesMet(member, placement) > 0;
+    if (placement.writers.includes(self) && placement.writers.every(isMet)) return Uint8Array.of(0);
+    const writer = new ByteWriter(64);
+    writer.u8(1);
+    if (body.remaining === 0) return writer.take();
+    const asked = body.u8();
+    // How many owners a read hears: this is none.
+    if (asked === Asked.keys) body.uint();
+    const answer = asked === Asked.keys ? this.#keys(holding, body) : this.#stateAsked(place, body, asked);
+    // Of a store that is of another type here it has nothing to say.
+    if (answer instanceof Uint8Array) writer.raw(answer);
+    return writer.take();
   }
 
   #given(holding: Holding, changes: readonly Change[]): Uint8Array {

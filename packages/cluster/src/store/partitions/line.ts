@@ -36,6 +36,8 @@ export const Asked = {
   excerpt: 10,
   /** Which keys of a store have changed since you were asked last? Answered when there are any. Without a placement, too. */
   news: 11,
+  /** Do you have something that the owners may lack? One byte; if so, behind it the answer to the `state`, `excerpt` or `keys` that this may carry. */
+  owed: 12,
 } as const;
 
 const NOTHING = new Uint8Array(0);

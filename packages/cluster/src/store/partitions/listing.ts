@@ -4,6 +4,7 @@ import { CoreError } from '../../protocol/errors.ts';
 import { recordOf, valueOf } from '../expiring-record.ts';
 import { KIND_NAMES, type KindName, kinds } from '../kinds.ts';
 import { pause } from '../within.ts';
+import type { EarlierOwners } from './earlier-owners.ts';
 import { Asked } from './line.ts';
 import type { Place } from './placement.ts';
 import { bodyOf, byNearness, type QuorumOptions, type ReadSettings, type Reads } from './reads.ts';
@@ -19,8 +20,10 @@ type Listed = ReadonlyMap<string, boolean>;
 export class Listing {
   readonly #options: QuorumOptions;
   readonly #reads: Reads;
+  readonly #earlier: EarlierOwners;
 
-  constructor(options: QuorumOptions, reads: Reads) {
+  constructor(options: QuorumOptions, reads: Reads, earlier: EarlierOwners) {
+    this.#earlier = earlier;
     this.#options = options;
     this.#reads = reads;
   }
@@ -47,10 +50,15 @@ export class Listing {
     return keys;
   }
 
-  /** What so many owners say. */
+  /** What so many owners say, and before them earlier ones. */
   async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<Listed[]> {
     const { env, ring, line, gatheringUntil } = this.#options;
     for (;;) {
+      const earlier = ring.earlier(place);
+      const owed =
+        earlier.length === 0
+          ? []
+          : await this.#earlier.ask(place, Asked.keys, this.#question(namespace, kind, 0), settings);
       const owners = ring.at(place)?.owners ?? [];
       const lists: Listed[] = [];
       for (const owner of byNearness(owners, line)) {
@@ -58,7 +66,8 @@ export class Listing {
         const listed = await this.#of(owner, place, namespace, kind, settings);
         if (listed !== undefined) lists.push(listed);
       }
-      if (lists.length >= settings.answers) return lists;
+      const isAllHeard = owed !== undefined && ring.earlier(place).every((member) => earlier.includes(member));
+      if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       const now = env.clock.monotonic();
       const isLasting = now >= gatheringUntil && owners.filter((owner) => line.isUp(owner)).length < settings.answers;
       if (isLasting || Instant.add(now, AGAIN_MS) >= settings.until) {
@@ -90,18 +99,22 @@ export class Listing {
     { answers, until }: ReadSettings,
   ): Promise<Listed | undefined> {
     const { env, line, holdings } = this.#options;
-    const writer = new ByteWriter(64);
-    writer.uint(answers);
-    writer.text(namespace);
-    writer.u8(KIND_NAMES.indexOf(kind));
-    if (kind === 'cells') writer.int(Math.floor(env.clock.wall()));
-    const body = writer.take();
+    const body = this.#question(namespace, kind, answers);
     const bytes = bodyOf(
       owner === line.self
         ? holdings.answer({ asked: Asked.keys, place, body: new ByteReader(body) })
         : await line.ask(owner, Asked.keys, place, body, leftMs(until, env.clock.monotonic())),
     );
     return bytes && read(bytes);
+  }
+
+  #question(namespace: string, kind: KindName, answers: number): Uint8Array {
+    const writer = new ByteWriter(64);
+    writer.uint(answers);
+    writer.text(namespace);
+    writer.u8(KIND_NAMES.indexOf(kind));
+    if (kind === 'cells') writer.int(Math.floor(this.#options.env.clock.wall()));
+    return writer.take();
   }
 }
 

@@ -14,6 +14,7 @@ import { TIMEOUT_MS } from '../store-options.ts';
 import { pause, within } from '../within.ts';
 import { Comeback } from './comeback.ts';
 import type { CoreLine } from './core-line.ts';
+import { EarlierOwners } from './earlier-owners.ts';
 import { Exchange } from './exchange.ts';
 import { type Follower, Following } from './following.ts';
 import { Holdings, type Target } from './holdings.ts';
@@ -84,6 +85,7 @@ export class Partitions implements Disposable {
   readonly order: KeyOrder = new KeyOrder();
   readonly #env: Env;
   readonly #shared: SharedReads;
+  readonly #earlier: EarlierOwners;
   readonly #reads: Reads;
   readonly #writes: Writes;
   readonly #listing: Listing;
@@ -120,11 +122,12 @@ export class Partitions implements Disposable {
     this.#gatheringUntil = Instant.add(env.clock.monotonic(), GATHERING_MS);
     const quorum = { env, ring, line, holdings, news, gatheringUntil: this.#gatheringUntil };
     this.view = new RingView(ring, holdings);
-    this.#reads = new Reads(quorum);
+    this.#earlier = new EarlierOwners(quorum);
+    this.#reads = new Reads(quorum, this.#earlier);
     this.#follow = (followed, follower) => new Following(quorum, followed, follower);
     this.#news = news;
     this.#writes = new Writes(quorum, this.#reads);
-    this.#listing = new Listing(quorum, this.#reads);
+    this.#listing = new Listing(quorum, this.#reads, this.#earlier);
     this.#exchange = new Exchange({ ...quorum, pace, compareMs });
     this.#sweep = new Sweep(quorum, this.#writes);
     const comeback = new Comeback({ env, ring, line, holdings, shares, replicator, actor, zone });
@@ -258,6 +261,7 @@ export class Partitions implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#exchange[Symbol.dispose]();
+    this.#earlier[Symbol.dispose]();
     this.#sweep[Symbol.dispose]();
     this.#news[Symbol.dispose]();
     this.#planner[Symbol.dispose]();

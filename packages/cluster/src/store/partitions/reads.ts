@@ -13,6 +13,7 @@ import { expectSameType } from '../other-type.ts';
 import { BEHIND, type Sight, seenOf } from '../seen.ts';
 import { pause } from '../within.ts';
 import { Attempts } from './attempts.ts';
+import type { EarlierOwners } from './earlier-owners.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
 import { type Answer, Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
@@ -23,6 +24,7 @@ import { sloppily, standingIn } from './standing-in.ts';
 /** Another owner is asked when one has not answered for so long. */
 const HEDGE_MS = 200;
 const LARGE = ' in time; for a value of many megabytes say a longer timeoutMs';
+const CONTESTED = 'those who have kept it before have not answered';
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 
@@ -51,14 +53,16 @@ type Read<S> = { readonly state: S } | { readonly why: string; readonly isLastin
 
 export class Reads {
   readonly #options: QuorumOptions;
+  readonly #earlier: EarlierOwners;
   /** Of writes, too. */
   readonly attempts: Attempts;
   #turn = 0;
   /** Copies that were found behind, and mended. */
   repairs = 0;
 
-  constructor(options: QuorumOptions) {
+  constructor(options: QuorumOptions, earlier: EarlierOwners) {
     this.#options = options;
+    this.#earlier = earlier;
     this.attempts = new Attempts(options.env);
   }
 
@@ -69,10 +73,13 @@ export class Reads {
     this.attempts.begin(env.clock.monotonic());
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const placement = ring.at(target.place);
-      const read: Read<States[K]> =
+      const earlier = ring.earlier(target.place);
+      let read: Read<States[K]> =
         placement === undefined
           ? { why: unplaced(ring, target.place), isLasting: false }
-          : await this.#once(target, placement, asked);
+          : await (earlier.length === 0 ? this.#once(target, placement, asked) : this.#withEarlier(target, asked));
+      const isOutdated = ring.earlier(target.place).some((member) => !earlier.includes(member));
+      if (isOutdated) read = { why: CONTESTED, isLasting: false };
       if ('state' in read) return read.state;
       // What the session has seen is with one that was not asked.
       const isMore = read.why === BEHIND && asked.answers < this.#there(target.place, settings);
@@ -80,8 +87,9 @@ export class Reads {
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
         throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}`, { retryable: true });
-      // Nobody was asked, or all are only starting.
-      const isFree = placement === undefined || now < gatheringUntil;
+      // Nobody was asked, others are to be, or all are only starting.
+      const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
+      const isFree = placement === undefined || isMoved || now < gatheringUntil;
       await (isFree ? pause(env, waitMs) : this.attempts.pause(waitMs, settings.until));
     }
   }
@@ -94,7 +102,20 @@ export class Reads {
     return keeping.filter((member) => line.isUp(member)).length;
   }
 
-  #once<K extends KindName>(target: Target<K>, placement: Placement, settings: ReadSettings): Promise<Read<States[K]>> {
+  async #withEarlier<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<Read<States[K]>> {
+    const answers = await this.#earlier.ask(target.place, ...questionOf(target, 0), settings);
+    if (answers === undefined) return { why: CONTESTED, isLasting: false };
+    const states = answers.map((bytes) => decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
+    return this.#once(target, this.#options.ring.at(target.place)!, settings, states);
+  }
+
+  /** `earlier`: what earlier owners have. It counts for the result, and they see to it themselves that the owners get it. */
+  #once<K extends KindName>(
+    target: Target<K>,
+    placement: Placement,
+    settings: ReadSettings,
+    earlier: readonly States[K][] = [],
+  ): Promise<Read<States[K]>> {
     const { answers, isSloppy, until, sight } = settings;
     const { env, line } = this.#options;
     const keeping = isSloppy
@@ -104,7 +125,7 @@ export class Reads {
     const up = nodes.filter((member) => line.isUp(member)).length;
     if (up < answers)
       return Promise.resolve({
-        why: `${answers} processes must answer, and ${up} of those that keep it are there`,
+        why: `${answers} of the processes that keep it must answer, and ${up} ${up === 1 ? 'is' : 'are'} there`,
         isLasting: true,
       });
     const startedAt = env.clock.monotonic();
@@ -113,12 +134,13 @@ export class Reads {
     const turnedTo: string[] = [];
     const answered: States[K][] = [];
     /** As any of those who keep it can take it. */
-    const complete = (state: States[K]): States[K] =>
-      target.within === undefined ? state : (correctionOf(state as never, answered as never) as unknown as States[K]);
-    const resultOf = (state: States[K] | undefined): Read<States[K]> => {
+    const complete = (state: States[K], heard: readonly States[K][] = answered): States[K] =>
+      target.within === undefined ? state : (correctionOf(state as never, heard as never) as unknown as States[K]);
+    const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
       const empty = kinds[target.kind].crdt.empty as States[K];
+      const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
       if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false) return { why: BEHIND, isLasting: false };
-      return { state: state === undefined ? empty : complete(state) };
+      return { state: state === undefined ? empty : complete(state, [...answered, ...earlier]) };
     };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
     const kernel = new ReadRepair<string, States[K]>({
@@ -205,12 +227,8 @@ export class Reads {
     let answer: Uint8Array | Answer;
     if (from === line.self) answer = holdings.state(target, answers);
     else {
-      const writer = new ByteWriter(64);
-      writer.uint(answers);
-      writeTarget(target, writer);
-      if (target.within !== undefined) writeTexts(target.within, writer);
-      const question = target.within === undefined ? Asked.state : Asked.excerpt;
-      answer = await line.ask(from, question, target.place, writer.take(), timeoutMs);
+      const [asked, body] = questionOf(target, answers);
+      answer = await line.ask(from, asked, target.place, body, timeoutMs);
     }
     const bytes = bodyOf(answer);
     if (bytes === undefined) return { kind: 'error', from };
@@ -239,6 +257,14 @@ export class Reads {
     }
     return { kind: 'repaired', from: member };
   }
+}
+
+function questionOf(target: Target, answers: number): [asked: number, body: Uint8Array] {
+  const writer = new ByteWriter(64);
+  writer.uint(answers);
+  writeTarget(target, writer);
+  if (target.within !== undefined) writeTexts(target.within, writer);
+  return [target.within === undefined ? Asked.state : Asked.excerpt, writer.take()];
 }
 
 /** Of an answer of this process or another one; undefined when there is none. Throws `TypeError` when the store is of another type there. */

@@ -16,6 +16,7 @@ import { Proposals } from './proposals.ts';
 export const PARTITIONS = 128;
 
 const NOTHING: PartitionTable<Placement> = PartitionTable.empty(PARTITIONS);
+const NOBODY: readonly string[] = [];
 
 /** Who takes part in keeping partitions. */
 export interface Keeper {
@@ -34,6 +35,8 @@ export interface KeeperRun {
 interface Stored extends Owners {
   readonly epoch: number;
   readonly by: string;
+  /** See `Ring.earlier`: for those who never see the placement that has lost. */
+  readonly earlier?: readonly string[];
 }
 
 export interface RingOptions {
@@ -52,6 +55,9 @@ export class Ring {
   /** By how many copies. */
   readonly #tables: Map<number, PartitionTable<Placement>> = new Map();
   readonly #listeners: Set<(place: Place) => void> = new Set();
+  /** By place. Invariant: none is empty. */
+  readonly #earlier: Map<string, Set<string>> = new Map();
+  readonly #earlierListeners: Set<() => void> = new Set();
   #hasCommitted = false;
 
   constructor({ env, host, self, core }: RingOptions) {
@@ -110,6 +116,10 @@ export class Ring {
     const known = this.at(place);
     const before = this.#tables.get(place.replicas) ?? NOTHING;
     const table = before.adopt(place.partition, placement);
+    const [later, lost] = table.entries[place.partition] === placement ? [placement, known] : [known!, placement];
+    // After a move each owner has heard those before it. Here one may not have.
+    if (lost !== undefined && !later.owners.every((owner) => lost.writers.includes(owner)))
+      this.#noteEarlier(place, lost.writers);
     if (table === before) return known!;
     this.#tables.set(place.replicas, table);
     this.#hasCommitted ||= placement.isCommitted;
@@ -126,6 +136,26 @@ export class Ring {
 
   onChange(listener: (place: Place) => void): void {
     this.#listeners.add(listener);
+  }
+
+  /** Who has kept it by another placement than the one that counts, and may have what its owners lack: see `earlier-owners.ts`. */
+  earlier(place: Place): readonly string[] {
+    return this.#earlier.size === 0 ? NOBODY : [...(this.#earlier.get(keyOf(place)) ?? NOBODY)];
+  }
+
+  /** The places of which there are such. */
+  get contested(): Place[] {
+    return [...this.#earlier.keys()].map(placeOf);
+  }
+
+  forgetEarlier(place: Place, member: string): void {
+    const earlier = this.#earlier.get(keyOf(place));
+    earlier?.delete(member);
+    if (earlier?.size === 0) this.#earlier.delete(keyOf(place));
+  }
+
+  onEarlier(listener: () => void): void {
+    this.#earlierListeners.add(listener);
   }
 
   get keepers(): Keeper[] {
@@ -151,13 +181,21 @@ export class Ring {
   #publish(place: Place, placement: Placement): void {
     if (this.adopt(place, placement) !== placement) return;
     const { epoch, by, owners, next } = placement;
-    const stored: Stored = { epoch, by, owners, next };
+    const earlier = this.earlier(place);
+    const stored: Stored = { epoch, by, owners, next, ...(earlier.length === 0 ? {} : { earlier }) };
     this.#placements.set(keyOf(place), stored as unknown as Json);
+  }
+
+  #noteEarlier(place: Place, members: readonly string[]): void {
+    if (members.length === 0) return;
+    this.#earlier.set(keyOf(place), new Set([...this.earlier(place), ...members]));
+    for (const listener of this.#earlierListeners) listener();
   }
 
   #read(key: string): void {
     for (const value of this.#placements.all(key)) {
-      const { epoch, by, owners, next } = value as unknown as Stored;
+      const { epoch, by, owners, next, earlier = NOBODY } = value as unknown as Stored;
+      this.#noteEarlier(placeOf(key), earlier);
       this.adopt(placeOf(key), new Placement(epoch, by, { owners, next }));
     }
   }

@@ -73,7 +73,10 @@ test('reads are spread over those who keep a key, but where a write may be misse
     },
   };
   const holdings = { state: () => new Uint8Array(0) };
-  const reads = new Reads({ env, ring: { at: () => placement }, line, holdings } as never);
+  const reads = new Reads(
+    { env, ring: { at: () => placement, earlier: () => [] }, line, holdings } as never,
+    {} as never,
+  );
   const counts = async (answers: number, copies: number = 2): Promise<number[]> => {
     const settings = { answers, copies, isSloppy: false, until: Instant.of(1000) };
     for (let i = 0; i < 30; i++) await reads.read(targetOf(3, 'names', 'register', 'ann'), settings);
