@@ -123,6 +123,17 @@ test('where the cluster has users, each does what its permissions say, and what 
   expect(ann).toMatch(/\$4\r\nsave\r\n\$0\r\n\r\n$/);
 });
 
+test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', async () => {
+  const client = await connected({ users: USERS });
+  const root = await client.says('AUTH root "of root"', 'SET a 1', 'SET ann:1 1 EX 100', 'INFO');
+  expect(root).toContain('db0:keys=2,expires=1,');
+  expect(root).toContain('pubsub_channels:0');
+  expect(await client.says('AUTH ann "of ann"', 'DBSIZE')).toContain('-NOPERM');
+  const ann = await client.says('INFO', 'INFO keyspace', 'MULTI', 'INFO everything', 'EXEC');
+  expect(ann).toContain('loading:0');
+  expect(ann).not.toMatch(/db0|keys=|pubsub_/);
+});
+
 test('a client that waits for an item gets it when another pushes it, in the order in which they came', async () => {
   const client = await connected();
   const waiting = [new Client(port), new Client(port)] as const;

@@ -1,16 +1,21 @@
 import type { Port } from '../port.ts';
+import type { Caller } from './command.ts';
 import { VERSION } from './version.ts';
 
 type Facts = Readonly<Record<string, string | number>>;
 
-/** Those that are asked for by name; of none all. */
-export function infoOf(port: Port, wanted: readonly string[]): string {
+/** Whether the client may run that command. */
+type May = (command: string) => boolean;
+
+/** Those that are asked for by name; of none all. What a command would refuse to tell that client is left out. */
+export function infoOf({ port, login }: Caller, wanted: readonly string[]): string {
+  const may: May = (command) => login.objectionTo(command, []) === undefined;
   const isWanted = (section: string): boolean =>
     wanted.length === 0 ||
     wanted.some((name) => ['all', 'default', 'everything', section.toLowerCase()].includes(name));
   return Object.entries(SECTIONS)
     .filter(([section]) => isWanted(section))
-    .map(([section, facts]) => `# ${section}\r\n${linesOf(facts(port))}`)
+    .map(([section, facts]) => `# ${section}\r\n${linesOf(facts(port, may))}`)
     .join('\r\n');
 }
 
@@ -19,7 +24,7 @@ const linesOf = (facts: Facts): string =>
     .map(([name, value]) => `${name}:${value}\r\n`)
     .join('');
 
-const SECTIONS: Readonly<Record<string, (port: Port) => Facts>> = {
+const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
   Server: ({ nowMs, startedMs, port, neighbours }) => ({
     redis_version: VERSION,
     redis_mode: 'standalone',
@@ -50,12 +55,13 @@ const SECTIONS: Readonly<Record<string, (port: Port) => Facts>> = {
     };
   },
   Persistence: () => ({ loading: 0, rdb_bgsave_in_progress: 0, rdb_last_bgsave_status: 'ok', aof_enabled: 0 }),
-  Stats: ({ connections, refused, commands, channels }) => ({
+  Stats: ({ connections, refused, commands, channels }, may) => ({
     total_connections_received: connections,
     rejected_connections: refused,
     total_commands_processed: commands,
-    pubsub_channels: channels.names('channel').length,
-    pubsub_patterns: channels.names('pattern').length,
+    ...(may('PUBSUB')
+      ? { pubsub_channels: channels.names('channel').length, pubsub_patterns: channels.names('pattern').length }
+      : {}),
   }),
   Replication: () => ({ role: 'master', connected_slaves: 0, master_repl_offset: 0 }),
   CPU: () => {
@@ -66,6 +72,6 @@ const SECTIONS: Readonly<Record<string, (port: Port) => Facts>> = {
     cluster_enabled: 0,
     consistent_prefixes: consistent?.prefixes.join(' ') ?? '',
   }),
-  Keyspace: ({ keyspace, expiry }): Facts =>
-    keyspace.size === 0 ? {} : { db0: `keys=${keyspace.size},expires=${expiry.size},avg_ttl=0` },
+  Keyspace: ({ keyspace, expiry }, may): Facts =>
+    keyspace.size === 0 || !may('DBSIZE') ? {} : { db0: `keys=${keyspace.size},expires=${expiry.size},avg_ttl=0` },
 };

@@ -10,9 +10,9 @@ import { infoOf } from './info.ts';
 export const operation: Commands = {
   INFO: {
     arity: -1,
-    run: (sections, { port }) =>
+    run: (sections, caller) =>
       infoOf(
-        port,
+        caller,
         sections.map((name) => nameOf(name).toLowerCase()),
       ),
   },
