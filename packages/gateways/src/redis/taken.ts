@@ -1,6 +1,6 @@
 /**
  * What a node has added to a number is one running total. A removal that meets a later total of the same run leaves all of it, also what it has seen. The cell `TAKEN` says how
- * much that was, so that only the rest counts: the observed reset of Redis's own replicated databases. `Removals` writes it.
+ * much that was, so that only the rest counts: the observed reset of Redis's own replicated databases. `Mending` writes it.
  */
 import type { CellShare, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';

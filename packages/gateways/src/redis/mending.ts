@@ -1,0 +1,95 @@
+/**
+ * Puts right what cells alone merge wrongly: a deletion or an expiry at one node that meets an increment or a write at another. It follows every change, and answers with writes of
+ * its own, which spread like any.
+ */
+import type { CellChange, CellStore, Cells } from '@quorate/cluster/store';
+import { ADDED, EXPIRY } from './letters.ts';
+import { Removals } from './removals.ts';
+import { TAKEN, takenText } from './taken.ts';
+import type { ValueEdit } from './value-edit.ts';
+import type { Value } from './values.ts';
+
+/** What mending needs of its keyspace. */
+export interface Mended {
+  readonly store: Pick<CellStore, 'read' | 'edit'>;
+  nowMs(): number;
+  valueIn(key: string, cells: Cells): Value;
+  edit(key: string, change: (edit: ValueEdit) => void): Promise<void>;
+}
+
+export class Mending {
+  readonly #keys: Mended;
+  readonly #removals: Removals = new Removals();
+  /** Keys whose cell `TAKEN` is about to be put right. */
+  readonly #due: Set<string> = new Set();
+
+  constructor(keys: Mended) {
+    this.#keys = keys;
+  }
+
+  /**
+   * Whether another node may be giving an expiry to what the key was, or giving a count its expiry back: a new value must outlive that. `found`: by an edit; `left`: once that has
+   * taken away what is nothing.
+   */
+  mayGetOldExpiry(key: string, found: Cells, left: Cells): boolean {
+    const wasCount = found.size === 0 ? this.#removals.wasCount(key) : isCount(found);
+    return wasCount || (left.size === 0 && this.#removals.wasDeleted(key));
+  }
+
+  /** To be called with each change; `cells` and their value are those after it. */
+  follow(key: string, change: CellChange, cells: Cells, { type }: Value): void {
+    const { before } = change;
+    if (type === 'none' && this.#keys.valueIn(key, before).type !== 'none') this.#removals.noteDeleted(key);
+    if (type !== 'none' && before.has(EXPIRY) && !cells.has(EXPIRY)) this.#endRest(key, before, cells);
+    const isUnsaid = this.#removals.follow(key, change, cells);
+    const isLeftOver = type === 'none' && cells.has(TAKEN) && this.#removals.hasShares(key);
+    if (!(isUnsaid || isLeftOver) || this.#due.has(key)) return;
+    this.#due.add(key);
+    soon(() => this.#mend(key));
+  }
+
+  /**
+   * Another node has taken a key away with its expiry, and did not know of what was written here just before: that would stay for ever. A count gets the expiry back, which also
+   * ends what is added to it meanwhile: nobody gives it one, since `INCR` does not say 1. Anything else goes, if its time is over.
+   */
+  #endRest(key: string, before: Cells, rest: Cells): void {
+    const keys = this.#keys;
+    const { expiresAt } = keys.valueIn(key, before);
+    if (expiresAt === undefined || !isPartOf(rest, before)) return;
+    soon(async () => {
+      const cells = keys.store.read(key);
+      if (cells.size === 0 || cells.has(EXPIRY)) return;
+      if (isCount(cells)) await keys.edit(key, (edit) => edit.expireAt(expiresAt));
+      else if (expiresAt <= keys.nowMs() && isPartOf(cells, before)) await keys.edit(key, (edit) => edit.clear());
+    });
+  }
+
+  async #mend(key: string): Promise<void> {
+    const keys = this.#keys;
+    this.#due.delete(key);
+    const cells = keys.store.read(key);
+    // An edit begins by taking away what is nothing.
+    if (keys.valueIn(key, cells).type === 'none') return cells.size === 0 ? undefined : keys.edit(key, () => {});
+    const taken = this.#removals.takenOf(key, cells);
+    if (taken !== undefined) await keys.store.edit(key, (edit) => edit.set(TAKEN, takenText(taken)));
+  }
+}
+
+/** Not within the change, but before the next command. Whoever cannot be reached hears of it later. */
+function soon(write: () => Promise<void>): void {
+  Promise.resolve()
+    .then(write)
+    .catch(() => {});
+}
+
+/** A number that was only added to. */
+const isCount = (cells: Cells): boolean => cells.has(ADDED.s!) && !cells.has('s');
+
+/** Whether nothing was written there that the other does not have. */
+function isPartOf(part: Cells, whole: Cells): boolean {
+  const isThere = (name: string): boolean =>
+    part
+      .shares(name)
+      .every((own) => whole.shares(name).some(({ actor, count }) => actor === own.actor && count === own.count));
+  return part.names.every((name) => name === TAKEN || isThere(name));
+}
