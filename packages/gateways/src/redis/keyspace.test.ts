@@ -1,11 +1,16 @@
-import { DataNode } from '@quorate/cluster/store';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { inflateSync } from 'node:zlib';
+import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
 import { bytesFromBinary } from '@quorate/patterns/base';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Caller } from './commands/command.ts';
 import { commands } from './commands/table.ts';
 import { Expiry } from './expiry.ts';
 import { Keyspace } from './keyspace.ts';
+import { TAKEN } from './taken.ts';
 
 test('a key that has expired while no node ran is not counted, and gives its memory back', async () => {
   using env = createNodeEnv({ log: { level: 'error' } });
@@ -31,4 +36,23 @@ test('FLUSHALL also takes away a key of which only an expiry is left', async () 
   await store.edit('rest', (edit) => edit.set('x', bytesFromBinary('')));
   await commands['FLUSHALL']!.run([], { keyspace } as Caller);
   expect([store.names, keyspace.size]).toEqual([[], 0]);
+});
+
+test('what release 0.1 has written of a number that was deleted while it grew can be read', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-sample-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const sample = new URL('../../../cluster/src/store/disk/testdata/times_1.json', import.meta.url);
+  for (const [name, text] of Object.entries<string>(JSON.parse(readFileSync(sample, 'utf8')))) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), inflateSync(Buffer.from(text, 'base64')));
+  }
+  using env = createNodeEnv({ log: { level: 'error' } });
+  const disk = await StoreDisk.open(env, { cluster: 'test', directories: [directory] });
+  const listen = { host: '127.0.0.1', port: 0 };
+  await using node = await DataNode.start(env, { cluster: 'test', listen, seeds: [], disk });
+  const store = node.cells('quorate/redis');
+  using keyspace = new Keyspace(store, () => 0);
+  // One node added 5 and then 2; another deleted the 5.
+  expect(store.read('visits').has(TAKEN)).toBe(true);
+  expect(new TextDecoder().decode(keyspace.read('visits').text)).toBe('2');
 });

@@ -69,6 +69,25 @@ test('what release 0.1 has written of partitions can be read', async () => {
   expect(found).toEqual({ name: 'Ann 130', visits: 5, carts: [['tea']], room: { light: { isOn: true } } });
 });
 
+test('values on a disk have times of 256 steps a millisecond: they win against earlier writes, and lose against later ones', async () => {
+  // Both keys of the sample were set in the 30th second of a simulated world.
+  const apps = await startedFrom('testdata/times_1.json');
+  const cut = apps.world.net.partition(['a'], [apps.world.node('b').name]);
+  await apps.add('b');
+  await apps.within('b', (node) => node.store('names').set('ann', 'earlier'));
+  await apps.world.run({ forMs: 45_000 });
+  await apps.within('b', (node) => node.store('names').set('ben', 'later'));
+  cut[Symbol.dispose]();
+  await apps.within('a', (node) => node.ready({ members: 2 }));
+  const found = await apps.within('a', (node) =>
+    Promise.all(['ann', 'ben'].map((key) => node.store('names').getAll(key))),
+  );
+  expect(found).toEqual([
+    ['Ann', 'earlier'],
+    ['later', 'Ben'],
+  ]);
+});
+
 test('data of another application is refused', async () => {
   const env = testEnv(await filled('testdata/format_1.json'));
   await expect(StoreDisk.open(env, { cluster: 'other', directories: ['/data/1'] })).rejects.toThrow(
