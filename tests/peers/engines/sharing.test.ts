@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import type { ExpiringStore } from '@quorate/cluster/store';
 import { type SharingSubject, sharingConformance } from '@quorate/engines/conformance';
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { createNodeEnv } from '@quorate/env/node';
@@ -129,6 +130,26 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     expect((await again).value).toBe('again');
     await Promise.all([one!.close(), other!.close()]);
     await expect.poll(subscribed).toBe(0);
+  });
+
+  test('who follows values that end hears once of each that has, and the store says what it promises', async () => {
+    const hasty = { clock: env.clock, random: env.random, timers: { ...env.timers } };
+    hasty.timers.at = (_at, fire) => env.timers.at((env.clock.monotonic() + 20) as typeof _at, fire);
+    const shared = redis(opened.client, { prefix: `case ${++count}`, subscriber: opened.subscriber, env: hasty });
+    const logins = shared.store('logins', { type: 'expiring' }) as unknown as ExpiringStore;
+    const heard: string[] = [];
+    const following = [heard, []].map(async (keys) => {
+      for await (const { key } of logins.changes()) keys.push(key);
+    });
+    await expect.poll(() => logins.set('stays', 1).then(() => heard.length)).toBeGreaterThan(0);
+    await logins.set('ends', 1, { ttlMs: 50 });
+    await expect.poll(() => heard.filter((key) => key === 'ends').length, { timeout: 10_000 }).toBe(2);
+    await logins.set('last', 1);
+    await expect.poll(() => heard.filter((key) => key !== 'stays')).toEqual(['ends', 'ends', 'last']);
+    expect(await logins.keys()).toEqual(['last', 'stays']);
+    expect(logins.describe()[0]).toContain('a read sees every write that was acknowledged');
+    await shared.close();
+    await Promise.all(following);
   });
 
   test('half a character is refused, which would come back as another', async () => {

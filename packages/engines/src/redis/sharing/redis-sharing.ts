@@ -10,7 +10,7 @@ import { RedisChannel } from './channel.ts';
 import { Ears } from './ears.ts';
 import { Places } from './places.ts';
 import { RedisPresence, RedisPresences } from './presence.ts';
-import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet } from './stores.ts';
+import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet, type StoreParts } from './stores.ts';
 import { RedisTexts } from './texts.ts';
 import { Writer } from './writer.ts';
 
@@ -29,13 +29,13 @@ export class RedisSharing implements Sharing {
   readonly #prefix: string;
   readonly #ears: Ears;
   readonly #presences: RedisPresences;
-  readonly #writer: Writer;
+  readonly #parts: StoreParts;
 
   constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
     this.#run = run;
     this.#prefix = prefix;
-    this.#writer = new Writer(drawId(env));
     this.#ears = new Ears(subscriber);
+    this.#parts = { env, run, ears: this.#ears, writer: new Writer(drawId(env)) };
     this.#presences = new RedisPresences(env, run, new Places(prefix, 'room', ''), this.#ears, drawId(env));
   }
 
@@ -55,7 +55,7 @@ export class RedisSharing implements Sharing {
         );
     const checked = wellFormedKey(name, 'the name of a store');
     const places = new Places(this.#prefix, type, checked);
-    return new Made(checked, this.#run, places, this.#ears, this.#writer) as unknown as SharedTypes<T>[K];
+    return new Made(checked, places, this.#parts) as unknown as SharedTypes<T>[K];
   }
 
   session(): SharedSession {

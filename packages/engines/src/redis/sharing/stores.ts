@@ -6,9 +6,11 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { invalid, shown } from '../../engine-error.ts';
 import type { EndOptions, ListenedStore, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet } from '../../sharing.ts'; // biome-ignore format: one import
+import type { EngineEnv } from '../../world.ts';
 import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { Places } from './places.ts';
+import { Sweep, tellEnded } from './sweep.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
 /** KEYS value, index; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
@@ -43,8 +45,8 @@ const MAP_REMOVE = changeOf(`redis.call('hdel', KEYS[1], ARGV[3])
 gone()`);
 const DELETE = changeOf(`result = redis.call('del', KEYS[1])
 gone()`);
-/** Redis takes away what has ended by itself, and this its name. */
-const SET_UNTIL = changeOf(`redis.call('zremrangebyscore', KEYS[2], '-inf', '(' .. now)
+/** Redis takes away what has ended by itself, and this its name, of which it tells. */
+const SET_UNTIL = changeOf(`${tellEnded('KEYS[2]')}
 if ARGV[4] == '' then
   redis.call('set', KEYS[1], ARGV[3])
   kept()
@@ -73,15 +75,25 @@ return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
+/** What all stores of one process have in common. */
+export interface StoreParts {
+  readonly env: EngineEnv;
+  readonly run: Run;
+  readonly ears: Ears;
+  readonly writer: Writer;
+}
+
 export abstract class RedisStore<V> implements ListenedStore<V> {
   readonly name: string;
+  readonly #env: EngineEnv;
   readonly #run: Run;
   readonly #places: Places;
   readonly #ears: Ears;
   protected readonly writer: Writer;
 
-  constructor(name: string, run: Run, places: Places, ears: Ears, writer: Writer) {
+  constructor(name: string, places: Places, { env, run, ears, writer }: StoreParts) {
     this.name = name;
+    this.#env = env;
     this.#run = run;
     this.#places = places;
     this.#ears = ears;
@@ -119,13 +131,33 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   }
 
   changes(): AsyncIterableIterator<{ readonly key: string }> {
-    return this.#ears.feed(`changes of store "${this.name}"`, (feed) =>
-      this.#ears.listen(
+    return this.#ears.feed(`changes of store "${this.name}"`, (feed) => {
+      const listening = this.#ears.listen(
         this.#places.channel,
         (key) => feed.push({ key }),
         (error) => feed.fail(error),
-      ),
-    );
+      );
+      const sweep = this.hasEnds ? new Sweep(this.#env, this.#run, this.#places) : undefined;
+      return {
+        [Symbol.dispose]: () => {
+          sweep?.[Symbol.dispose]();
+          listening[Symbol.dispose]();
+        },
+      };
+    });
+  }
+
+  /** What it promises, a sentence each. */
+  describe(): string[] {
+    return [
+      'Redis has all, and each read asks it: a read sees every write that was acknowledged before, unless a replica has taken over.',
+      'A write is acknowledged when the server has it: what it survives is set in Redis (appendfsync, replicas).',
+    ];
+  }
+
+  /** Its values may end by themselves. */
+  protected get hasEnds(): boolean {
+    return false;
   }
 
   protected async ask(script: Script, key: string, ...args: string[]): Promise<unknown> {
@@ -218,6 +250,10 @@ export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements
 }
 
 export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implements SharedExpiring<T> {
+  protected override get hasEnds(): boolean {
+    return true;
+  }
+
   override async get(key: string): Promise<T | undefined> {
     return valueOf(await this.ask(GET, key));
   }
