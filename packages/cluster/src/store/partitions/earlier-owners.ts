@@ -4,11 +4,13 @@
  *
  * They hear it before the owners: what it has dropped by then, these have.
  */
+import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { within } from '../within.ts';
-import { Asked } from './line.ts';
+import type { Holdings } from './holdings.ts';
+import { Asked, type Line } from './line.ts';
 import type { Place } from './placement.ts';
-import type { QuorumOptions, ReadSettings } from './reads.ts';
+import type { Ring } from './ring.ts';
 
 /** Between looks at whether those who have not answered are silent. */
 const LOOK_MS = 50;
@@ -16,12 +18,26 @@ const LOOK_MS = 50;
 const REVIEW_MS = 5000;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
+export interface EarlierOwnersOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly ring: Ring;
+  readonly line: Line;
+  readonly holdings: Holdings;
+}
+
+/** Of the read that asks. */
+interface Reading {
+  readonly answers: number;
+  readonly isSloppy: boolean;
+  readonly until: Instant;
+}
+
 export class EarlierOwners implements Disposable {
-  readonly #options: QuorumOptions;
+  readonly #options: EarlierOwnersOptions;
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(options: QuorumOptions) {
+  constructor(options: EarlierOwnersOptions) {
     this.#options = options;
     options.ring.onEarlier(() => this.#reviewLater());
     this.#reviewLater();
@@ -33,7 +49,7 @@ export class EarlierOwners implements Disposable {
   }
 
   /** What those say to a question (`state`, `excerpt`, `keys`) who have something that the owners may lack. Undefined when one that is there was not heard. */
-  async ask(place: Place, asked: number, body: Uint8Array, settings: ReadSettings): Promise<Uint8Array[] | undefined> {
+  async ask(place: Place, asked: number, body: Uint8Array, settings: Reading): Promise<Uint8Array[] | undefined> {
     const { env, ring, line } = this.#options;
     const writer = new ByteWriter(1 + body.length);
     writer.u8(asked);
