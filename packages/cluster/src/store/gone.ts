@@ -17,7 +17,8 @@ const PLACE_DIGITS = Math.log2(MARKS_PER_PAGE) / 4;
 
 const pageOf = (actor: string): string => actor.slice(0, -PLACE_DIGITS);
 const placeOf = (actor: string): number => Number.parseInt(actor.slice(-PLACE_DIGITS), 16);
-const isNumbered = (actor: string): boolean => actor.includes(NUMBER_MARK) && placeOf(actor) >= 0;
+/** Whether marks can say anything about its writes. */
+export const isNumbered = (actor: string): boolean => actor.includes(NUMBER_MARK) && placeOf(actor) >= 0;
 
 /** The names under which one run of a process writes. */
 export class Writers {
@@ -74,6 +75,14 @@ export class Gone {
   /** The writes of these that are gone. */
   of(actors: readonly string[]): DotContext {
     return DotContext.fromClock(VectorClock.of(actors.map((actor) => [actor, this.#mark(actor)])));
+  }
+
+  /** A state with what the marks say about its writers, and about those `besides`. */
+  applyTo<K extends KindName>(kind: K, state: States[K], besides: readonly string[] = []): States[K] {
+    const type = kinds[kind].crdt as unknown as CausalType<unknown>;
+    const own = state as unknown as Causal<unknown>;
+    const context = this.of([...new Set([...own.context.actors, ...besides])]);
+    return type.merge(own, { store: type.store.empty, context }) as States[K];
   }
 
   /**

@@ -147,18 +147,26 @@ export class Records {
 
   /** Merges what another process sent. Throws `TypeError` for what is of another type here, or cannot be read. */
   receive({ namespace, kind, key, state }: Change): boolean {
-    const found = this.namespace(namespace, kind);
-    const change = decoded(kind, state);
-    if (!isCausal(kind) || !this.#namespaces.has(GONE)) return this.merge(found, key, change, state);
+    return this.take(this.namespace(namespace, kind), key, decoded(kind, state), state);
+  }
+
+  /** The same for what has been read already. `bytes`: as it travels, where that is known. */
+  take<K extends KindName>(found: Namespace<K>, key: string, change: States[K], bytes?: Uint8Array): boolean {
+    const { name: namespace, kind } = found;
+    if (!this.mayBeGone(kind)) return this.merge(found, key, change, bytes);
     const before = this.state(found, key);
     const { lacked, ...outcome } = this.gone.merge(kind, before, change);
     // It may have been packed for the pages that were opened.
     const isNew =
-      outcome.merged !== before &&
-      this.replace(found, key, { before: this.state(found, key), ...outcome, bytes: state });
+      outcome.merged !== before && this.replace(found, key, { before: this.state(found, key), ...outcome, bytes });
     for (const page of lacked) this.#correct({ namespace: GONE, key: page }, 'marks');
     if (lacked.length > 0) this.#correct({ namespace, key }, kind);
     return isNew;
+  }
+
+  /** Whether there are marks that may say something about keys of that kind. */
+  mayBeGone(kind: KindName): boolean {
+    return isCausal(kind) && this.#namespaces.has(GONE);
   }
 
   /** For those who have sent writes that are gone: all that is here of these keys, after the marks that say so. */

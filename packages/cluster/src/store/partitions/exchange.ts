@@ -14,10 +14,10 @@ import { MERKLE_HASH_BYTES, sameBytes } from '@quorate/patterns/integrity';
 import { writeBuckets, writeChanges } from '../codec.ts';
 import { partsOf, settle } from '../comparing.ts';
 import type { Entry } from '../entry.ts';
-import type { Records } from '../records.ts';
+import type { Change, Records } from '../records.ts';
 import { carryingMs } from '../store-options.ts';
 import { HandOver } from './hand-over.ts';
-import type { Holding } from './holding.ts';
+import { type Holding, WHOLE } from './holding.ts';
 import { type Holdings, listedOf } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
 import type { Pace } from './pace.ts';
@@ -220,12 +220,26 @@ export class Exchange implements Disposable {
     this.differences += 1;
     const { ring, holdings, line } = this.#options;
     const placement = ring.at(holding.place)!;
-    const other = { ask: (asked: number, body: Uint8Array) => this.#ask(peer, asked, holding.place, body) };
-    await settle(holding.records, other, (changes) => holdings.take(holding, changes), BUCKETS_AT_ONCE);
+    await this.#settleOnce(holding, peer);
+    // Here it counts to have all that the other one had: and a key that it has dropped meanwhile may have left its marks in a bucket that was passed.
+    if (placement.isMoving || holding.level < WHOLE) await this.#settleOnce(holding, peer);
     const [level] = await this.#ask(peer, Asked.level, holding.place, new Uint8Array(0));
     if ((await holdings.written()) === false) throw new Interrupted('the disk has failed');
     if (ring.at(holding.place) === placement && placement.writers.includes(line.self))
       this.#met(holding, peer, level!, placement);
+  }
+
+  /** What the other one still has, and is gone here, it is told. */
+  async #settleOnce(holding: Holding, peer: string): Promise<void> {
+    const corrections: Change[] = [];
+    const other = { ask: (asked: number, body: Uint8Array) => this.#ask(peer, asked, holding.place, body) };
+    const take = (changes: readonly Change[]): number => this.#options.holdings.take(holding, changes, corrections);
+    await settle(holding.records, other, take, BUCKETS_AT_ONCE);
+    for (let at = 0; at < corrections.length; at += OFFERED_AT_ONCE) {
+      const writer = new ByteWriter(1024);
+      writeChanges(corrections.slice(at, at + OFFERED_AT_ONCE), writer);
+      await other.ask(Asked.changes, writer.take());
+    }
   }
 
   #met(holding: Holding, peer: string, level: number, placement: Placement): void {
@@ -259,7 +273,7 @@ export class Exchange implements Disposable {
         writer,
       );
       const wanted = listedOf(await this.#ask(owner, Asked.offer, place, writer.take()));
-      for (const part of partsOf(wanted.flatMap((name): Entry[] => [records.find(name)!]))) {
+      for (const part of partsOf(wanted.flatMap((name) => records.find(name) ?? []))) {
         const given = new ByteWriter(1024);
         writeChanges(part, given);
         await this.#ask(owner, Asked.changes, place, given.take());

@@ -1,5 +1,7 @@
 /** What this process has of one partition, and how much it knows about what the others have of it. */
 import type { Share, Shares } from '../disk/shares.ts';
+import { Writers } from '../gone.ts';
+import type { KindName, States } from '../kinds.ts';
 import type { Change, Records } from '../records.ts';
 import type { Place, Placement } from './placement.ts';
 
@@ -15,7 +17,8 @@ interface Met {
 export class Holding {
   readonly place: Place;
   /** Who writes here: another one whenever a process begins to hold a partition, so that nobody takes a new write for one that was seen. */
-  readonly actor: string;
+  readonly #actor: string;
+  readonly #writers: Writers;
   readonly records: Records;
   /** Grows with each change. */
   version = 0;
@@ -28,7 +31,8 @@ export class Holding {
 
   constructor({ place, records, level }: Share, actor: string, shares: Shares) {
     this.place = place;
-    this.actor = actor;
+    this.#actor = actor;
+    this.#writers = new Writers(actor);
     this.records = records;
     this.#shares = shares;
     this.#keptLevel = level;
@@ -40,6 +44,11 @@ export class Holding {
    */
   get level(): number {
     return this.#level;
+  }
+
+  /** The name under which a key is written here. Records of `expiring` values are shared by many keys, and stay. */
+  writerOf<K extends KindName>(kind: K, state: States[K]): string {
+    return kind === 'cells' ? this.#actor : this.#writers.of(kind, state);
   }
 
   /** It is as it was when this process stopped. */

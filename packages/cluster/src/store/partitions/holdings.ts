@@ -4,11 +4,11 @@ import { answerMerkle, sameBytes } from '@quorate/patterns/integrity';
 import { difference, type Listed, readBuckets, readChanges, writeBuckets } from '../codec.ts';
 import { differenceFrom, Taken } from '../comparing.ts';
 import type { Shares } from '../disk/shares.ts';
-import { stateOf } from '../entry.ts';
+import { type Entry, stateOf } from '../entry.ts';
 import { excerptOf, keysOf } from '../expiring-record.ts';
-import { KIND_NAMES, type KindName } from '../kinds.ts';
+import { KIND_NAMES, type KindName, kinds, type States } from '../kinds.ts';
 import { otherType } from '../other-type.ts';
-import type { Change } from '../records.ts';
+import type { Change, Records } from '../records.ts';
 import { Holding } from './holding.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import type { News } from './news.ts';
@@ -50,6 +50,8 @@ export interface Target<K extends KindName = KindName> {
   readonly key: string;
   /** When `key` is that of a record which many keys share: those that are meant. */
   readonly within?: readonly string[] | undefined;
+  /** Writers of which the answer is to say what is gone, though nothing else may be left of them. */
+  readonly besides?: readonly string[] | undefined;
 }
 
 export class Holdings {
@@ -93,8 +95,8 @@ export class Holdings {
     );
   }
 
-  /** One that cannot be taken holds up no other. */
-  take(holding: Holding, changes: readonly Change[]): number {
+  /** One that cannot be taken holds up no other. `corrections`: gets what their sender seems to lack. */
+  take(holding: Holding, changes: readonly Change[], corrections: Change[] = []): number {
     let taken: number = Taken.known;
     for (const change of changes)
       try {
@@ -104,6 +106,7 @@ export class Holdings {
         taken = Taken.refused;
         this.#options.warn('a change cannot be taken', { key: change.key, reason: error.message });
       }
+    for (const correction of holding.records.takeCorrections()) corrections.push(correction);
     return taken;
   }
 
@@ -131,7 +134,12 @@ export class Holdings {
     if (answers > 0 && !this.#mayAnswer(place, answers)) return NOT_YET;
     const objection = this.#objection(target);
     if (objection !== undefined) return objection;
-    const entry = this.at(place)?.records.find({ namespace, key });
+    const records = this.at(place)?.records;
+    const entry = records?.find({ namespace, key });
+    if (within === undefined && records?.mayBeGone(kind) === true) {
+      const state = records.gone.applyTo(kind, entry?.state ?? (kinds[kind].crdt.empty as never), target.besides);
+      return (state as States['set']).context.actors.length === 0 ? new Uint8Array(0) : stateOf({ kind, state });
+    }
     if (entry === undefined) return new Uint8Array(0);
     return within === undefined ? entry.encoded : stateOf({ kind, state: excerptOf(entry.state as never, within) });
   }
@@ -215,7 +223,8 @@ export class Holdings {
   #stateAsked(place: Place, body: ByteReader, asked: number): Uint8Array | Answer {
     const [answers, target] = [body.uint(), readTarget(place, body)];
     const within = asked === Asked.excerpt ? readTexts(body) : undefined;
-    return this.state({ ...target, within }, answers);
+    const besides = body.remaining > 0 ? readTexts(body) : undefined;
+    return this.state({ ...target, within, besides }, answers);
   }
 
   #objection({ place, namespace, kind }: Omit<Target, 'key'>): Refusal | undefined {
@@ -233,7 +242,7 @@ export class Holdings {
     const records = isHere ? [...holding.records.namespace(namespace, kind)] : [];
     const nowMs = kind === 'cells' ? body.int() : 0;
     const keys = records.flatMap((entry): [string, boolean][] =>
-      kind === 'cells' ? keysOf(entry.state as never, nowMs) : [[entry.key, entry.isHeld]],
+      kind === 'cells' ? keysOf(entry.state as never, nowMs) : [[entry.key, isHeldIn(holding.records, entry)]],
     );
     const writer = new ByteWriter(1024);
     writer.uint(keys.length);
@@ -254,6 +263,13 @@ export class Holdings {
     writeBuckets([], wanted, writer);
     return writer.take();
   }
+}
+
+/** Marks may have come after the writes of which they speak. */
+function isHeldIn(records: Records, entry: Entry): boolean {
+  const { kind, isHeld } = entry;
+  if (!isHeld || !records.mayBeGone(kind)) return isHeld;
+  return !kinds[kind].isNothing(records.gone.applyTo(kind, entry.state) as never);
 }
 
 /** As whoever asked for it knows it. */

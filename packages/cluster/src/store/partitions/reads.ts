@@ -20,6 +20,7 @@ import type { News } from './news.ts';
 import { majority, type Place, type Placement } from './placement.ts';
 import type { Ring } from './ring.ts';
 import { sloppily, standingIn } from './standing-in.ts';
+import { unasked } from './unasked.ts';
 
 /** Another owner is asked when one has not answered for so long. */
 const HEDGE_MS = 200;
@@ -49,7 +50,10 @@ export interface QuorumOptions {
   readonly gatheringUntil: Instant;
 }
 
-type Read<S> = { readonly state: S } | { readonly why: string; readonly isLasting: boolean };
+type Read<S> =
+  | { readonly state: S }
+  /** `writers`: see `unasked.ts`. */
+  | { readonly why: string; readonly isLasting: boolean; readonly writers?: readonly string[] };
 
 export class Reads {
   readonly #options: QuorumOptions;
@@ -67,9 +71,10 @@ export class Reads {
   }
 
   /** Rejects with `CoreError`, `unavailable`, when too few owners answer. */
-  async read<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<States[K]> {
+  async read<K extends KindName>(given: Target<K>, settings: ReadSettings): Promise<States[K]> {
     const { env, ring, gatheringUntil } = this.#options;
     let asked = settings;
+    let target = settings.sight === undefined ? given : { ...given, besides: settings.sight.wanted.context.actors };
     this.attempts.begin(env.clock.monotonic());
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const placement = ring.at(target.place);
@@ -81,6 +86,10 @@ export class Reads {
       const isOutdated = ring.earlier(target.place).some((member) => !earlier.includes(member));
       if (isOutdated) read = { why: CONTESTED, isLasting: false };
       if ('state' in read) return read.state;
+      if (read.writers !== undefined && env.clock.monotonic() < settings.until) {
+        target = { ...target, besides: [...(target.besides ?? []), ...read.writers] };
+        continue;
+      }
       // What the session has seen is with one that was not asked.
       const isMore = read.why === BEHIND && asked.answers < this.#there(target.place, settings);
       asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
@@ -133,9 +142,13 @@ export class Reads {
     const end = Instant.add(startedAt, left);
     const turnedTo: string[] = [];
     const answered: States[K][] = [];
+    // Earlier owners that had nothing to say are not among those.
+    const heard: (States[K] | undefined)[] =
+      this.#options.ring.earlier(target.place).length > 0 ? [undefined, ...earlier] : [...earlier];
+    let phase: 'reading' | 'done' | 'left' = 'reading';
     /** As any of those who keep it can take it. */
-    const complete = (state: States[K], heard: readonly States[K][] = answered): States[K] =>
-      target.within === undefined ? state : (correctionOf(state as never, heard as never) as unknown as States[K]);
+    const complete = (state: States[K], all: readonly States[K][] = answered): States[K] =>
+      target.within === undefined ? state : (correctionOf(state as never, all as never) as unknown as States[K]);
     const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
       const empty = kinds[target.kind].crdt.empty as States[K];
       const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
@@ -171,6 +184,16 @@ export class Reads {
         return mayGoOn ? step({ kind: 'tick' }) : lookAt(Math.min(end, now + HEDGE_MS));
       };
       const step = (input: ReadRepairInput<string, States[K]>): void => {
+        if (phase === 'left') return;
+        if (input.kind === 'state' && phase === 'reading') {
+          heard.push(input.state);
+          const writers = unasked(target, heard);
+          if (writers.length > 0) {
+            phase = 'left';
+            timer?.[Symbol.dispose]();
+            return resolve({ why: 'those who keep it differ', isLasting: false, writers });
+          }
+        }
         if (input.kind === 'state' && input.state !== undefined) answered.push(input.state);
         const out: Parameters<typeof kernel.step>[2] = [];
         kernel.step(input, input.kind === 'start' ? startedAt : env.clock.monotonic(), out);
@@ -185,6 +208,7 @@ export class Reads {
               follow(this.#mend(effect.to, target, placement, complete(effect.state), left));
               break;
             case 'done':
+              phase = 'done';
               resolve(resultOf(effect.state));
               break;
             case 'failed':
@@ -263,7 +287,8 @@ function questionOf(target: Target, answers: number): [asked: number, body: Uint
   const writer = new ByteWriter(64);
   writer.uint(answers);
   writeTarget(target, writer);
-  if (target.within !== undefined) writeTexts(target.within, writer);
+  const texts = target.within ?? target.besides;
+  if (texts !== undefined) writeTexts(texts, writer);
   return [target.within === undefined ? Asked.state : Asked.excerpt, writer.take()];
 }
 

@@ -150,8 +150,10 @@ export class Writes {
     // From here to the merge nothing else runs: no two changes are made from the same state.
     const holding = holdings.hold(place);
     const space = holding.records.namespace(namespace, kind);
-    if (seen !== undefined && holding.records.merge(space, key, seen)) holding.version += 1;
-    const delta = deltaOf(kind, edit, holding.records.state(space, key), holding.actor);
+    if (seen !== undefined && holding.records.take(space, key, seen)) holding.version += 1;
+    holding.records.takeCorrections();
+    const state = holding.records.state(space, key);
+    const delta = deltaOf(kind, edit, state, holding.writerOf(kind, state));
     const change = { namespace, kind, key, state: stateOf({ kind, state: delta }) };
     if (holding.records.merge(space, key, delta, change.state)) {
       holding.version += 1;
