@@ -5,12 +5,14 @@ import type { Shares } from './disk/shares.ts';
 import type { Writers } from './gone.ts';
 import type { Records } from './records.ts';
 import type { Replicator } from './replicator.ts';
+import type { Standstill } from './standstill.ts';
 
 /** The data that all processes have, as that of the process one is in. */
 export interface DataHost {
   readonly records: Records;
   readonly replicator: Replicator;
   readonly suspicions: Suspicions;
+  readonly standstill: Pick<Standstill, 'over'>;
   /** Counts what is done with keys: see `inspection/heat.ts`. */
   readonly heat: { note(kind: 'read' | 'write', store: string, key: string): void };
   /** What this process has of data that not all have. */

@@ -14,6 +14,7 @@ import { CoreLine, type OwnCore } from './partitions/core-line.ts';
 import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
+import { Standstill } from './standstill.ts';
 import type { StoreHost } from './store-host.ts';
 import { within } from './within.ts';
 import { WriteTimes } from './write-times.ts';
@@ -40,6 +41,7 @@ export class Host implements StoreHost {
   readonly heat: Heat;
   readonly times: WriteTimes;
   readonly suspicions: Suspicions;
+  readonly standstill: Standstill;
   readonly shares: Shares;
   readonly actor: string;
   readonly writers: Writers;
@@ -66,6 +68,7 @@ export class Host implements StoreHost {
     });
     this.heat = new Heat(env);
     this.suspicions = new Suspicions(env, transport);
+    this.standstill = new Standstill(env, transport);
     this.records = disk?.records ?? new Records();
     this.shares = disk?.shares ?? new Shares(this.records);
     const random = env.random.stream('store/actor');
@@ -76,6 +79,7 @@ export class Host implements StoreHost {
       env,
       transport,
       records: this.records,
+      standstill: this.standstill,
       compareMs,
       written: () => this.written(),
     });
@@ -154,6 +158,7 @@ export class Host implements StoreHost {
     this.#isClosed = true;
     this.replicator[Symbol.dispose]();
     this.suspicions[Symbol.dispose]();
+    this.standstill[Symbol.dispose]();
     for (const each of this.#ongoing.values()) each[Symbol.dispose]();
     this.#partitions?.[Symbol.dispose]();
     for (const feed of [...this.#feeds]) feed.end();

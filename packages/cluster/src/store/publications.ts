@@ -33,6 +33,8 @@ export class Publications implements Disposable {
 
   /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
   async publishInTurn(channel: string, message: Json): Promise<void> {
+    const over = this.#host.standstill.over();
+    if (over !== undefined) await over;
     this.#expectRoom(channel, QUEUED_BYTES_MAX, 'await each publish');
     this.publish(channel, message);
     const { timers } = this.#host;

@@ -11,7 +11,9 @@ import { Batch } from './batch.ts';
 import { difference, Question, readChanges, writeChanges } from './codec.ts';
 import { differenceFrom, settle, Taken } from './comparing.ts';
 import type { Change, Records } from './records.ts';
+import type { Standstill } from './standstill.ts';
 import { carryingMs, SIZE_BYTES_MAX, TIMEOUT_MS } from './store-options.ts';
+import { within } from './within.ts';
 
 /** Of one round of a comparison. */
 const BUCKETS_AT_ONCE = 64;
@@ -24,6 +26,7 @@ export interface ReplicatorOptions {
   readonly env: Env;
   readonly transport: PeerTransport;
   readonly records: Records;
+  readonly standstill: Pick<Standstill, 'over'>;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   readonly written: () => Promise<void> | undefined;
   /** Between comparisons with somebody drawn by lot. Default 5,000. */
@@ -140,6 +143,12 @@ export class Replicator implements Disposable {
     const batch = this.#batch;
     this.#batch = undefined;
     if (batch === undefined) return;
+    const over = batch.isAwaited ? this.#options.standstill.over() : undefined;
+    if (over === undefined) this.#sendNow(batch);
+    else void within(this.#options.env, batch.timeoutMs ?? TIMEOUT_MS, over).then(() => this.#sendNow(batch));
+  }
+
+  #sendNow(batch: Batch): void {
     const { transport } = this.#options;
     const { isAwaited } = batch;
     const writer = new ByteWriter(1024);

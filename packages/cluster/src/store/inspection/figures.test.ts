@@ -33,11 +33,14 @@ test('copies that a read mends are counted, and values that were set at once', a
   for (const name of apps.names) await apps.within(name, async (node) => void names(node));
   await apps.world.run({ forMs: 5000 });
   const cut = apps.world.net.partition(['a', 'b'], ['c']);
-  await apps.within('a', (node) => names(node).set('ann', 'Ann'));
   for (const name of ['a', 'c']) await apps.within(name, (node) => node.store('titles').set('ann', `by ${name}`));
   cut[Symbol.dispose]();
-  await apps.world.run({ until: () => apps.node('c').figures.connected === 2, forMs: 30_000 });
+  await apps.world.run({ forMs: 10_000 });
+  // Too short for a connection to end, upon which copies would be compared.
+  const brief = apps.world.net.partition(['a'], ['c']);
+  await apps.within('a', (node) => names(node).set('ann', 'Ann'));
   expect(await apps.within('c', (node) => names(node).get('ann'))).toBe('Ann');
+  brief[Symbol.dispose]();
   await apps.world.run({ forMs: 120_000 });
   expect(apps.node('c').figures).toMatchObject({ repairs: 1, siblings: 1 });
 });

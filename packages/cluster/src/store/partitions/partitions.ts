@@ -96,12 +96,14 @@ export class Partitions implements Disposable {
   readonly #sweep: Sweep;
   readonly #planner: Planner;
   readonly #members: Members;
+  readonly #standstill: DataHost['standstill'];
   readonly #gatheringUntil: Instant;
   #isClosed = false;
 
   constructor({ env, transport, host, members, core, idOf, zone, compareMs = 5000, replaceMs }: PartitionsOptions) {
     this.#env = env;
     this.#members = members;
+    this.#standstill = host.standstill;
     this.#shared = new SharedReads(env);
     const { self } = members;
     const ring = new Ring({ env, host, self, core });
@@ -151,19 +153,27 @@ export class Partitions implements Disposable {
 
   read<K extends KindName>(target: Target<K>, call: QuorumCall): Promise<States[K]> {
     const { answers, isSloppy, timeoutMs, sight } = call;
-    if (sight !== undefined) return this.#reads.read(target, this.settings(call));
+    const read = (): Promise<States[K]> =>
+      this.#inTouch(this.settings(call), (settings) => this.#reads.read(target, settings));
+    if (sight !== undefined) return read();
     const name = JSON.stringify([target, answers, isSloppy, timeoutMs]);
-    return this.#shared.read(name, () => this.#reads.read(target, this.settings(call)));
+    return this.#shared.read(name, read);
   }
 
   write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
     this.#pace.served();
-    return this.#writes.write(target, edit, settings);
+    return this.#inTouch(settings, () => this.#writes.write(target, edit, settings));
   }
 
   /** All keys that hold something, in no order that means anything. */
   keys(replicas: number, namespace: string, kind: KindName, call: QuorumCall): Promise<string[]> {
-    return this.#listing.keys(replicas, namespace, kind, this.settings(call));
+    return this.#inTouch(this.settings(call), (settings) => this.#listing.keys(replicas, namespace, kind, settings));
+  }
+
+  #inTouch<T>(settings: WriteSettings, call: (settings: WriteSettings) => Promise<T>): Promise<T> {
+    const over = this.#standstill.over();
+    if (over === undefined) return call(settings);
+    return within(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
   }
 
   /** Tells of each key that changes, from now on, by whomever. */

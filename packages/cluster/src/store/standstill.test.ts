@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { SimApps } from './apps.fixture.ts';
+import type { DataNode } from './data-node.ts';
+import { pause } from './within.ts';
+
+const KEYS = Array.from({ length: 10 }, (_, i) => `key ${i}`);
+const spread = (node: DataNode) => node.store('spread', { replicas: 3 });
+
+/** `call` is the first thing that `a` does after it has stood still for five seconds. */
+async function afterStandstill<T>(call: (node: DataNode) => Promise<T>, before?: (apps: SimApps) => void): Promise<T> {
+  const apps = new SimApps('abcd');
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void spread(node));
+  await apps.within('a', (node) => spread(node).setMany(KEYS.map((key) => [key, 1])));
+  await apps.world.run({ forMs: 15_000 });
+  before?.(apps);
+  const a = apps.world.node('a');
+  const called = a.call((env) => pause(env, 10).then(() => call(apps.node('a'))));
+  await apps.world.run({ forMs: 1 });
+  a.pause(5000);
+  const result = await apps.world.settle(called);
+  await apps.world.run({ forMs: 1000 });
+  return result;
+}
+
+test.each<[string, (node: DataNode) => Promise<unknown>, unknown]>([
+  ['writes to two', (node) => node.store('names', { copies: 2 }).set('ann', 1), undefined],
+  ['writes to those who keep the keys', (node) => spread(node).setMany(KEYS.map((key) => [key, 2])), undefined],
+  ['reads from them', (node) => spread(node).getMany(KEYS), KEYS.map(() => 1)],
+  ['lists', (node) => spread(node).keys(), KEYS],
+])('a process that has stood still %s at once', async (_what, call, expected) => {
+  expect(await afterStandstill(call)).toEqual(expected);
+});
+
+test('what it publishes then arrives, in its order', async () => {
+  const heard: unknown[] = [];
+  const listen = async (node: DataNode): Promise<void> => {
+    for await (const message of node.channel('news')) heard.push(message);
+  };
+  await afterStandstill(
+    (node) => Promise.all([1, 2, 3].map((message) => node.channel('news').publish(message))),
+    (apps) => apps.begin('b', listen),
+  );
+  expect(heard).toEqual([1, 2, 3]);
+});
