@@ -28,6 +28,8 @@ export interface SharedStore<V = unknown> {
   delete(key: string, options?: SessionOption): Promise<unknown>;
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */
   deleteMany(keys: Iterable<string>, options?: SessionOption): Promise<void>;
+  /** What it promises, in sentences. */
+  describe(): string[];
 }
 
 export interface ListenedStore<V = unknown> extends SharedStore<V> {
@@ -82,7 +84,7 @@ export interface EndOptions extends SessionOption {
 }
 
 /** One value for each key, for as long as it was given. */
-export interface SharedExpiring<T = Json> extends SharedStore<T | undefined> {
+export interface SharedExpiring<T = Json> extends ListenedStore<T | undefined> {
   set(key: string, value: T, options?: EndOptions): Promise<void>;
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: EndOptions): Promise<void>;

@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-import type { ExpiringStore } from '@quorate/cluster/store';
 import { type SharingSubject, sharingConformance } from '@quorate/engines/conformance';
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { createNodeEnv } from '@quorate/env/node';
@@ -136,7 +135,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     const hasty = { clock: env.clock, random: env.random, timers: { ...env.timers } };
     hasty.timers.at = (_at, fire) => env.timers.at((env.clock.monotonic() + 20) as typeof _at, fire);
     const shared = redis(opened.client, { prefix: `case ${++count}`, subscriber: opened.subscriber, env: hasty });
-    const logins = shared.store('logins', { type: 'expiring' }) as unknown as ExpiringStore;
+    const logins = shared.store('logins', { type: 'expiring' });
     const heard: string[] = [];
     const following = [heard, []].map(async (keys) => {
       for await (const { key } of logins.changes()) keys.push(key);
