@@ -3,17 +3,11 @@ import { expect, test } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
 import { Session } from '../session.ts';
+import { entriesAt, setAndDeleted } from './deleted-keys.fixture.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const NOTHING = KEYS.map(() => undefined);
 const names = (node: DataNode) => node.store('names', { replicas: 3 });
-
-/** Keys that a process has an entry for, whatever that holds. */
-const entriesAt = (apps: SimApps, name: string): number =>
-  apps
-    .node(name)
-    .ring.records.flatMap(({ namespaces }) => [...namespaces])
-    .reduce((sum, namespace) => sum + (namespace.name === 'names' ? namespace.size : 0), 0);
 
 /** `c` has the keys, and was cut off while they were deleted; the others have dropped them. Nobody compares by himself before `compareMs` / 2. */
 async function withOneBehind(compareMs: number, session?: Session) {
@@ -69,3 +63,6 @@ test('they can be written again, by those who have dropped them and by one that 
   await apps.world.run({ forMs: 20_000 });
   for (const key of KEYS) expect(await apps.within('b', (node) => names(node).getAll(key))).toEqual([2]);
 });
+
+test('whoever is cut off, restarts or comes: reads give what was done last, and no entry is left', () =>
+  setAndDeleted(1n));
