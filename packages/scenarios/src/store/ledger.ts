@@ -78,12 +78,18 @@ export class Ledger {
   /** That process has lost all that it had. What no more processes had to have than have done so may be lost. */
   lost(process: string): void {
     this.losses += 1;
+    this.losing(process);
+  }
+
+  /** It will, and still answers until `lostSince`. */
+  losing(process: string): void {
     for (const entry of this.#all())
       if (entry.copies > 1 || entry.process === process || this.isMadeElsewhere) fail(entry);
   }
 
-  /** The same loss, for what was begun after it was counted. */
+  /** That loss has come, also for what was begun meanwhile. */
   lostSince(sinceMs: number): void {
+    this.losses += 1;
     for (const entry of this.#all()) if (entry.begunMs > sinceMs) fail(entry);
   }
 

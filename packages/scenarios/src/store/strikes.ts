@@ -120,9 +120,10 @@ export class Strikes {
     const { processes, keeping, ledger } = this.#options;
     const [gone, sinceMs] = [processes.dismiss(name, how), processes.world.nowMs];
     if (!keeping.isLoss(how)) return;
-    keeping.lost(name);
+    if (!ledger.isMadeElsewhere) return keeping.lost(name);
     // While it looks for somebody to take its part it goes on acknowledging.
-    if (ledger.isMadeElsewhere) void gone.then(() => ledger.lostSince(sinceMs));
+    ledger.losing(name);
+    void gone.then(() => ledger.lostSince(sinceMs));
   }
 
   /** All lose power at once, and one may lose its disk too. */
