@@ -116,3 +116,59 @@ describe.each(['left to the handler', 'handed on'])('a body that is %s as a stre
     expect([await ask(['a']), await ask(['b'])]).toEqual(['unread', 'unread']);
   });
 });
+
+test.each<[string, (amount: string) => unknown]>([
+  ['JSON with a member `fields`', (amount) => ({ amount, note: null, form: { fields: ['name'] } })],
+  ['URLSearchParams', (amount) => new URLSearchParams({ amount })],
+  ['a Map', (amount) => ({ order: new Map([['amount', amount]]) })],
+  ['a bigint', (amount) => ({ amount: BigInt(amount) })],
+  [
+    'a form with a file, as @fastify/multipart attaches it',
+    (amount) => {
+      const fields: Record<string, object> = {};
+      fields['file'] = { type: 'file', filename: 'a.txt', _buf: Buffer.from(amount), fields };
+      return fields;
+    },
+  ],
+])('a body that is parsed to %s is compared', async (_what, parse) => {
+  const app = fastify();
+  app.addContentTypeParser('*', { parseAs: 'string' }, async (_request: unknown, text: string) => parse(text));
+  await app.register(idempotency(memory()));
+  app.post('/', async () => 'paid');
+  onTestFinished(() => app.close());
+  const headers = { ...POST.headers, 'content-type': 'a/b' };
+  const ask = async (body: string) => (await app.inject({ method: 'POST', url: '/', body, headers })).statusCode;
+  expect([await ask('20'), await ask('20'), await ask('99')]).toEqual([200, 200, 422]);
+});
+
+test.each<[string, (bytes: Buffer) => object]>([
+  ['one file', (buffer) => ({ file: { originalname: 'a', size: 2, buffer } })],
+  ['a list', (buffer) => ({ files: [{ originalname: 'a', size: 2, buffer }] })],
+  ['files by field', (data) => ({ files: { size: { name: 'a', size: 2, data } } })],
+])('in Express, what middleware has taken out of a form is compared: %s', async (_what, filesOf) => {
+  const app = express();
+  app.use(async (request, _response, go) => {
+    Object.assign(request, { body: {} }, filesOf(await buffer(request)));
+    go();
+  });
+  app.use(idempotency(memory()));
+  app.post('/', (_request, response) => void response.end());
+  const server = app.listen(0, '127.0.0.1');
+  await new Promise((resolve) => server.once('listening', resolve));
+  onTestFinished(() => void server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const ask = async (body: string) => (await fetch(url, { ...POST, body })).status;
+  expect([await ask('20'), await ask('20'), await ask('99')]).toEqual([200, 200, 422]);
+});
+
+test('in Hono, a form that earlier middleware has read is compared', async () => {
+  const app = new Hono();
+  app.use((context, go) => context.req.formData().then(go), idempotency(memory()));
+  app.post('/', (context) => context.text('paid'));
+  const ask = async (text: string) => {
+    const body = new FormData();
+    body.append('file', new Blob([text]), 'a.txt');
+    return (await app.request('/', { ...POST, body })).status;
+  };
+  expect([await ask('20'), await ask('20'), await ask('99')]).toEqual([200, 200, 422]);
+});

@@ -2,10 +2,16 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
+import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
 import { follow, send } from './responses.ts';
 
-export type ExpressRequest = IncomingMessage & { readonly body?: unknown; readonly originalUrl?: string };
+export type ExpressRequest = IncomingMessage & {
+  readonly body?: unknown;
+  readonly file?: unknown;
+  readonly files?: unknown;
+  readonly originalUrl?: string;
+};
 export type Next = (error?: unknown) => void;
 
 export async function answerExpress<Tx>(
@@ -22,7 +28,8 @@ export async function answerExpress<Tx>(
       throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
-    const asked = { method, url: originalUrl ?? url, key, accepted, body, preset, exchange: response, request };
+    const parsed = key === undefined ? undefined : withFiles(body, request.file ?? request.files);
+    const asked = { method, url: originalUrl ?? url, key, accepted, body: parsed, preset, exchange: response, request };
     const verdict = await judge(shared, asked, options);
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);

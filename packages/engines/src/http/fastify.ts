@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
+import { comparable } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
 import { follow, send } from './responses.ts';
 import { Upload } from './uploads.ts';
@@ -35,7 +36,16 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     const key = headers['idempotency-key'] as string | undefined;
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(reply.getHeaders());
-    const asked = { method, url, key, accepted, ...bodyOf(request), preset, exchange: reply.raw, request };
+    const asked = {
+      method,
+      url,
+      key,
+      accepted,
+      ...(key === undefined ? { body: undefined } : bodyOf(request)),
+      preset,
+      exchange: reply.raw,
+      request,
+    };
     const verdict = await judge(shared, asked, options);
     if (verdict === undefined) return undefined;
     if ('claim' in verdict) {
@@ -53,7 +63,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */
 function bodyOf({ body, raw, headers }: Request): { readonly body: unknown; readonly upload?: Upload } {
   const stream = (body === undefined ? raw : body) as Readable | null;
-  if (typeof stream?.pipe !== 'function') return { body: formOf(body) };
+  if (typeof stream?.pipe !== 'function') return { body: comparable(body) };
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, headers['content-type'] as string | undefined) };
 }
@@ -62,20 +72,4 @@ function bodyOf({ body, raw, headers }: Request): { readonly body: unknown; read
 function isWebStream(payload: unknown): boolean {
   const { body = payload } = (payload ?? {}) as { readonly body?: unknown };
   return typeof (body as Partial<ReadableStream> | null | undefined)?.getReader === 'function';
-}
-
-/** Of a form. */
-interface Part {
-  readonly fields: unknown;
-  readonly value?: unknown;
-  readonly filename?: string;
-}
-const isPart = (value: unknown): boolean => typeof value === 'object' && value !== null && 'fields' in value;
-
-/** `@fastify/multipart` leaves parts that speak of one another, which is nothing that could be compared: so what they hold is taken, and of files their names. */
-function formOf(body: unknown): unknown {
-  const entries = typeof body === 'object' && body !== null ? Object.entries(body) : [];
-  const parts = entries.map(([name, part]): [string, unknown[]] => [name, [part].flat()]);
-  if (!parts.some(([, each]) => each.some(isPart))) return body;
-  return parts.map(([name, each]) => [name, each.map((part) => (part as Part).value ?? (part as Part).filename)]);
 }

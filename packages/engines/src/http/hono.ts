@@ -1,4 +1,5 @@
 import type { Coordinator } from '../coordinator.ts';
+import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
 import { boundaryOf } from './uploads.ts';
 
@@ -9,6 +10,9 @@ export interface HonoContext {
     readonly url: string;
     header(name: string): string | undefined;
     arrayBuffer(): Promise<ArrayBuffer>;
+    formData(): Promise<FormData>;
+    /** By how it was read. */
+    readonly bodyCache?: object;
   };
   /** Whether there is an answer: `res` gives an empty one when there is none. */
   readonly finalized: boolean;
@@ -57,13 +61,25 @@ export async function answerHono<Tx>(
 }
 
 /** Both the context and its raw request, which handlers hand on, have it afterwards. */
-async function bodyOf(req: HonoContext['req']): Promise<Uint8Array> {
+async function bodyOf(req: HonoContext['req']): Promise<Uint8Array | string> {
+  // Of a form that was read as one, Hono makes bytes anew, with another boundary each time.
+  if (Object.keys(req.bodyCache ?? {})[0] === 'formData') return fingerprintOfForm(await req.formData());
   // Whoever read it before has left it with the context.
   const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : req.raw.clone().arrayBuffer()));
   const boundary = boundaryOf(req.header('content-type'));
   return boundary === undefined
     ? bytes
     : Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll(boundary, ''), 'latin1');
+}
+
+async function fingerprintOfForm(form: FormData): Promise<string> {
+  const parts: unknown[] = [];
+  for (const [name, value] of form)
+    parts.push(
+      name,
+      ...(typeof value === 'string' ? [value] : [value.name, new Uint8Array(await value.arrayBuffer())]),
+    );
+  return fingerprintOf(parts);
 }
 
 /** Something was done also for an answer that is missing or breaks off. */
