@@ -217,7 +217,13 @@ function append(runs: number[], first: number, last: number): void {
 }
 
 function runsHave(runs: Runs, counter: number): boolean {
-  for (let r = runs.length - 2; r >= 0; r -= 2) if (counter >= runs[r]!) return counter <= runs[r + 1]!;
+  // By halves: the removal of a large set has a run for each element, and is asked about each.
+  for (let low = 0, high = runs.length / 2; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (counter < runs[2 * middle]!) high = middle;
+    else if (counter <= runs[2 * middle + 1]!) return true;
+    else low = middle + 1;
+  }
   return false;
 }
 
