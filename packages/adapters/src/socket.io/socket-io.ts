@@ -1,5 +1,5 @@
 /** What servers of Socket.IO tell each other, over the channels that processes share. */
-import { type Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
+import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
 import { fromText, toText } from './messages.ts';
 
 /** A channel, as far as it is needed here. */
@@ -88,33 +88,36 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {
-    await this.#all.publish(toText(message));
+    await this.#all.publish(textOf(message));
     // Missed messages are not sent again.
     return '';
   }
 
   async doPublishResponse(to: string, response: ClusterResponse): Promise<void> {
-    await this.#answersTo(to).publish(toText(response));
+    await this.#answersTo(to).publish(textOf(response));
   }
 
+  // These four call the plain adapter: the cluster's methods are `async`, and nobody awaits them, so what they throw would end the process instead of reaching the caller.
+
   override broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
+    Adapter.prototype.broadcast.call(this, packet, onlyHere(options));
     this.#tell(options, { type: MessageType.BROADCAST, data: { packet, opts: asSent(options) } });
-    return super.broadcast(packet, onlyHere(options));
+    return Promise.resolve();
   }
 
   override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
     this.#tell(options, { type: MessageType.SOCKETS_JOIN, data: { opts: asSent(options), rooms } });
-    return super.addSockets(onlyHere(options), rooms);
+    return Promise.resolve(Adapter.prototype.addSockets.call(this, onlyHere(options), rooms));
   }
 
   override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
     this.#tell(options, { type: MessageType.SOCKETS_LEAVE, data: { opts: asSent(options), rooms } });
-    return super.delSockets(onlyHere(options), rooms);
+    return Promise.resolve(Adapter.prototype.delSockets.call(this, onlyHere(options), rooms));
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
     this.#tell(options, { type: MessageType.DISCONNECT_SOCKETS, data: { opts: asSent(options), close } });
-    return super.disconnectSockets(onlyHere(options), close);
+    return Promise.resolve(Adapter.prototype.disconnectSockets.call(this, onlyHere(options), close));
   }
 
   override async serverCount(): Promise<number> {
@@ -177,6 +180,18 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         this.#listening.delete(items);
       }
     }
+  }
+}
+
+/** Socket.IO passes over what cannot be sent in silence. */
+function textOf(message: ClusterMessage | ClusterResponse): string {
+  try {
+    return toText(message);
+  } catch (error) {
+    process.emitWarning(`other servers of Socket.IO cannot be given this, or a socket's data: ${String(error)}`, {
+      code: 'QUORATE_SOCKET_IO',
+    });
+    throw error;
   }
 }
 
