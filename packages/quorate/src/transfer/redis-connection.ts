@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import { SettingsError } from '../settings-error.ts';
+import { readRedisAddress } from './redis-address.ts';
 import { RedisReplies, type RedisReply } from './redis-replies.ts';
 
 export type Argument = string | number | Buffer;
@@ -49,17 +49,15 @@ export class RedisConnection implements Disposable {
     address: string,
     { signal, login }: { readonly signal: AbortSignal; readonly login?: Login | undefined },
   ): Promise<RedisConnection> {
-    const url = /^rediss?:\/\//.test(address) && URL.canParse(address) ? new URL(address) : undefined;
-    if (url === undefined)
-      throw new SettingsError(`"${address.replace(/\/\/.*@/, '//')}" is no address of a Redis: redis://host:6379`);
-    const { hostname, port, pathname } = url;
+    const { url, database, words } = readRedisAddress(address);
+    const { hostname, port } = url;
     const at = { host: hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1', port: Number(port || 6379) };
     const isSecure = url.protocol === 'rediss:';
     const socket = isSecure ? connectSecurely({ ...at, servername: at.host }) : connect(at);
-    const connection = new RedisConnection(`${url.protocol}//${url.host}`, pathname.slice(1) || '0', socket);
+    const connection = new RedisConnection(`${url.protocol}//${url.host}`, database, socket);
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
     try {
-      await connection.#begin(url, login);
+      await connection.#begin(words, login);
       return connection;
     } catch (error) {
       // It would keep the process from ending.
@@ -68,10 +66,9 @@ export class RedisConnection implements Disposable {
     }
   }
 
-  async #begin({ username, password }: URL, login: Login | undefined): Promise<void> {
-    const words = [username, password].filter((word) => word !== '').map(decodeURIComponent);
+  async #begin(words: readonly string[], login: Login | undefined): Promise<void> {
     if (login !== undefined) await this.ask('AUTH', login.user, login.password);
-    else if (password !== '') await this.ask('AUTH', ...words);
+    else if (words.length > 0) await this.ask('AUTH', ...words);
     if (this.database !== '0') await this.ask('SELECT', this.database);
     else await this.ask('PING');
   }

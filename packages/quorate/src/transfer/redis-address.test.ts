@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { readRedisAddress } from './redis-address.ts';
+
+test.each([
+  ['redis://host', '0', []],
+  ['redis://host/2', '2', []],
+  ['redis://host?db=2', '2', []],
+  ['redis://:a%23b@host/3?db=2', '3', ['a#b']],
+  ['rediss://ann:secret@host', '0', ['ann', 'secret']],
+  ['redis://host?username=ann&password=secret', '0', ['ann', 'secret']],
+])('%s is database %s, with %o for AUTH', (address, database, words) => {
+  expect(readRedisAddress(address)).toMatchObject({ database, words });
+});
+
+test.each(['redis://:sec#ret@host', 'redis://:sec%ret@host', 'redis://:12/secret@host'])(
+  '%s is refused with how a password is written, and without it',
+  (address) => {
+    expect(() => readRedisAddress(address)).toThrow(/^"redis:\/\/…@host" is no address of a Redis: .* as %23/);
+  },
+);

@@ -1,0 +1,27 @@
+import { SettingsError } from '../settings-error.ts';
+
+export interface RedisAddress {
+  readonly url: URL;
+  readonly database: string;
+  /** What `AUTH` gets; none without a password. */
+  readonly words: readonly string[];
+}
+
+/** As clients of Redis take it: database, user and password may also stand in its query. Errors do not show the password. */
+export function readRedisAddress(address: string): RedisAddress {
+  const shown = address.replace(/\/\/.*@/s, '//…@').replace(/\?.*/s, '?…');
+  const advice = address.includes('@') ? '; in a password write # / ? % as %23 %2F %3F %25' : '';
+  const refusal = new SettingsError(`"${shown}" is no address of a Redis: redis://host:6379${advice}`);
+  if (!/^rediss?:\/\//.test(address) || !URL.canParse(address)) throw refusal;
+  const url = new URL(address);
+  const query = (name: string): string => url.searchParams.get(name) ?? '';
+  const database = url.pathname.slice(1) || query('db') || '0';
+  if (!/^\d+$/.test(database) || url.hash !== '') throw refusal;
+  try {
+    const password = decodeURIComponent(url.password) || query('password');
+    const user = decodeURIComponent(url.username) || query('username');
+    return { url, database, words: password === '' ? [] : [user, password].filter((word) => word !== '') };
+  } catch {
+    throw refusal;
+  }
+}
