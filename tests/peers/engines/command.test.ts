@@ -71,7 +71,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     expect(objects(await ask('jobs', 'report', '--json'))[0]).toMatchObject({ outcome: 'failed' });
     expect(objects(await ask('outbox', '--json'))).toMatchObject([{ name: 'mail', waiting: 1, parked: 0 }]);
     expect(await ask('outbox', 'mail')).toMatchObject({ status: 0, out: expect.not.stringContaining('private') });
-    expect((await ask('sagas')).out).toMatch(/\norders +7 +stuck +send +\S+Z +no stamps\n$/);
+    expect((await ask('sagas')).out).toMatch(/\norders +7 +stuck +send +\S+Z +1 +no stamps\n$/);
 
     const hooks = shared.outbox('hooks');
     const messages = Array.from({ length: 101 }, (_, i) => ({ key: String(i), body: i }));

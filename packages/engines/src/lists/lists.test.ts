@@ -30,7 +30,16 @@ describe('who looks at an engine from outside', () => {
       ]);
       await sagas.run('o/1', {});
       expect(await shared.openSagas()).toEqual([
-        { name: 'orders', id: 'o/1', state: 'stuck', step: 'send', direction: 'forward', why: 'no stamps', since },
+        {
+          name: 'orders',
+          id: 'o/1',
+          version: 1,
+          state: 'stuck',
+          step: 'send',
+          direction: 'forward',
+          why: 'no stamps',
+          since,
+        },
       ]);
       expect(await shared.openSagas('other')).toEqual([]);
     }));

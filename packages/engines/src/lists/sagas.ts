@@ -8,6 +8,8 @@ export interface SagaStatus {
   /** Of the sagas. */
   readonly name: string;
   readonly id: string;
+  /** With which it was begun. Its steps may leave `before` when no saga has it any more. */
+  readonly version: number;
   /** `stuck`: it waits for `retry(id)`. */
   readonly state: 'running' | 'stuck';
   /** The last one that was begun. Undefined when there was none yet. */
@@ -49,6 +51,7 @@ function progressOf(entries: readonly Entry[]): Omit<SagaStatus, 'name' | 'id'> 
   const started = entries.findLast((entry) => entry.kind === 'started');
   const troubled = entries.findLast((entry) => 'why' in entry) as { readonly why: string } | undefined;
   return {
+    version: (begun as Begun<unknown>).version,
     state: entries.at(-1)?.kind === 'stuck' ? 'stuck' : 'running',
     ...(started !== undefined && { step: started.step, direction: started.direction }),
     ...(troubled !== undefined && { why: troubled.why }),

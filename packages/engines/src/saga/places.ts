@@ -5,6 +5,7 @@ import { inTime } from '../in-time.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { rest } from '../world.ts';
+import { StrangeEdition } from './steps.ts';
 import { type SagaParts, SagaWorker } from './worker.ts';
 
 const NUMBERS_MAX = 10_000;
@@ -22,6 +23,7 @@ export class SagaPlaces<Tx, I, R> {
   readonly #strange = new Set<string>();
   /** Where they stand. An instance that has their steps gets at them only through that place, so this one does not stay there. */
   readonly #avoided = new Set<number>();
+  /** Editions, and other reasons: each may stop any number of sagas. */
   readonly #warned = new Set<string>();
 
   constructor(parts: SagaParts<Tx, I, R>, lockOptions: LockOptions) {
@@ -119,10 +121,18 @@ export class SagaPlaces<Tx, I, R> {
   #failed(number: number, id: string, error: unknown): void {
     // What may pass is found again.
     if (error instanceof EngineError && (error.retryable || ['lease-lost', 'closed'].includes(error.code))) return;
-    if (!this.#warned.has(id)) process.emitWarning(reasonOf(error), { code: 'QUORATE_SAGA' });
-    this.#warned.add(id);
+    this.#warn(id, error);
     // Also what an operator may mend, such as a right that is missing, waits for whoever takes the place next.
     this.#avoided.add(number);
     if (!(error instanceof EngineError) || error.code === 'mismatch') this.#strange.add(id);
+  }
+
+  #warn(id: string, error: unknown): void {
+    const isStrange = error instanceof StrangeEdition;
+    const reason = isStrange ? error.edition : reasonOf(error);
+    if (this.#warned.has(reason)) return;
+    this.#warned.add(reason);
+    const message = isStrange ? error.message : `saga ${id} of ${this.#parts.name} cannot go on: ${reason}`;
+    process.emitWarning(`${message}; openSagas() shows whether there are more`, { code: 'QUORATE_SAGA' });
   }
 }

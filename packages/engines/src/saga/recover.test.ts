@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
@@ -55,3 +55,24 @@ test('a verdict that is none is refused with what one looks like', () =>
     const sagas = shared.sagas('s', [{ name: 'a', run: () => 1 }]);
     await expect(sagas.retry('x', null as never)).rejects.toThrow("verdict must be { kind: 'applied', result }");
   }));
+
+test('an instance warns once for each version that it lacks, with the id of a saga', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  return simulated(async (dying, env, engine) => {
+    const steps = [{ name: 'a', run: () => Promise.reject(new Error('away')) }];
+    for (const version of [2, 3]) {
+      const sagas = dying.sagas('s', steps, { version });
+      void Promise.allSettled(['x', 'y', 'z'].map((id) => sagas.run(`${id}${version}`, 1)));
+    }
+    await pause(env, 500);
+    await dying.close();
+    const other = new Coordinator(engine, env);
+    void other.sagas('s', steps).recover();
+    await pause(env, 30_000);
+    const told = warn.mock.calls.map(([text]) => /^saga [xyz](\d) of s was begun with version \1/.exec(`${text}`)?.[1]);
+    expect(told.sort()).toEqual(['2', '3']);
+    expect((await other.openSagas()).map(({ version }) => version).sort()).toEqual([2, 2, 2, 3, 3, 3]);
+    await other.close();
+  });
+});

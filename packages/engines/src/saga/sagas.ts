@@ -186,7 +186,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         if (end !== undefined) return end;
         throw invalid(`there is no saga ${id}`);
       }
-      const plan = worker.planFor(log, begun as Begun<I>);
+      const plan = worker.planFor(id, begun as Begun<I>);
       const world = { log: journal, pause: async (): Promise<void> => {} };
       const resume = (): Promise<boolean> =>
         verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);

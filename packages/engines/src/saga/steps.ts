@@ -164,7 +164,13 @@ export interface Edition {
 }
 
 /** Going on with other steps than it was begun with would leave some out, or do some twice. */
-export function strangeEdition(saga: string, { version, steps }: Edition): EngineError {
-  const message = `saga ${saga} was begun with version ${version}, steps ${steps.join(', ')}, which this program does not have: give those steps as before: { ${version}: [ … ] } until such sagas have ended`;
-  return new EngineError('mismatch', message);
+export class StrangeEdition extends EngineError {
+  /** The same for all sagas that were begun with it. */
+  readonly edition: string;
+
+  constructor(name: string, id: string, { version, steps }: Edition) {
+    const message = `saga ${id} of ${name} was begun with version ${version}, steps ${steps.join(', ')}, which this program does not have: give those steps as before: { ${version}: [ … ] } until such sagas have ended`;
+    super('mismatch', message);
+    this.edition = JSON.stringify([version, steps]);
+  }
 }

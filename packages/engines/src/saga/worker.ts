@@ -7,7 +7,7 @@ import type { Place } from '../lock/lock.ts';
 import { drawId, rest } from '../world.ts';
 import { type Begun, SagaJournal } from './journal.ts';
 import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
-import { type Edition, planOf, type Step, strangeEdition } from './steps.ts';
+import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
 
 export type Ended<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
 
@@ -183,7 +183,7 @@ export class SagaWorker<Tx, I, R> {
       log: { read: async () => records, append },
       pause: (starts: number) => rest(place.env, pauseMs(starts), this.#held.signal),
     };
-    const end = await runSaga(this.planFor(log, begun as Begun<I>, notes), world, { id: log, input: begun.input });
+    const end = await runSaga(this.planFor(id, begun as Begun<I>, notes), world, { id: log, input: begun.input });
     if (isReplaced) return this.#run(id);
     if (end.kind === 'superseded') {
       await this.#journal.forget(this.#open(id));
@@ -239,11 +239,11 @@ export class SagaWorker<Tx, I, R> {
     return kept?.kind === 'completed' && kept.results !== undefined;
   }
 
-  planFor(saga: string, begun: Edition, notes: StepNotes = { keys: new Set() }): SagaPlan<I, R> {
+  planFor(id: string, begun: Edition, notes: StepNotes = { keys: new Set() }): SagaPlan<I, R> {
     const steps = this.#parts.stepsOf(begun.version);
     const isSame = steps?.length === begun.steps.length && steps.every(({ name }, i) => name === begun.steps[i]);
-    if (!isSame) throw strangeEdition(saga, begun);
     const { name, place } = this.#parts;
+    if (!isSame) throw new StrangeEdition(name, id, begun);
     return planOf(steps, (key) => stepTools(place, this.#held, key, notes), { engine: place.engine.name, name });
   }
 }

@@ -149,13 +149,14 @@ const outbox: Listing = {
 
 const sagas: Listing = {
   name: 'sagas',
-  description: 'show the sagas that have not ended: at which step they are, since when, and what went wrong',
+  description:
+    'show the sagas that have not ended: their version, at which step they are, since when, and what went wrong',
   argument: ['name', 'only those of that name'],
   examples: ['quorate sagas --engine postgres://app@db.example/shop', 'quorate sagas orders --json'],
   ask: async (shared, only) =>
-    listed(['NAME', 'ID', 'STATE', 'STEP', 'SINCE', 'WHY'], await shared.openSagas(only), (saga) => {
+    listed(['NAME', 'ID', 'STATE', 'STEP', 'SINCE', 'VERSION', 'WHY'], await shared.openSagas(only), (saga) => {
       const step = saga.direction === 'back' ? `${saga.step}, undone` : saga.step;
-      return [saga.name, saga.id, saga.state, step, saga.since, saga.why];
+      return [saga.name, saga.id, saga.state, step, saga.since, saga.version, saga.why];
     }),
 };
 
