@@ -105,18 +105,22 @@ export async function asked<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Too many connections, shutting down, out of memory or disk, locked for too long, a statement that took too long or was interrupted, a connection that the server has
- * ended, and a server that only reads, as after a failover.
+ * Too many connections, shutting down, out of memory or disk, locked for too long, a statement that took too long or was interrupted, and a connection that the
+ * server has ended.
  */
 const PASSING = new Set<unknown>([
   ...UNDONE,
   ...[1021, 1037, 1040, 1041, 1053, 1114, 1135, 1203, 1205, 1206, 1226, 1637],
-  ...[1290, 1317, 1792, 1836, 1874, 1927, 1969, 3024, 3032, 4031],
+  ...[1317, 1874, 1927, 1969, 3024, 3032, 4031],
   // A member that has lost its cluster or is about to join it, in Galera and in group replication.
   ...[1047, 3100, 3796, 3797, 3798, 3799],
   // Of MySQL Router, ProxySQL and RDS Proxy: no server can be reached, or none is free.
   ...[2002, 2003, 9001, 9002, 9501],
 ]);
+/** As after a failover. */
+const ONLY_READS = new Set<unknown>([1290, 1792, 1836]);
+const READ_ONLY =
+  'if the primary is elsewhere, the client must connect anew: end its connections on this server, or make a new pool';
 /** A commit that was cut off, and a server that went away from a proxy in the middle of a statement. */
 const CUT_OFF = new Set<unknown>([1180, 2006, 2013]);
 /** To a database, to do something there, to a table or to a column of it. */
@@ -133,6 +137,8 @@ function translated(error: unknown): EngineError {
   if (typeof sqlState !== 'string') return new EngineError('unavailable', `MySQL: ${message}`, details);
   if (errno === 1146 || errno === 1049)
     return new EngineError('not-prepared', `${message}: call prepare() once, or run the text of migration`, details);
+  if (ONLY_READS.has(errno))
+    return new EngineError('unavailable', `MySQL: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(errno))
     return new EngineError('unavailable', `MySQL: ${message}`, { ...details, outcome: 'not-applied' });
   if (CUT_OFF.has(errno)) return new EngineError('unavailable', `MySQL: ${message}`, details);

@@ -171,10 +171,10 @@ export async function asked<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /**
- * https://www.postgresql.org/docs/current/errcodes-appendix.html: connections, resources, rollbacks, an operator's intervention, a statement, a pause or a transaction
- * that took too long, and a server that only reads, as after a failover.
+ * https://www.postgresql.org/docs/current/errcodes-appendix.html: connections, resources, rollbacks, an operator's intervention, and a statement, a pause or a
+ * transaction that took too long.
  */
-const PASSING = /^(?:08|53|40|57P|57014|25P03|25P04|55P03|25006)/;
+const PASSING = /^(?:08|53|40|57P|57014|25P03|25P04|55P03)/;
 
 /** Supavisor, PgCat and Neon's proxy give all their errors the code of a defect. Those that pass, by their words: no connection is free, or the server went away. */
 const DEFECT = /^(?:XX000|58000)$/;
@@ -190,6 +190,17 @@ function isPassing(state: string, message: string): boolean {
   return PASSING.test(state) && !(state === '08P01' && REFUSED_BY_PGBOUNCER.test(message));
 }
 
+/** A standby calls it "not supported" to touch an unlogged table, or to be `serializable`. Its words may be in any language, the names of its routines are not. */
+const AT_STANDBY = /during recovery|hot standby|get_relation_info|GetSerializableTransactionSnapshot/;
+
+function isReadOnly(state: string | undefined, error: unknown): boolean {
+  if (state !== '0A000') return state === '25006';
+  return AT_STANDBY.test(`${messageOf(error)} ${(error as { routine?: unknown }).routine}`);
+}
+
+const READ_ONLY =
+  "the server only reads; if the primary is elsewhere, the client must connect anew: give postgres.js { target_session_attrs: 'read-write', max_lifetime: 60 }";
+
 function translated(error: unknown): EngineError {
   const { code } = (error ?? {}) as { code?: unknown };
   const message = messageOf(error);
@@ -204,6 +215,11 @@ function translated(error: unknown): EngineError {
   if (fault !== undefined) return fault;
   if (state === undefined && /password must be a/.test(message))
     return new EngineError('refused', `PostgreSQL: ${message}: give the client its password`, details);
+  if (isReadOnly(state, error))
+    return new EngineError('unavailable', `PostgreSQL: ${message}: ${READ_ONLY}`, {
+      ...details,
+      outcome: 'not-applied',
+    });
   // What is no answer of the server is a connection that broke, or was never made. `pg` gives these no code.
   if (state === undefined || isPassing(state, message)) {
     // A pooler may have lost the server in the middle of a statement.

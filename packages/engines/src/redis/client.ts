@@ -77,7 +77,10 @@ function codeOf(error: unknown): string | undefined {
 }
 
 /** Starting, busy with a script, full, without its disk, or in the middle of a failover. */
-const PASSING = new Set('LOADING BUSY OOM MISCONF READONLY MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
+const PASSING = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
+
+const READ_ONLY =
+  "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
 function translated(error: unknown): EngineError {
   if (error instanceof EngineError) return error;
@@ -88,6 +91,8 @@ function translated(error: unknown): EngineError {
     return new EngineError('refused', `Redis: ${message}: call connect() on it first`, details);
   const code = codeOf(error);
   if (code === undefined) return new EngineError('unavailable', `Redis: ${message}`, details);
+  if (code === 'READONLY')
+    return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(code) || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
   // Clients of a cluster follow it by themselves.
