@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Coordinator } from './coordinator.ts';
 import { memory } from './memory/index.ts';
 import { simulated as inSimulation } from './simulated.fixture.ts';
 import { pause } from './world.ts';
@@ -72,3 +73,25 @@ test('an instance is out of the registry after close, also where a record that i
     await shared.close();
     expect(await records.list('instances/')).toEqual([]);
   }));
+
+const untilAborted = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
+  new Promise((resolve) => signal.addEventListener('abort', resolve));
+
+test.each<[string, (shared: Coordinator<never>) => unknown]>([
+  ['a relay', (shared) => shared.outbox('o').relay(() => {})],
+  ['recover', (shared) => shared.sagas('s', [{ name: 'a', run() {} }]).recover()],
+  ['a saga', (shared) => shared.sagas('s', [{ name: 'a', run: (_scope, call) => untilAborted(call) }]).run('x', 1)],
+  ['an election', (shared) => shared.election('e').run(untilAborted)],
+  ['a registration', (shared) => shared.register('web', {})],
+  ['a job', (shared) => shared.job('j', { everyMs: 500 }, untilAborted)],
+  ['a semaphore', (shared) => shared.semaphore('s', { size: 2 }).run(untilAborted)],
+])('close needs no timer to end %s', async (_what, begin) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const shared = memory();
+  const begun = Promise.allSettled([begin(shared)]);
+  await vi.advanceTimersByTimeAsync(2000);
+  await shared.close();
+  await begun;
+  expect(await shared.locks()).toEqual([]);
+});

@@ -1,8 +1,8 @@
-import { Instant } from '@quorate/patterns/base';
 import { checkAbove, checkKnown, checkName, type Names } from './arguments.ts';
 import { Cache, type CacheOptions, type Load } from './cache/cache.ts';
 import { quietWhenClosed } from './closing.ts';
 import { EngineError } from './engine-error.ts';
+import { Holdings } from './holdings.ts';
 import { Ids, type IdsOptions } from './ids/ids.ts';
 import { type JobStatus, listJobs } from './jobs/history.ts';
 import { Job, type JobOptions, type JobWork } from './jobs/job.ts';
@@ -20,6 +20,7 @@ import { ReadWriteLock, type ReadWriteLockOptions } from './lock/read-write-lock
 import type { Claim } from './once/claims.ts';
 import { beginOnce, type OnceOptions, once } from './once/once.ts';
 import { checkOptions } from './options.ts';
+import { tellingOutages } from './outages.ts';
 import { Outbox } from './outbox/outbox.ts';
 import type { OutboxStatus } from './outbox/outbox-store.ts';
 import type { Engine, Guarantees } from './ports.ts';
@@ -29,7 +30,7 @@ import { Settings, type SettingsOptions } from './registry/settings.ts';
 import { type SagaOptions, Sagas } from './saga/sagas.ts';
 import type { Step } from './saga/steps.ts';
 import { holdingsIn } from './termination.ts';
-import { type EngineEnv, limited, pause } from './world.ts';
+import { type EngineEnv, limited } from './world.ts';
 
 export interface CloseOptions {
   /** Default 10,000. */
@@ -44,23 +45,26 @@ const LEAVING_MS = 1000;
 export class Coordinator<Tx = never> implements AsyncDisposable {
   /** The ports below, for what is not here. */
   readonly engine: Engine<Tx>;
+  /** The same, for all that asks again by itself. */
+  readonly #followed: Engine<Tx>;
   readonly #env: EngineEnv;
   readonly #lines = new Lines();
   readonly #limitLines = new Lines();
-  readonly #holdings: Set<Held<Tx>>;
+  readonly #holdings: Holdings<Held<Tx>>;
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
   constructor(engine: Engine<Tx>, env: EngineEnv, own?: Disposable) {
     this.engine = engine;
+    this.#followed = engine.name === 'memory' ? engine : tellingOutages(env, engine);
     this.#env = env;
     this.#own = own;
     // What is in memory ends with the process, and keeps nobody waiting.
-    this.#holdings = engine.name === 'memory' ? new Set() : holdingsIn(env, () => this.#stop());
+    this.#holdings = engine.name === 'memory' ? new Holdings() : holdingsIn(env, () => this.#stop());
   }
 
   get #place(): Place<Tx> {
-    return { engine: this.engine, env: this.#env, lines: this.#lines, holdings: this.#holdings };
+    return { engine: this.#followed, env: this.#env, lines: this.#lines, holdings: this.#holdings };
   }
 
   /** What holds on this engine. */
@@ -115,7 +119,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** What all instances together may do in a time: `{ perSecond, burst }`, or strictly, `{ max, windowMs }`. */
   limit(name: string, options: LimitOptions): Limit {
     checkOptions('limit', options);
-    return new Limit(this.engine, this.#env, this.#limitLines, checkName(name), options);
+    return new Limit(this.#followed, this.#env, this.#limitLines, checkName(name), options);
   }
 
   /**
@@ -209,8 +213,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     checkKnown('close', options, CLOSE);
     const { timeoutMs = 10_000 } = options;
     this.#stop();
-    const until = Instant.add(this.#env.clock.monotonic(), checkAbove('timeoutMs', timeoutMs, 0));
-    while (this.#holdings.size > 0 && this.#env.clock.monotonic() < until) await pause(this.#env, 20);
+    checkAbove('timeoutMs', timeoutMs, 0);
+    if (this.#holdings.size > 0)
+      await limited(this.#env, timeoutMs, 'closing', () => this.#holdings.emptied()).catch(() => {});
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
     const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
     await Promise.allSettled([left, ...[...this.#holdings].map((held) => held.release())]);

@@ -1,4 +1,5 @@
 /** SIGTERM in a program that has no handler for it: holders get a moment to stop and give back, and then it ends by the signal. See docs/decisions/0013. */
+import { Holdings } from './holdings.ts';
 import type { EngineEnv } from './world.ts';
 
 /** Well within what supervisors wait before they kill: 10 seconds and more. */
@@ -20,11 +21,11 @@ export function bindToProcess(env: EngineEnv): void {
 }
 
 /** A set for what a coordinator holds. */
-export function holdingsIn<T>(env: EngineEnv, stop: Stop): Set<T> {
-  return ofProcess.has(env) ? new Holdings(stop) : new Set();
+export function holdingsIn<T>(env: EngineEnv, stop: Stop): Holdings<T> {
+  return ofProcess.has(env) ? new ProcessHoldings(stop) : new Holdings();
 }
 
-class Holdings<T> extends Set<T> {
+class ProcessHoldings<T> extends Holdings<T> {
   readonly #stop: Stop;
 
   constructor(stop: Stop) {

@@ -1,0 +1,55 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { Coordinator } from './coordinator.ts';
+import { EngineError } from './engine-error.ts';
+import { mysql } from './mysql/index.ts';
+import { postgres } from './postgres/index.ts';
+import { redis } from './redis/index.ts';
+import { simulated } from './simulated.fixture.ts';
+import { pause } from './world.ts';
+
+afterEach(() => void vi.restoreAllMocks());
+
+test.each([
+  ['only reads', () => Promise.reject(new EngineError('unavailable', 'it only reads'))],
+  ['is silent', () => new Promise<never>(() => {})],
+])('a server that %s for ten seconds is one warning, and another after it has worked', (why, fail) =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    const take = engine.leases.take.bind(engine.leases);
+    if (why === 'only reads') await shared.settings('still read', {});
+    const outage = async (ms: number): Promise<number> => {
+      engine.leases.take = fail;
+      const led = Promise.all(['a', 'b'].map((name) => shared.election(name).run(() => {})));
+      led.catch(() => {});
+      await pause(env, ms);
+      engine.leases.take = take;
+      await pause(env, 10_000);
+      return warn.mock.calls.length;
+    };
+    expect([await outage(4000), await outage(60_000)]).toEqual([0, 1]);
+    expect(await outage(30_000)).toBe(2);
+    expect(warn).toHaveBeenLastCalledWith(expect.stringContaining(why), { code: 'QUORATE_UNAVAILABLE' });
+    await shared.close();
+  }),
+);
+
+const failing = (message: string, fields: object) => () => Promise.reject(Object.assign(new Error(message), fields));
+const ofPostgres = (message: string, fields: object) => postgres({ query: failing(message, fields) });
+
+test.each([
+  ['a write', ofPostgres('read-only transaction', { code: '25006' }), 'target_session_attrs'],
+  ['an unlogged table', ofPostgres('unlogged relations during recovery', { code: '0A000' }), 'max_lifetime'],
+  ['that in German', ofPostgres('ungeloggt', { code: '0A000', routine: 'get_relation_info' }), 'max_lifetime'],
+  ['serializable', ofPostgres('cannot use serializable mode in a hot standby', { code: '0A000' }), 'max_lifetime'],
+  ['Redis', redis({ call: failing('READONLY You cannot write', {}) }), 'reconnectOnError'],
+  ['MySQL', mysql({ query: failing('--read-only', { errno: 1290, sqlState: 'HY000' }) }), 'connect anew'],
+])('what a server that only reads says may pass, and the error says what to do: %s', async (_what, shared, advice) => {
+  const error = { code: 'unavailable', outcome: 'not-applied', message: expect.stringContaining(advice) };
+  await expect(shared.engine.leases.renew('x', 1n, 1000)).rejects.toMatchObject(error);
+});
+
+test('what PostgreSQL does not support anywhere is refused', async () => {
+  const { leases } = ofPostgres('not supported', { code: '0A000' }).engine;
+  await expect(leases.renew('x', 1n, 1000)).rejects.toMatchObject({ code: 'refused' });
+});

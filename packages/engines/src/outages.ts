@@ -1,0 +1,105 @@
+/** What may pass is asked again without a word, in many places. When it does not pass, that is told here, once for all of them. */
+import { EngineError } from './engine-error.ts';
+import type { EngineEnv } from './world.ts';
+
+const LASTING_MS = 10_000;
+/** Failures further apart than that say nothing of the time between them. */
+const GAP_MS = 15_000;
+/** Silence counts in steps of at most that: a process that stood still has not listened. */
+const SILENCE_STEP_MS = 6000;
+const FAILING_MAX = 1000;
+
+const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters', 'outboxes'];
+
+/** The same engine, with a warning when it has failed or been silent for ten seconds; with another only after it has worked. Sets no timer. */
+export function tellingOutages<E extends { readonly name: string }>(env: EngineEnv, engine: E): E {
+  const outage = new Outage(env, engine.name);
+  const ports = new Map<PropertyKey, object>();
+  return new Proxy(engine, {
+    get(_target, name) {
+      const part = Reflect.get(engine, name) as unknown;
+      if (typeof part === 'function') return part.bind(engine);
+      if (!part || !PORTS.includes(name)) return part;
+      if (!ports.has(name)) ports.set(name, followed(part, outage));
+      return ports.get(name);
+    },
+  });
+}
+
+function followed(port: object, outage: Outage): object {
+  return new Proxy(port, {
+    get(_target, name) {
+      const method = Reflect.get(port, name) as unknown;
+      if (typeof method !== 'function') return method;
+      return (...args: unknown[]) => {
+        const answer: unknown = method.apply(port, args);
+        if (answer instanceof Promise) outage.follow(name, args[0], answer);
+        return answer;
+      };
+    },
+  });
+}
+
+function questionOf(method: PropertyKey, subject: unknown): string {
+  return `${String(method)} ${typeof subject === 'string' ? subject : (subject as { name?: string } | undefined)?.name}`;
+}
+
+function hasWritten(method: PropertyKey, answer: unknown): boolean {
+  if (method === 'renew' || method === 'append') return answer === true;
+  const { token, stored } = Object(answer) as { readonly token?: unknown; readonly stored?: unknown };
+  return (method === 'take' && token !== undefined) || stored === true;
+}
+
+class Outage {
+  readonly #env: EngineEnv;
+  readonly #engine: string;
+  /** A server that only reads, or is full, answers much. It works again when it has written, or has answered one of these. */
+  readonly #failing = new Set<string>();
+  #failures: { readonly since: number; readonly last: number } | undefined;
+  /** Since the first question after the last answer or error. */
+  #silence: { readonly lastedMs: number; readonly last: number } | undefined;
+  #isTold = false;
+
+  constructor(env: EngineEnv, engine: string) {
+    this.#env = env;
+    this.#engine = engine;
+  }
+
+  follow(method: PropertyKey, subject: unknown, answer: Promise<unknown>): void {
+    const now = this.#env.clock.monotonic();
+    const { lastedMs = 0, last = now } = this.#silence ?? {};
+    this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
+    if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
+    answer.then(
+      (value) => this.#answered(method, subject, value),
+      (error: unknown) => this.#failed(questionOf(method, subject), error),
+    );
+  }
+
+  #answered(method: PropertyKey, subject: unknown, value: unknown): void {
+    this.#silence = undefined;
+    if (this.#failing.size > 0) {
+      if (!hasWritten(method, value) && !this.#failing.has(questionOf(method, subject))) return;
+      this.#failing.clear();
+    }
+    this.#failures = undefined;
+    this.#isTold = false;
+  }
+
+  #failed(question: string, error: unknown): void {
+    this.#silence = undefined;
+    if (!(error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out'))) return;
+    if (this.#failing.size < FAILING_MAX) this.#failing.add(question);
+    const now = this.#env.clock.monotonic();
+    const since = this.#failures !== undefined && now - this.#failures.last <= GAP_MS ? this.#failures.since : now;
+    this.#failures = { since, last: now };
+    if (now - since >= LASTING_MS) this.#tell(error.message);
+  }
+
+  #tell(why: string): void {
+    if (this.#isTold) return;
+    this.#isTold = true;
+    const what = `${this.#engine} has been unavailable for ${LASTING_MS / 1000} seconds, and jobs, leaders and relays wait for it`;
+    process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
+  }
+}
