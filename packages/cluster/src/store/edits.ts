@@ -134,6 +134,11 @@ export function isReplacing(kind: KindName, { name }: Edit): boolean {
   return name === CLEAR || EDITS[kind][name]?.replaces === true;
 }
 
+/** It means nothing without what is there: an addition, or a value beside the earlier ones, does. */
+export function needsState(kind: KindName, { name }: Edit): boolean {
+  return kind === 'text' ? name !== 'merge' : name !== 'add' && name !== 'set';
+}
+
 /** With which other edits of its key it may go together. `likeness`: the same for calls that ask for the same, but for the edit. */
 export function scopeOf(kind: KindName, edit: Edit, likeness: string | undefined): Scope {
   const { name, args } = edit;

@@ -8,7 +8,7 @@ import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
 import { Taken } from '../comparing.ts';
-import { deltaOf, type Edit, isReplacing, keysIn } from '../edits.ts';
+import { deltaOf, type Edit, isReplacing, keysIn, needsState } from '../edits.ts';
 import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
 import { expectSameType } from '../other-type.ts';
@@ -102,7 +102,8 @@ export class Writes {
     const { env, ring, line } = this.#options;
     const placement = ring.at(target.place)!;
     const up = byNearness(placement.owners, line).filter((owner) => line.isUp(owner));
-    if (up[0] === line.self || (up.length === 0 && settings.isSloppy)) {
+    const mayStandIn = settings.isSloppy && !needsState(target.kind, edit);
+    if (up[0] === line.self || (up.length === 0 && mayStandIn)) {
       await this.#make(target, edit, settings);
       return undefined;
     }
@@ -126,7 +127,7 @@ export class Writes {
       expectSameType(why);
     }
     if (why !== undefined) throw notWritten(target, why);
-    if (!settings.isSloppy || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
+    if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
     await this.#make(target, edit, settings);
     return undefined;
   }
