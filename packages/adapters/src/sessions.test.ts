@@ -72,3 +72,24 @@ test('what goes wrong in the store is told to who asked', async () => {
   expect(await done((callback) => new Sessions(values).get('a', callback))).toEqual(new Error('away'));
   expect(await done((callback) => new Sessions(values).destroy('a', callback))).toEqual(new Error('away'));
 });
+
+test.each([true, false])(
+  'the cookie that was written last counts, also when it ends sooner; modified: %s',
+  async (isModified) => {
+    const kept = new Map<string, unknown>();
+    const values = {
+      ...asked().values,
+      get: async (key: string) => kept.get(key) as never,
+      set: async (key: string, value: unknown) => void kept.set(key, value),
+      touch: async (key: string) => kept.has(key),
+      delete: async (key: string) => kept.delete(key),
+    };
+    const sessions = new Sessions(values);
+    const [late, soon] = [3_600_000, 60_000].map((ms) => ({ expires: new Date(Date.now() + ms).toISOString() }));
+    await done((callback) => sessions.set('a', { cookie: late, isModified: () => true }, callback));
+    await done((callback) => sessions.set('a', { cookie: late, isModified: () => false }, callback));
+    await done((callback) => sessions.set('a', { cookie: soon, isModified: () => isModified }, callback));
+    const read = await new Promise((resolve) => sessions.get('a', (_error, session) => resolve(session)));
+    expect(read).toEqual({ cookie: soon });
+  },
+);

@@ -28,7 +28,7 @@ const REQUEST_MS = 3_600_000;
  */
 const endOf = (id: string): string => `destroyed:${id}`;
 
-/** The cookie of a session that was only read: it has a later end, and must not take the place of what another request has written meanwhile. */
+/** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. It goes when the session is written. */
 const cookieOf = (id: string): string => `cookie:${id}`;
 
 export class Sessions {
@@ -52,8 +52,11 @@ export class Sessions {
       const value = JSON.parse(JSON.stringify(session)) as { readonly cookie?: Json };
       if (session.isModified?.() === false && (await this.#values.touch(id, { ttlMs })))
         return this.#values.set(cookieOf(id), value.cookie ?? null, { ttlMs });
-      if ((await this.#values.get(endOf(id))) === undefined) await this.#values.set(id, value, { ttlMs });
-      return undefined;
+      if ((await this.#values.get(endOf(id))) !== undefined) return undefined;
+      return Promise.all([
+        this.#values.set(id, value, { ttlMs }),
+        session.isModified && this.#values.delete(cookieOf(id)),
+      ]);
     };
     tell(write(), (error) => callback?.(error));
   }
@@ -77,8 +80,7 @@ export class Sessions {
     const keys = [id, endOf(id), cookieOf(id)];
     const [session, end, cookie] = await Promise.all(keys.map((key) => this.#values.get(key)));
     if (session === undefined || end !== undefined) return undefined;
-    const touched = { ...(session as WithCookie), cookie } as WithCookie;
-    return cookie && this.#leftOf(touched) > this.#leftOf(session as WithCookie) ? touched : session;
+    return cookie ? { ...(session as WithCookie), cookie } : session;
   }
 
   #leftOf({ cookie }: WithCookie): number {
