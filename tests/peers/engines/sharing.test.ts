@@ -111,6 +111,33 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await shared.close();
   });
 
+  test('so does every other change, and a message', async () => {
+    const sent: [string, ...(string | number)[]][] = [];
+    const twice = sendingBy(async (...command) => {
+      await own.call(...command);
+      sent.push(command);
+      return own.call(...command);
+    });
+    const [prefix, subscriber] = [`case ${++count}`, own.duplicate()];
+    const [shared, other] = [redis(twice, { prefix }), redis(own, { prefix, subscriber })];
+    const messages = other.channel('c')[Symbol.asyncIterator]();
+    const first = messages.next();
+    await subscriber.ping().then(() => subscriber.ping());
+    const logins = shared.store('l', { type: 'expiring' });
+    await logins.set('ann', 1);
+    expect([await logins.delete('ann'), await logins.delete('ann')]).toEqual([true, false]);
+    await shared.store('s', { type: 'set' }).add('ann', 'tea');
+    await shared.channel('c').publish(1);
+    await other.store('s', { type: 'set' }).remove('ann', 'tea');
+    await other.store('l', { type: 'expiring' }).set('ann', 2);
+    for (const command of sent.splice(0)) await own.call(...command);
+    await shared.channel('c').publish(2);
+    expect([await logins.get('ann'), await other.store('s', { type: 'set' }).get('ann')]).toEqual([2, []]);
+    expect([(await first).value, (await messages.next()).value]).toEqual([1, 2]);
+    await Promise.all([shared.close(), other.close()]);
+    subscriber.disconnect();
+  });
+
   test('a channel is subscribed to for as long as somebody listens by that connection', async () => {
     const prefix = `case ${++count}`;
     const [one, other] = [0, 1].map(() => redis(opened.client, { prefix, subscriber: opened.subscriber }));

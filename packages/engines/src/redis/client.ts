@@ -53,6 +53,10 @@ export function runOf(client: RedisClient): Run {
   };
 }
 
+/** Of ioredis, or of `redis`. */
+export const isCluster = (client: RedisClient): boolean =>
+  (client as { isCluster?: unknown }).isCluster === true || 'masters' in client;
+
 type Send = (command: 'eval' | 'evalsha', script: string, keys: string[], args: string[]) => Promise<unknown>;
 
 function senderOf(client: RedisClient): Send {
@@ -95,6 +99,8 @@ function translated(error: unknown): EngineError {
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(code) || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
+  // A slot has moved between the client's question and the script.
+  if (message.includes('non local key')) return new EngineError('unavailable', `Redis: ${message}`, details);
   // Clients of a cluster follow it by themselves.
   const advice = code === 'MOVED' ? ': this server belongs to a cluster, which needs a client for clusters' : '';
   return new EngineError('refused', `Redis: ${message}${advice}`, details);

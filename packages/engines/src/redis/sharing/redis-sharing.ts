@@ -8,6 +8,7 @@ import type { Run } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
 import { Ears } from './ears.ts';
+import { KeyOrder } from './key-order.ts';
 import { Places } from './places.ts';
 import { RedisPresence, RedisPresences } from './presence.ts';
 import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet, type StoreParts } from './stores.ts';
@@ -23,19 +24,29 @@ const STORES = {
   expiring: RedisExpiring,
 } as const;
 
+interface SharingOptions {
+  readonly prefix: string;
+  readonly subscriber: RedisSubscriber | undefined;
+  readonly isCluster: boolean;
+}
+
 /** The calls of `startNode({ core: false })`, with the data on the server. */
 export class RedisSharing implements Sharing {
-  readonly #run: Run;
   readonly #prefix: string;
   readonly #ears: Ears;
   readonly #presences: RedisPresences;
   readonly #parts: StoreParts;
 
-  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
-    this.#run = run;
+  constructor(env: EngineEnv, run: Run, { prefix, subscriber, isCluster }: SharingOptions) {
     this.#prefix = prefix;
     this.#ears = new Ears(subscriber);
-    this.#parts = { env, run, ears: this.#ears, writer: new Writer(drawId(env)) };
+    this.#parts = {
+      env,
+      run,
+      ears: this.#ears,
+      writer: new Writer(drawId(env)),
+      order: isCluster ? new KeyOrder() : undefined,
+    };
     this.#presences = new RedisPresences(env, run, new Places(prefix, 'room', ''), this.#ears, drawId(env));
   }
 
@@ -68,7 +79,7 @@ export class RedisSharing implements Sharing {
 
   channel<T = Json>(name: string): SharedChannel<T> {
     const checked = wellFormedKey(name, 'the name of a channel');
-    return new RedisChannel(checked, this.#run, new Places(this.#prefix, 'channel', checked), this.#ears);
+    return new RedisChannel(checked, new Places(this.#prefix, 'channel', checked), this.#parts);
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {

@@ -9,11 +9,12 @@ import type { EndOptions, ListenedStore, SharedCounter, SharedExpiring, SharedMa
 import type { EngineEnv } from '../../world.ts';
 import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
+import type { Going, KeyOrder } from './key-order.ts';
 import type { Places } from './places.ts';
 import { Sweep, tellEnded } from './sweep.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
-/** KEYS value, index; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
+/** KEYS value, index, the writer's numbers; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
 export const changeOf = (change: string): Script =>
   orderedScriptOf(`
 local time = redis.call('time')
@@ -24,17 +25,14 @@ end
 local function gone()
   if redis.call('exists', KEYS[1]) == 0 then redis.call('zrem', KEYS[2], ARGV[2]) end
 end
-local result = 1
-${change}
+${onceOnly(change)}
 redis.pcall('publish', ARGV[1], ARGV[2])
 return result`);
 
 const SET = changeOf(`redis.call('set', KEYS[1], ARGV[3])
 kept()`);
-const ADD = changeOf(
-  onceOnly(`redis.call('incrby', KEYS[1], ARGV[3])
-kept()`),
-);
+const ADD = changeOf(`redis.call('incrby', KEYS[1], ARGV[3])
+kept()`);
 const SET_ADD = changeOf(`redis.call('sadd', KEYS[1], ARGV[3])
 kept()`);
 const SET_REMOVE = changeOf(`redis.call('srem', KEYS[1], ARGV[3])
@@ -81,6 +79,8 @@ export interface StoreParts {
   readonly run: Run;
   readonly ears: Ears;
   readonly writer: Writer;
+  /** Undefined for a single server, whose connection keeps the order. */
+  readonly order: KeyOrder | undefined;
 }
 
 export abstract class RedisStore<V> implements ListenedStore<V> {
@@ -89,14 +89,16 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   readonly #run: Run;
   readonly #places: Places;
   readonly #ears: Ears;
+  readonly #order: KeyOrder | undefined;
   protected readonly writer: Writer;
 
-  constructor(name: string, places: Places, { env, run, ears, writer }: StoreParts) {
+  constructor(name: string, places: Places, { env, run, ears, writer, order }: StoreParts) {
     this.name = name;
     this.#env = env;
     this.#run = run;
     this.#places = places;
     this.#ears = ears;
+    this.#order = order;
     this.writer = writer;
   }
 
@@ -161,23 +163,22 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   }
 
   protected async ask(script: Script, key: string, ...args: string[]): Promise<unknown> {
-    return this.#run(script, [this.#places.of(wellFormedKey(key, 'a key')).value], args);
+    const { value } = this.#places.of(wellFormedKey(key, 'a key'));
+    return this.#inOrder(value, 'beside others', () => this.#run(script, [value], args));
   }
 
   protected async change(script: Script, key: string, ...args: string[]): Promise<number> {
     const name = wellFormedKey(key, 'a key');
     const { value, index } = this.#places.of(name);
-    return Number(await this.#run(script, [value, index], [this.#places.channel, name, ...args]));
-  }
-
-  /** For a script that is `onceOnly`. */
-  protected async changeOnce(script: Script, key: string, ...args: string[]): Promise<number> {
-    const name = wellFormedKey(key, 'a key');
-    const { value, index } = this.#places.of(name);
     const keys = [value, index, `${index}/${this.writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
-    return Number(await this.writer.numbered(send));
+    const going = script === ADD ? 'beside others' : 'alone';
+    return Number(await this.#inOrder(value, going, () => this.writer.numbered(send)));
+  }
+
+  #inOrder(key: string, going: Going, call: () => Promise<unknown>): Promise<unknown> {
+    return this.#order?.run(key, going, call) ?? call();
   }
 }
 
@@ -211,7 +212,7 @@ export class RedisCounter extends RedisStore<number> implements SharedCounter {
 
   async add(key: string, by: number = 1): Promise<void> {
     if (!Number.isSafeInteger(by)) throw invalid(`what is added to "${key}" must be a whole number, not ${shown(by)}`);
-    if (by !== 0) await this.changeOnce(ADD, key, String(by));
+    if (by !== 0) await this.change(ADD, key, String(by));
   }
 }
 

@@ -5,14 +5,11 @@ import { changedPart, decodeCrdt, encodeCrdt, replaceInText, type TextState, tex
 import { invalid } from '../../engine-error.ts';
 import type { SharedTexts } from '../../sharing.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
-import { onceOnly } from './writer.ts';
 
 /** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */
-const REPLACE = changeOf(
-  onceOnly(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
+const REPLACE = changeOf(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
 redis.call('set', KEYS[1], ARGV[4])
-if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`),
-);
+if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`);
 
 export class RedisTexts extends RedisStore<string> implements SharedTexts {
   override async get(key: string): Promise<string> {
@@ -67,7 +64,7 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
         .update(String(stored ?? ''))
         .digest('hex');
       const bytes = Buffer.from(encodeCrdt(text, after)).toString('base64');
-      if ((await this.changeOnce(REPLACE, key, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return true;
+      if ((await this.change(REPLACE, key, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return true;
     }
   }
 }

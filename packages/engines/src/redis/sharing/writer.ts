@@ -6,18 +6,23 @@
 /** Longer than a client tries to send something. */
 const KEPT_MS = 600_000;
 
-/** A change that is made unless it has been, and then gives 1. KEYS[3] the writer's numbers; the last two ARGV are those of `Writer.numbered`. */
-export const onceOnly = (change: string): string => `
-local number, oldest = ARGV[#ARGV - 1], ARGV[#ARGV]
-local floor = tonumber(redis.call('zscore', KEYS[3], 'floor') or 0)
-if tonumber(number) < floor or redis.call('zscore', KEYS[3], number) then return 1 end
+/**
+ * A change that is made unless it has been, and then gives the same: `result`, 1 or 0. The last of KEYS has the writer's numbers; the last two ARGV are those of
+ * `Writer.numbered`. `noting`: `pcall` for what must not fail on a server that takes no writes.
+ */
+export const onceOnly = (change: string, noting: 'call' | 'pcall' = 'call'): string => `
+local numbers, number, oldest = KEYS[#KEYS], ARGV[#ARGV - 1], ARGV[#ARGV]
+local floor = tonumber(redis.call('zscore', numbers, 'floor') or 0)
+if tonumber(number) < floor or redis.call('zscore', numbers, number) then return 1 end
+if redis.call('zscore', numbers, '-' .. number) then return 0 end
+local result = 1
 ${change}
-redis.call('zadd', KEYS[3], number, number)
+redis.${noting}('zadd', numbers, number, result == 0 and '-' .. number or number)
 if tonumber(oldest) > floor then
-  redis.call('zadd', KEYS[3], oldest, 'floor')
-  redis.call('zremrangebyscore', KEYS[3], '-inf', '(' .. oldest)
+  redis.${noting}('zadd', numbers, oldest, 'floor')
+  redis.${noting}('zremrangebyscore', numbers, '-inf', '(' .. oldest)
 end
-redis.call('pexpire', KEYS[3], ${KEPT_MS})`;
+redis.${noting}('pexpire', numbers, ${KEPT_MS})`;
 
 /** One process, as it writes. */
 export class Writer {
