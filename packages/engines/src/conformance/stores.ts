@@ -21,8 +21,10 @@ export const storeCases: readonly EngineCase[] = [
         const { revision } = won[0]!;
         expectThat(revision > 0n, 'a revision is above 0');
         expectEqual(await records.put('r', bytes('late'), 0n), { stored: false, revision }, 'creating it again');
-        const next = await records.put('r', bytes('next'), revision);
-        expectThat(next.stored && next.revision > revision, 'revisions grow');
+        const changed = await records.put('r', bytes('next'), revision);
+        expectThat(changed.stored && changed.revision > revision, 'revisions grow');
+        const next = await records.put('r', bytes('next'), changed.revision);
+        expectThat(next.stored && next.revision > changed.revision, 'also when the value is the same');
         expectEqual(text((await second!.shared.engine.records.get('r'))?.value), 'next', 'the value');
         expectEqual((await records.put('r', undefined, revision)).stored, false, 'removing it by an old revision');
         expectEqual(await records.put('r', undefined, next.revision), { stored: true, revision: 0n }, 'removing it');

@@ -18,6 +18,7 @@ export interface Operation {
   readonly Key: string;
   readonly Value?: string;
   readonly Index?: number;
+  readonly Flags?: number;
   readonly Session?: string;
 }
 

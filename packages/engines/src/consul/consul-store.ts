@@ -48,7 +48,9 @@ export class ConsulRecords implements Records {
   ): Promise<{ stored: boolean; revision: bigint }> {
     const own = { Key: this.#prefix + key, Index: Number(ifRevision) };
     if (value !== undefined) {
-      const written = await write(this.#place, [{ Verb: 'cas', Value: encoded(value), ...own }], under);
+      // A write that changes nothing leaves the index as it was, and answers with a new one: the flags always change.
+      const operation = { Verb: 'cas', Value: encoded(value), Flags: own.Index, ...own } as const;
+      const written = await write(this.#place, [operation], under);
       if (written !== undefined) return { stored: true, revision: BigInt(written.ModifyIndex) };
     } else if (ifRevision > 0n) {
       // Deleting alone succeeds also where nothing is, and answers nothing.
