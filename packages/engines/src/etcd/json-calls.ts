@@ -17,6 +17,7 @@ export interface Asking {
 /** The codes of gRPC that mean something here. */
 export const Code = {
   invalidArgument: 3,
+  cancelled: 1,
   deadlineExceeded: 4,
   notFound: 5,
   permissionDenied: 7,
@@ -26,7 +27,10 @@ export const Code = {
   unavailable: 14,
   unauthenticated: 16,
 } as const;
-const PASSING: readonly number[] = [Code.deadlineExceeded, Code.resourceExhausted, Code.unavailable];
+const PASSING: readonly number[] = [Code.cancelled, Code.deadlineExceeded, Code.resourceExhausted, Code.unavailable];
+/** A member that stops, or whose leader does, says these with any code. */
+const STOPPING =
+  /is closing|server stopped|raft: stopped|context canceled|context deadline exceeded|proposal dropped|not a primary lessor/;
 
 /** Tokens of etcd end after some minutes, and with the member that gave them; those that it signs (jwt) also with each change of a user or a role. */
 const STALE = /invalid auth token|revision of auth store is old/;
@@ -154,7 +158,8 @@ export function translated(error: Refusal): EngineError {
       `etcd: ${message}: keep less in one record, or raise its --max-request-bytes`,
       details,
     );
-  if (PASSING.includes(grpcCode)) return new EngineError('unavailable', `etcd: ${message}`, details);
+  if (PASSING.includes(grpcCode) || STOPPING.test(message))
+    return new EngineError('unavailable', `etcd: ${message}`, details);
   const isLogin = /user name is empty|invalid user ID or password|auth/.test(message);
   const advice =
     grpcCode === Code.permissionDenied
