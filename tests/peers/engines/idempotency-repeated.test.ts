@@ -117,10 +117,22 @@ describe.each(['left to the handler', 'handed on'])('a body that is %s as a stre
   });
 });
 
+class Money {
+  readonly #cents: string;
+  constructor(cents: string) {
+    this.#cents = cents;
+  }
+  get cents(): string {
+    return this.#cents;
+  }
+}
+
 test.each<[string, (amount: string) => unknown]>([
   ['JSON with a member `fields`', (amount) => ({ amount, note: null, form: { fields: ['name'] } })],
   ['URLSearchParams', (amount) => new URLSearchParams({ amount })],
   ['a Map', (amount) => ({ order: new Map([['amount', amount]]) })],
+  ['a File', (amount) => ({ file: new File([amount], 'a.txt') })],
+  ['a class with private fields', (amount) => ({ amount: new Money(amount) })],
   ['a bigint', (amount) => ({ amount: BigInt(amount) })],
   [
     'a form with a file, as @fastify/multipart attaches it',
@@ -144,6 +156,8 @@ test.each<[string, (amount: string) => unknown]>([
 test.each<[string, (bytes: Buffer) => object]>([
   ['one file', (buffer) => ({ file: { originalname: 'a', size: 2, buffer } })],
   ['a list', (buffer) => ({ files: [{ originalname: 'a', size: 2, buffer }] })],
+  ['its field', (bytes) => ({ files: { [String(bytes)]: [{ originalname: 'a', size: 2 }] } })],
+  ['its name, by formidable', (bytes) => ({ files: { f: [{ originalFilename: String(bytes), size: 2 }] } })],
   ['files by field', (data) => ({ files: { size: { name: 'a', size: 2, data } } })],
 ])('in Express, what middleware has taken out of a form is compared: %s', async (_what, filesOf) => {
   const app = express();

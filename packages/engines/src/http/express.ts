@@ -28,7 +28,7 @@ export async function answerExpress<Tx>(
       throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
-    const parsed = key === undefined ? undefined : withFiles(body, request.file ?? request.files);
+    const parsed = key === undefined ? undefined : await withFiles(body, request.file ?? request.files);
     const asked = { method, url: originalUrl ?? url, key, accepted, body: parsed, preset, exchange: response, request };
     const verdict = await judge(shared, asked, options);
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);

@@ -41,7 +41,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       url,
       key,
       accepted,
-      ...(key === undefined ? { body: undefined } : bodyOf(request)),
+      ...(key === undefined ? { body: undefined } : await bodyOf(request)),
       preset,
       exchange: reply.raw,
       request,
@@ -61,9 +61,9 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
 }
 
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */
-function bodyOf({ body, raw, headers }: Request): { readonly body: unknown; readonly upload?: Upload } {
+async function bodyOf({ body, raw, headers }: Request): Promise<{ readonly body: unknown; readonly upload?: Upload }> {
   const stream = (body === undefined ? raw : body) as Readable | null;
-  if (typeof stream?.pipe !== 'function') return { body: comparable(body) };
+  if (typeof stream?.pipe !== 'function') return { body: await comparable(body) };
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, headers['content-type'] as string | undefined) };
 }

@@ -3,9 +3,12 @@ import { fingerprintOf } from '../once/fingerprint.ts';
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** A file of a form, as multer, express-fileupload or `@fastify/multipart` leave it. */
+/** A file of a form, as multer, formidable, express-fileupload or `@fastify/multipart` leave it. */
 interface UploadedFile {
+  readonly fieldname?: string;
+  readonly mimetype?: string;
   readonly originalname?: string;
+  readonly originalFilename?: string;
   readonly filename?: string;
   readonly name?: string;
   readonly size?: number;
@@ -17,30 +20,48 @@ interface UploadedFile {
 
 const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 
-export function comparable(body: unknown): unknown {
+export async function comparable(body: unknown): Promise<unknown> {
   if (!isObject(body) || body instanceof Uint8Array) return typeof body === 'bigint' ? String(body) : body;
-  return JSON.stringify(partsOf(body) ?? body, (_name, value: unknown) => {
-    if (typeof value === 'bigint') return String(value);
-    if (value instanceof ArrayBuffer) return fingerprintOf([new Uint8Array(value)]);
-    if (value instanceof Blob) return { name: (value as File).name, size: value.size };
-    // JSON keeps only {} of a Map, a Set, URLSearchParams and FormData.
-    return isObject(value) && Symbol.iterator in value && !Array.isArray(value) && !ArrayBuffer.isView(value)
-      ? [...(value as Iterable<unknown>)]
-      : value;
+  const blobs: Blob[] = [];
+  const text = JSON.stringify(partsOf(body) ?? body, (_name, value: unknown) => {
+    if (value instanceof Blob) blobs.push(value);
+    return asJson(value);
   });
+  if (blobs.length === 0) return text;
+  return fingerprintOf([
+    text,
+    ...(await Promise.all(blobs.map(async (blob) => new Uint8Array(await blob.arrayBuffer())))),
+  ]);
+}
+
+/** Of a Map, a Set, URLSearchParams, FormData and a class with private fields JSON keeps only `{}`. */
+function asJson(value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (!isObject(value) || Array.isArray(value) || ArrayBuffer.isView(value)) return value;
+  if (value instanceof ArrayBuffer) return fingerprintOf([new Uint8Array(value)]);
+  if (value instanceof Blob) return [value['name'], value.type];
+  if (Symbol.iterator in value) return [...(value as Iterable<unknown>)];
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (!isObject(prototype) || prototype === Object.prototype || Object.keys(value).length > 0) return value;
+  const getters = Object.entries(Object.getOwnPropertyDescriptors(prototype)).filter(
+    ([name, { get }]) => get && name !== '__proto__',
+  );
+  return Object.fromEntries(getters.map(([name]) => [name, value[name]]));
 }
 
 /** With the files that middleware of Express has taken out of it: one, a list, or those of each field. */
-export function withFiles(body: unknown, files: unknown): unknown {
-  if (!isObject(files)) return comparable(body);
-  const each = 'size' in files && typeof files['size'] === 'number' ? [files] : Object.values(files).flat();
-  return each.length === 0 ? comparable(body) : comparable([body, each.filter(isObject).map(fileOf)]);
+export function withFiles(body: unknown, files: unknown): Promise<unknown> {
+  const fields = !isObject(files) ? [] : Object.entries(typeof files['size'] === 'number' ? [files] : files);
+  const each = fields.map(([field, some]) => [field, [some].flat().filter(isObject).map(fileOf)]);
+  return comparable(each.length === 0 ? body : [body, each]);
 }
 
 /** Of one that is not in memory, its name and size. multer draws a new `filename` each time. */
-function fileOf({ originalname, filename, name, size, md5, buffer, data, _buf }: UploadedFile): unknown {
-  const bytes = [buffer, data, _buf].find((each) => each instanceof Uint8Array);
-  return [originalname ?? filename ?? name, size, md5, bytes && fingerprintOf([bytes])];
+function fileOf(file: UploadedFile): unknown {
+  const { fieldname, mimetype, size, md5 } = file;
+  const name = file.originalname ?? file.originalFilename ?? file.filename ?? file.name;
+  const bytes = [file.buffer, file.data, file._buf].find((each) => each instanceof Uint8Array);
+  return [fieldname, name, mimetype, size, md5, bytes && fingerprintOf([bytes])];
 }
 
 /** `@fastify/multipart` leaves parts that each refer to the form that they are in. Undefined for any other body. */
