@@ -212,8 +212,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
     const { timeoutMs = 10_000 } = options;
-    this.#stop();
     checkAbove('timeoutMs', timeoutMs, 0);
+    this.#stop();
     if (this.#holdings.size > 0)
       await limited(this.#env, timeoutMs, 'closing', () => this.#holdings.emptied()).catch(() => {});
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.

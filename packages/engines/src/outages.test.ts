@@ -34,6 +34,21 @@ test.each([
   }),
 );
 
+test.each(['is full, and renews leases', 'does not tell the time'])('a job whose server %s is a warning', (why) =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    await shared.lock('held').take();
+    await shared.job('often', { everyMs: 1000 }, () => {});
+    const fail = () => Promise.reject(new EngineError('unavailable', why));
+    if (why === 'does not tell the time') Object.assign(engine, { now: fail });
+    else engine.leases.take = fail;
+    await pause(env, 30_000);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(why), { code: 'QUORATE_UNAVAILABLE' }]]);
+    await shared.close({ timeoutMs: 1 });
+  }),
+);
+
 const failing = (message: string, fields: object) => () => Promise.reject(Object.assign(new Error(message), fields));
 const ofPostgres = (message: string, fields: object) => postgres({ query: failing(message, fields) });
 

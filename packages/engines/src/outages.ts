@@ -18,7 +18,8 @@ export function tellingOutages<E extends { readonly name: string }>(env: EngineE
   return new Proxy(engine, {
     get(_target, name) {
       const part = Reflect.get(engine, name) as unknown;
-      if (typeof part === 'function') return part.bind(engine);
+      if (typeof part === 'function')
+        return name === 'now' ? Reflect.get(followed(engine, outage), name) : part.bind(engine);
       if (!part || !PORTS.includes(name)) return part;
       if (!ports.has(name)) ports.set(name, followed(part, outage));
       return ports.get(name);
@@ -44,8 +45,9 @@ function questionOf(method: PropertyKey, subject: unknown): string {
   return `${String(method)} ${typeof subject === 'string' ? subject : (subject as { name?: string } | undefined)?.name}`;
 }
 
+/** A renewal is no sign of that: a server that is full still takes it. */
 function hasWritten(method: PropertyKey, answer: unknown): boolean {
-  if (method === 'renew' || method === 'append') return answer === true;
+  if (method === 'append') return answer === true;
   const { token, stored } = Object(answer) as { readonly token?: unknown; readonly stored?: unknown };
   return (method === 'take' && token !== undefined) || stored === true;
 }

@@ -93,6 +93,17 @@ describe('a cache', () => {
       expect(errors).toEqual([]);
     }));
 
+  test('keeps nobody waiting for a load that begins after close', () =>
+    simulated(2, async (env, leaving, staying) => {
+      const options = { freshMs: 1000 };
+      void Promise.allSettled([leaving.shared.cache('rates', () => pause(env, 20_000), options).get('EUR')]);
+      await leaving.shared.close();
+      await pause(env, 100);
+      const askedAt = env.clock.monotonic();
+      expect(await staying.shared.cache('rates', () => 'fetched', options).get('EUR')).toBe('fetched');
+      expect(env.clock.monotonic() - askedAt).toBeLessThan(300);
+    }));
+
   test('still answers who finishes its work while everything is closed', () =>
     simulated(1, async (env, { shared }) => {
       const load = (_key: string, { signal }: { signal: AbortSignal }) => pause(env, 500).then(() => signal.aborted);

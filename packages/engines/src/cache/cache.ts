@@ -242,6 +242,7 @@ export class Cache<V> {
       isClosed = true;
       lines.leaves(this.#leases.release(filler.name, filler.attempt).then(() => {}));
     };
+    if (lines.closing.aborted) giveUp();
     try {
       const value = await this.#ask(key, giveUp);
       if (isClosed) return { value, ageMs: 0, revision: 0n };

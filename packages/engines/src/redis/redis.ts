@@ -81,7 +81,7 @@ export class RedisEngine implements Engine {
     this.records = new RedisRecords(run, keys, draw);
     this.logs = new RedisLogs(run, keys, draw);
     this.meters = new RedisMeters(run, keys);
-    this.sharing = new RedisSharing(env, run, { prefix, subscriber, isCluster: isCluster(client) });
+    this.sharing = new RedisSharing(env, run, prefix, subscriber, isCluster(client) ? 'cluster' : 'single');
   }
 
   async now(): Promise<number> {

@@ -24,12 +24,6 @@ const STORES = {
   expiring: RedisExpiring,
 } as const;
 
-interface SharingOptions {
-  readonly prefix: string;
-  readonly subscriber: RedisSubscriber | undefined;
-  readonly isCluster: boolean;
-}
-
 /** The calls of `startNode({ core: false })`, with the data on the server. */
 export class RedisSharing implements Sharing {
   readonly #prefix: string;
@@ -37,7 +31,13 @@ export class RedisSharing implements Sharing {
   readonly #presences: RedisPresences;
   readonly #parts: StoreParts;
 
-  constructor(env: EngineEnv, run: Run, { prefix, subscriber, isCluster }: SharingOptions) {
+  constructor(
+    env: EngineEnv,
+    run: Run,
+    prefix: string,
+    subscriber: RedisSubscriber | undefined,
+    server: 'single' | 'cluster' = 'single',
+  ) {
     this.#prefix = prefix;
     this.#ears = new Ears(subscriber);
     this.#parts = {
@@ -45,7 +45,7 @@ export class RedisSharing implements Sharing {
       run,
       ears: this.#ears,
       writer: new Writer(drawId(env)),
-      order: isCluster ? new KeyOrder() : undefined,
+      order: server === 'cluster' ? new KeyOrder() : undefined,
     };
     this.#presences = new RedisPresences(env, run, new Places(prefix, 'room', ''), this.#ears, drawId(env));
   }
