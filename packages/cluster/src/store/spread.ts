@@ -98,7 +98,9 @@ export class Spread<K extends KindName> {
     const settings = this.#partitions.settings(call);
     const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
     return this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), async () => {
-      if (condition !== undefined && !condition(await this.#partitions.read(target, call))) return false;
+      // What stand-ins do not find may be there.
+      const isRefuted = condition !== undefined && !condition(await this.#partitions.read(target, call));
+      if (isRefuted && (!call.isSloppy || this.#partitions.hasOwner(target))) return false;
       await this.#partitions.write(target, edit, settings);
       return true;
     });

@@ -165,6 +165,11 @@ export class Partitions implements Disposable {
     return this.#inTouch(settings, () => this.#writes.write(target, edit, settings));
   }
 
+  /** Whether one of those who keep it answers. */
+  hasOwner(target: Target): boolean {
+    return this.#writes.canBeAsked(target);
+  }
+
   /** All keys that hold something, in no order that means anything. */
   keys(replicas: number, namespace: string, kind: KindName, call: QuorumCall): Promise<string[]> {
     return this.#inTouch(this.settings(call), (settings) => this.#listing.keys(replicas, namespace, kind, settings));

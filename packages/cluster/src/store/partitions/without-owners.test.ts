@@ -26,6 +26,9 @@ test('those who stand in for all owners take additions, and refuse to remove wha
     );
   });
   expect(new Set(outcomes)).toEqual(new Set(['done', 'not-applied']));
+  const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3, sloppy: true });
+  const deletions = await apps.within('a', (node) => Promise.allSettled(KEYS.map((each) => logins(node).delete(each))));
+  expect(deletions.map(({ status }) => status)).toContain('rejected');
   cut[Symbol.dispose]();
   await apps.world.run({ forMs: 30_000 });
   const expected = outcomes.map((outcome) => (outcome === 'done' ? ['milk'] : ['milk', 'tea']));

@@ -49,7 +49,7 @@ export class Writes {
       if (failure === undefined) return;
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
       // All are only starting, or nobody was asked.
-      const isFree = env.clock.monotonic() < gatheringUntil || !this.#canBeAsked(target);
+      const isFree = env.clock.monotonic() < gatheringUntil || !this.canBeAsked(target);
       await (isFree ? pause(env, waitMs) : attempts.pause(waitMs, settings.until));
     }
   }
@@ -78,7 +78,7 @@ export class Writes {
     }
   }
 
-  #canBeAsked({ place }: Target): boolean {
+  canBeAsked({ place }: Target): boolean {
     const { ring, line } = this.#options;
     return ring.at(place)?.owners.some((owner) => line.isUp(owner) && !line.isSilent(owner)) === true;
   }
