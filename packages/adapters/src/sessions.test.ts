@@ -85,11 +85,21 @@ test.each([true, false])(
       delete: async (key: string) => kept.delete(key),
     };
     const sessions = new Sessions(values);
-    const [late, soon] = [3_600_000, 60_000].map((ms) => ({ expires: new Date(Date.now() + ms).toISOString() }));
+    const [late, soon] = [3_600_000, 60_000].map((ms) => ({
+      expires: new Date(Date.now() + ms).toISOString(),
+      originalMaxAge: ms,
+    }));
     await done((callback) => sessions.set('a', { cookie: late, isModified: () => true }, callback));
     await done((callback) => sessions.set('a', { cookie: late, isModified: () => false }, callback));
     await done((callback) => sessions.set('a', { cookie: soon, isModified: () => isModified }, callback));
+    if (isModified) {
+      await done((callback) =>
+        sessions.set('a', { cookie: soon, isModified: () => true, isAdmin: true } as never, callback),
+      );
+      // A slow request that has only read, before that.
+      await done((callback) => sessions.set('a', { cookie: late, isModified: () => false }, callback));
+    }
     const read = await new Promise((resolve) => sessions.get('a', (_error, session) => resolve(session)));
-    expect(read).toEqual({ cookie: soon });
+    expect(read).toMatchObject({ cookie: soon });
   },
 );

@@ -1,5 +1,6 @@
 /** Sessions as web servers ask for them: with callbacks, and with a cookie that says when they end. */
 import type { Json } from '@quorate/patterns/crdt';
+import { hashKey } from '@quorate/patterns/partitioning';
 import type { ExpiringValues } from './expiring-values.ts';
 
 export interface SessionOptions {
@@ -28,8 +29,13 @@ const REQUEST_MS = 3_600_000;
  */
 const endOf = (id: string): string => `destroyed:${id}`;
 
-/** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. It goes when the session is written. */
+/** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. Nor does it count when that one has given the session another `maxAge`: `of` says with which data it was read. */
 const cookieOf = (id: string): string => `cookie:${id}`;
+
+/** Of all but its cookie. */
+function digestOf({ cookie: _, ...data }: { readonly cookie?: unknown }): number {
+  return hashKey(JSON.stringify(Object.entries(data).sort(([a], [b]) => (a < b ? -1 : 1))));
+}
 
 export class Sessions {
   readonly #values: ExpiringValues;
@@ -49,14 +55,11 @@ export class Sessions {
     // As it would be written: sessions have methods, and dates.
     const write = async (): Promise<unknown> => {
       if (ttlMs <= 0) return this.#values.delete(id);
-      const value = JSON.parse(JSON.stringify(session)) as { readonly cookie?: Json };
-      if (session.isModified?.() === false && (await this.#values.touch(id, { ttlMs })))
-        return this.#values.set(cookieOf(id), value.cookie ?? null, { ttlMs });
+      const value = JSON.parse(JSON.stringify(session)) as { readonly cookie?: Readonly<Record<string, Json>> };
+      const noteCookie = () => this.#values.set(cookieOf(id), { ...value.cookie, of: digestOf(value) }, { ttlMs });
+      if (session.isModified?.() === false && (await this.#values.touch(id, { ttlMs }))) return noteCookie();
       if ((await this.#values.get(endOf(id))) !== undefined) return undefined;
-      return Promise.all([
-        this.#values.set(id, value, { ttlMs }),
-        session.isModified && this.#values.delete(cookieOf(id)),
-      ]);
+      return Promise.all([this.#values.set(id, value, { ttlMs }), session.isModified && noteCookie()]);
     };
     tell(write(), (error) => callback?.(error));
   }
@@ -71,16 +74,21 @@ export class Sessions {
       const { cookie } = ((await this.#values.get(id)) ?? {}) as WithCookie;
       const ttlMs = Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
       await this.#values.set(endOf(id), true, { ttlMs });
-      await this.#values.delete(id);
+      // It is over already, and what is left of it ends by itself.
+      await this.#values.delete(id).catch(() => {});
     };
     tell(end(), (error) => callback?.(error));
   }
 
   async #read(id: string): Promise<unknown> {
     const keys = [id, endOf(id), cookieOf(id)];
-    const [session, end, cookie] = await Promise.all(keys.map((key) => this.#values.get(key)));
+    const [session, end, noted] = await Promise.all(keys.map((key) => this.#values.get(key)));
     if (session === undefined || end !== undefined) return undefined;
-    return cookie ? { ...(session as WithCookie), cookie } : session;
+    if (!noted) return session;
+    const { of, ...cookie } = noted as { readonly of?: number; readonly originalMaxAge?: number | null };
+    const kept = session as WithCookie;
+    const isOfOtherData = of !== undefined && of !== digestOf(kept);
+    return isOfOtherData && cookie.originalMaxAge !== kept.cookie?.originalMaxAge ? kept : { ...kept, cookie };
   }
 
   #leftOf({ cookie }: WithCookie): number {
