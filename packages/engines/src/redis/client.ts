@@ -53,9 +53,12 @@ export function runOf(client: RedisClient): Run {
   };
 }
 
-/** Of ioredis, or of `redis`. */
-export const isCluster = (client: RedisClient): boolean =>
-  (client as { isCluster?: unknown }).isCluster === true || 'masters' in client;
+/** Several: a cluster of ioredis or of `redis`, or a pool. */
+export function connectionsOf(client: RedisClient): 'one' | 'several' {
+  const isSeveral =
+    (client as { isCluster?: unknown }).isCluster === true || 'masters' in client || 'totalClients' in client;
+  return isSeveral ? 'several' : 'one';
+}
 
 type Send = (command: 'eval' | 'evalsha', script: string, keys: string[], args: string[]) => Promise<unknown>;
 

@@ -8,7 +8,7 @@ import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing
 import { Turns } from '../turns.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
-import { isCluster, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
+import { connectionsOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { RedisLeases } from './redis-leases.ts';
@@ -81,7 +81,7 @@ export class RedisEngine implements Engine {
     this.records = new RedisRecords(run, keys, draw);
     this.logs = new RedisLogs(run, keys, draw);
     this.meters = new RedisMeters(run, keys);
-    this.sharing = new RedisSharing(env, run, prefix, subscriber, isCluster(client) ? 'cluster' : 'single');
+    this.sharing = new RedisSharing(env, run, prefix, subscriber, connectionsOf(client));
   }
 
   async now(): Promise<number> {

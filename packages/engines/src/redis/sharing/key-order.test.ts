@@ -1,23 +1,47 @@
 import { expect, test } from 'vitest';
 import { redis } from '../redis.ts';
 
-test('with a cluster, a change waits for earlier calls about its key, and reads go together', async () => {
+/** A client whose calls about the store are answered by `sent`, which gives how many there were. */
+function opened(shape: object) {
   const answers: (() => void)[] = [];
   const call = async (...words: unknown[]): Promise<unknown> =>
     words.join().includes('states') ? new Promise((resolve) => answers.push(() => resolve(null))) : null;
-  const store = redis(Object.assign({ call }, { isCluster: true })).store('states');
   const sent = async (): Promise<number> => {
     await new Promise(setImmediate);
     return answers.splice(0).map((answer) => answer()).length;
   };
+  return { shared: redis(Object.assign({ call }, shape)), sent };
+}
+
+test.each([
+  ['one connection', {}, [3, 2, 1, 0]],
+  ['a cluster', { isCluster: true }, [2, 1, 2, 1]],
+  ['a pool', { totalClients: 1 }, [2, 1, 2, 1]],
+])('with %s, calls about one key go together only where they cannot be mixed up', async (_what, shape, rounds) => {
+  const { shared, sent } = opened(shape);
+  const store = shared.store('states');
   const calls = [
     store.set('a', 1),
     store.set('b', 1),
-    store.get('a'),
-    store.get('a'),
     store.set('a', 2),
     store.get('a'),
+    store.get('a'),
+    store.delete('a'),
   ];
-  expect([await sent(), await sent(), await sent(), await sent()]).toEqual([2, 2, 1, 1]);
+  expect([await sent(), await sent(), await sent(), await sent()]).toEqual(rounds);
   await Promise.all(calls);
+});
+
+test('close waits for changes that stand in line', async () => {
+  const { shared, sent } = opened({ isCluster: true });
+  const ended: unknown[] = [];
+  for (const value of [1, 2, 3])
+    void shared
+      .store('states')
+      .set('a', value)
+      .then(() => ended.push(value));
+  const closed = shared.close().then(() => ended.push('closed'));
+  while ((await sent()) > 0);
+  await closed;
+  expect(ended).toEqual([1, 2, 3, 'closed']);
 });

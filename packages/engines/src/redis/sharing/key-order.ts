@@ -1,35 +1,41 @@
 /**
- * While a slot of a cluster moves, its client sends some commands again, and later ones overtake them. So there a change waits for the earlier calls about its key. Calls
- * that are many, reads and additions to a counter, wait only for other changes.
+ * Calls of one process about one key count in their order. A connection alone does not see to that: a read that is sent again would find what later changes have done, and
+ * clusters and pools let commands overtake each other. So calls that follow each other go together only when they are of one `group`; others wait until those have ended.
  */
 
-interface Line {
-  /** Calls that have not ended. */
-  calls: number;
-  /** The last one that goes alone, and those that have come since. */
-  alone: Promise<unknown> | undefined;
-  readonly beside: Set<Promise<unknown>>;
+interface Batch {
+  readonly group: string | undefined;
+  /** Undefined for the first. */
+  readonly before: Promise<unknown> | undefined;
+  readonly calls: Set<Promise<unknown>>;
 }
 
-export type Going = 'alone' | 'beside others';
-
 export class KeyOrder {
-  readonly #lines: Map<string, Line> = new Map();
+  /** Of keys with calls that have not ended. */
+  readonly #last: Map<string, Batch> = new Map();
 
-  async run<T>(key: string, going: Going, call: () => Promise<T>): Promise<T> {
-    const line = this.#lines.get(key) ?? { calls: 0, alone: undefined, beside: new Set() };
-    this.#lines.set(key, line);
-    const mine = Promise.allSettled([line.alone, ...(going === 'alone' ? line.beside : [])]).then(call);
-    line.calls += 1;
-    if (going === 'alone') {
-      line.alone = mine;
-      line.beside.clear();
-    } else line.beside.add(mine);
+  /** Without a `group` it goes alone. */
+  async run<T>(key: string, group: string | undefined, call: () => Promise<T>): Promise<T> {
+    const last = this.#last.get(key);
+    const joins = group !== undefined && last?.group === group;
+    const batch = joins
+      ? last
+      : { group, before: last && Promise.allSettled(last.calls), calls: new Set<Promise<unknown>>() };
+    this.#last.set(key, batch);
+    const mine = batch.before?.then(call) ?? call();
+    batch.calls.add(mine);
     try {
       return await mine;
     } finally {
-      line.beside.delete(mine);
-      if (--line.calls === 0) this.#lines.delete(key);
+      batch.calls.delete(mine);
+      if (batch.calls.size === 0 && this.#last.get(key) === batch) this.#last.delete(key);
     }
+  }
+
+  /** Resolves when all calls have ended that were made so far. Undefined when they have. */
+  ended(): Promise<unknown> | undefined {
+    return this.#last.size === 0
+      ? undefined
+      : Promise.allSettled([...this.#last.values()].flatMap(({ calls }) => [...calls]));
   }
 }

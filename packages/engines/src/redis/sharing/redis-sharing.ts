@@ -3,7 +3,7 @@ import type { Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { EngineError, invalid, shown } from '../../engine-error.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../sharing.ts';
-import { drawId, type EngineEnv } from '../../world.ts';
+import { drawId, type EngineEnv, limited } from '../../world.ts';
 import type { Run } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
@@ -36,7 +36,7 @@ export class RedisSharing implements Sharing {
     run: Run,
     prefix: string,
     subscriber: RedisSubscriber | undefined,
-    server: 'single' | 'cluster' = 'single',
+    connections: 'one' | 'several' = 'one',
   ) {
     this.#prefix = prefix;
     this.#ears = new Ears(subscriber);
@@ -45,7 +45,8 @@ export class RedisSharing implements Sharing {
       run,
       ears: this.#ears,
       writer: new Writer(drawId(env)),
-      order: server === 'cluster' ? new KeyOrder() : undefined,
+      order: new KeyOrder(),
+      hasOneConnection: connections === 'one',
     };
     this.#presences = new RedisPresences(env, run, new Places(prefix, 'room', ''), this.#ears, drawId(env));
   }
@@ -84,6 +85,9 @@ export class RedisSharing implements Sharing {
 
   async close(timeoutMs: number = 10_000): Promise<void> {
     this.#ears.close();
-    await this.#presences.close(checkAbove('timeoutMs', timeoutMs, 0));
+    const { env, order } = this.#parts;
+    // The application may end its client next.
+    const sent = limited(env, checkAbove('timeoutMs', timeoutMs, 0), 'closing', async () => order.ended());
+    await Promise.all([sent.catch(() => {}), this.#presences.close(timeoutMs)]);
   }
 }

@@ -9,7 +9,7 @@ import type { EndOptions, ListenedStore, SharedCounter, SharedExpiring, SharedMa
 import type { EngineEnv } from '../../world.ts';
 import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
-import type { Going, KeyOrder } from './key-order.ts';
+import type { KeyOrder } from './key-order.ts';
 import type { Places } from './places.ts';
 import { Sweep, tellEnded } from './sweep.ts';
 import { onceOnly, type Writer } from './writer.ts';
@@ -26,7 +26,7 @@ local function gone()
   if redis.call('exists', KEYS[1]) == 0 then redis.call('zrem', KEYS[2], ARGV[2]) end
 end
 ${onceOnly(change)}
-redis.pcall('publish', ARGV[1], ARGV[2])
+if result ~= 0 then redis.pcall('publish', ARGV[1], ARGV[2]) end
 return result`);
 
 const SET = changeOf(`redis.call('set', KEYS[1], ARGV[3])
@@ -52,8 +52,9 @@ else
   redis.call('set', KEYS[1], ARGV[3], 'px', ARGV[4])
   kept(now + ARGV[4])
 end`);
-const TOUCH = changeOf(`if redis.call('exists', KEYS[1]) == 0 then return 0 end
-if ARGV[3] == '' then
+const TOUCH = changeOf(`if redis.call('exists', KEYS[1]) == 0 then
+  result = 0
+elseif ARGV[3] == '' then
   redis.call('persist', KEYS[1])
   kept()
 else
@@ -79,8 +80,9 @@ export interface StoreParts {
   readonly run: Run;
   readonly ears: Ears;
   readonly writer: Writer;
-  /** Undefined for a single server, whose connection keeps the order. */
-  readonly order: KeyOrder | undefined;
+  readonly order: KeyOrder;
+  /** Which keeps the order of changes. */
+  readonly hasOneConnection: boolean;
 }
 
 export abstract class RedisStore<V> implements ListenedStore<V> {
@@ -89,16 +91,18 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   readonly #run: Run;
   readonly #places: Places;
   readonly #ears: Ears;
-  readonly #order: KeyOrder | undefined;
+  readonly #order: KeyOrder;
+  readonly #hasOneConnection: boolean;
   protected readonly writer: Writer;
 
-  constructor(name: string, places: Places, { env, run, ears, writer, order }: StoreParts) {
+  constructor(name: string, places: Places, { env, run, ears, writer, order, hasOneConnection }: StoreParts) {
     this.name = name;
     this.#env = env;
     this.#run = run;
     this.#places = places;
     this.#ears = ears;
     this.#order = order;
+    this.#hasOneConnection = hasOneConnection;
     this.writer = writer;
   }
 
@@ -120,6 +124,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   }
 
   async keys(prefix: string = ''): Promise<string[]> {
+    await this.#order.ended();
     const parts = await Promise.all(this.#places.indexes.map((index) => this.#run(KEYS, [index])));
     return (parts as unknown[][])
       .flat()
@@ -164,7 +169,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
 
   protected async ask(script: Script, key: string, ...args: string[]): Promise<unknown> {
     const { value } = this.#places.of(wellFormedKey(key, 'a key'));
-    return this.#inOrder(value, 'beside others', () => this.#run(script, [value], args));
+    return this.#order.run(value, 'reads', () => this.#run(script, [value], args));
   }
 
   protected async change(script: Script, key: string, ...args: string[]): Promise<number> {
@@ -173,12 +178,8 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     const keys = [value, index, `${index}/${this.writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
-    const going = script === ADD ? 'beside others' : 'alone';
-    return Number(await this.#inOrder(value, going, () => this.writer.numbered(send)));
-  }
-
-  #inOrder(key: string, going: Going, call: () => Promise<unknown>): Promise<unknown> {
-    return this.#order?.run(key, going, call) ?? call();
+    const group = this.#hasOneConnection ? 'changes' : script === ADD ? 'additions' : undefined;
+    return Number(await this.#order.run(value, group, () => this.writer.numbered(send)));
   }
 }
 
