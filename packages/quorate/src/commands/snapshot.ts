@@ -12,7 +12,7 @@ import { explainedInterrupt, withProgress } from './terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from './with-client.ts';
 
 function saveCommand(): Command {
-  return clientCommand('save', 'write the whole state of a running cluster to a file')
+  return clientCommand('save', 'write the consistent state of a running cluster to a file, without shared data')
     .argument('<file>')
     .option('--serializable', 'what one node has; needs no leader, may lack the latest writes', false)
     .action(async (file: string, flags: ClientFlags & { serializable: boolean }) => {
