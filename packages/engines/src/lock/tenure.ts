@@ -7,6 +7,7 @@ import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from
 import { EngineError } from '../engine-error.ts';
 import type { Leases, Taken } from '../ports.ts';
 import { drawId, type EngineEnv, limited } from '../world.ts';
+import { type Owed, owe, releaseOrOwe, releaseOwed } from './owed.ts';
 
 export interface TenureOptions {
   readonly name: string;
@@ -109,12 +110,21 @@ export class Tenure {
     const release = (): Promise<boolean> => this.#leases.release(name, this.#attempt);
     const give = (): Promise<boolean> => limited(this.#env, timeoutMs, `releasing ${name}`, release);
     try {
-      await give();
+      await give().catch((error: unknown) => {
+        // Most often a connection of before that has been cut meanwhile.
+        if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
+        return give();
+      });
     } catch (error) {
-      // Most often a connection of before that has been cut meanwhile.
-      if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
-      await give();
+      owe(this.#leases, this.#owed);
+      throw error;
     }
+  }
+
+  /** Some engines keep a lease for twice its time. */
+  get #owed(): Owed {
+    const { name, ttlMs } = this.#options;
+    return { name, attempt: this.#attempt, until: this.#env.clock.monotonic() + 2 * ttlMs };
   }
 
   #finish(): void {
@@ -173,8 +183,7 @@ export class Tenure {
         return taken;
       } finally {
         // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end. Also when the answer was lost.
-        if (this.#isOver && (waits || taken?.kind !== 'busy'))
-          this.#leases.release(name, this.#attempt).catch(() => {});
+        if (this.#isOver && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, this.#owed);
       }
     };
     this.#taking = limited(this.#env, timeoutMs, `taking ${name}`, take).then(
@@ -184,6 +193,7 @@ export class Tenure {
   }
 
   #answered(id: number, sentAt: Instant, taken: Taken): void {
+    releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') return this.#busy(id, taken);
     const { name, ttlMs } = this.#options;
     const tookMs = this.#env.clock.monotonic() - sentAt;
@@ -232,6 +242,7 @@ export class Tenure {
     const { name, ttlMs } = this.#options;
     try {
       const isAlive = await this.#leases.renew(name, this.#token!, ttlMs);
+      releaseOwed(this.#env, this.#leases);
       this.#failures = 0;
       this.#step(isAlive ? { kind: 'granted', id, token: this.#ordinal } : { kind: 'refused', id });
     } catch {
@@ -242,14 +253,14 @@ export class Tenure {
 
   #failed(id: number, error: unknown): void {
     if (this.#isOver) return;
-    const { name, timeoutMs } = this.#options;
+    const { timeoutMs } = this.#options;
     const isFinal = !(error instanceof EngineError) || !error.retryable;
     const isSilent = !this.#hasAnswered && this.#env.clock.monotonic() - this.#startedAt >= timeoutMs;
     if (isFinal || isSilent) {
       this.#finish();
       // The lease may be ours all the same, and would keep others out until its end.
       if (error instanceof EngineError && error.code === 'unavailable' && error.outcome === 'unknown')
-        this.#leases.release(name, this.#attempt).catch(() => {});
+        void releaseOrOwe(this.#leases, this.#owed);
       return this.#events.failed(error);
     }
     this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });

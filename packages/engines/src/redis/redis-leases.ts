@@ -66,7 +66,8 @@ redis.call('pexpire', KEYS[1], ARGV[3])
 return 1`);
 
 /**
- * KEYS how all leases begin: the client may put something of its own before all keys, and before nothing else. ARGV cursor, how the names begin, as a pattern. Some of them at
+ * KEYS how all leases begin: the client may put something of its own before all keys, and before nothing else; and one that is there, so that a slot which moves is refused instead of
+ * seen in part. ARGV cursor, how the names begin, as a pattern. Some of them at
  * a time, so that others are served in between. Gives the next cursor, and name, token, time left, …
  */
 const HELD = scriptOf(`
@@ -132,7 +133,7 @@ export class RedisLeases implements Leases {
     const held = new Map<string, HeldLease>();
     let cursor = '0';
     do {
-      const [next, ...found] = (await this.#run(HELD, [start], [cursor, pattern])) as unknown[];
+      const [next, ...found] = (await this.#run(HELD, [start, this.#keys.last], [cursor, pattern])) as unknown[];
       for (let i = 0; i < found.length; i += 3) {
         const name = String(found[i]);
         const token = BigInt(String(found[i + 1]));

@@ -57,6 +57,10 @@ export class Connection {
   #received: Buffer = Buffer.alloc(0);
   #xid = 0;
   #failure: EngineError | undefined;
+  readonly #fail: (why: string) => void;
+  #silentMs = CONNECT_MS;
+  /** While an answer is waited for. Not the socket's own: each further question would put that off. */
+  #silence: NodeJS.Timeout | undefined;
 
   private constructor(address: Address, tls: ConnectionOptions | undefined) {
     this.#socket =
@@ -68,6 +72,7 @@ export class Connection {
       this.#failure ??=
         fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { outcome: 'not-applied' });
       this.#socket.destroy();
+      clearTimeout(this.#silence);
       const { code, message, cause } = this.#failure;
       const lost = new EngineError(code, message, { cause });
       for (const waiting of this.#waiting.splice(0))
@@ -75,9 +80,7 @@ export class Connection {
     };
     this.#socket.on('error', (error) => fail(error.message, tls && certificateFault('ZooKeeper', where, error)));
     this.#socket.on('close', () => fail('the connection has ended'));
-    this.#socket.on('timeout', () => {
-      if (this.#waiting.length > 0) fail('no answer');
-    });
+    this.#fail = fail;
     this.#socket.on('data', (chunk) => this.#hear(chunk));
   }
 
@@ -89,14 +92,14 @@ export class Connection {
     silentMs: number,
   ): Promise<{ readonly connection: Connection; readonly ticket: Ticket }> {
     const connection = new Connection(address, tls);
-    connection.#socket.setTimeout(CONNECT_MS);
     const hello = new WireWriter().int(0).long(0n).int(ticket.timeoutMs).long(ticket.id).bytes(ticket.password);
     const answered = new Promise<WireReader>((resolve, reject) => connection.#waiting.push({ resolve, reject }));
+    connection.#awaitAnswer();
     connection.#socket.write(hello.boolean(false).frame());
     const answer = await answered;
     answer.int();
     const [timeoutMs, id, password] = [answer.int(), answer.long(), answer.bytes()];
-    connection.#socket.setTimeout(silentMs);
+    connection.#silentMs = silentMs;
     // Its answer means nothing: whatever follows is refused if the name is not allowed to do it.
     if (digest !== undefined && id !== 0n) {
       const auth = new WireWriter().int(AUTH).int(Op.auth).int(0).text('digest').text(digest);
@@ -123,11 +126,22 @@ export class Connection {
       this.#socket.ref();
       const frame = writer.frame();
       this.#waiting.push({ bytes: frame.length, resolve: (reader, zxid) => resolve(read(reader, zxid)), reject });
+      if (this.#waiting.length === 1) this.#awaitAnswer();
       this.#socket.write(frame);
     });
   }
 
+  #awaitAnswer(): void {
+    clearTimeout(this.#silence);
+    // What came while this process stood still is read first.
+    const look = (): void =>
+      void setImmediate(() => this.#silence === timer && this.#waiting.length > 0 && this.#fail('no answer'));
+    const timer = setTimeout(look, this.#silentMs).unref();
+    this.#silence = timer;
+  }
+
   #hear(chunk: Buffer): void {
+    this.#awaitAnswer();
     this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
     while (this.#received.length >= 4) {
       const end = 4 + this.#received.readInt32BE(0);

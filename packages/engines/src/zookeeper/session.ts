@@ -199,6 +199,8 @@ export class Session {
     const { addresses } = this.#access;
     const silentMs = Math.min(SILENT_MAX_MS, this.#timeoutMs / 3);
     let failure: unknown;
+    // The one whose connection has ended is tried last.
+    if (this.#connection !== undefined) this.#at += 1;
     for (let i = 0; i < addresses.length; i++) {
       const address = addresses[this.#at % addresses.length]!;
       try {

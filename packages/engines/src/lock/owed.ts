@@ -1,0 +1,33 @@
+/**
+ * Releases that have failed. Each would keep everybody out until its lease ends, so they are tried again whenever the engine has answered something else. By no timer:
+ * that would keep a program from its end.
+ */
+import type { Leases } from '../ports.ts';
+import type { EngineEnv } from '../world.ts';
+
+const OWED_MAX = 1000;
+
+export interface Owed {
+  readonly name: string;
+  readonly attempt: string;
+  /** By the monotonic clock: then it is free anyway. */
+  readonly until: number;
+}
+
+const owed = new WeakMap<Leases, Owed[]>();
+
+export function owe(leases: Leases, release: Owed): void {
+  owed.set(leases, [...(owed.get(leases) ?? []).slice(1 - OWED_MAX), release]);
+}
+
+/** Never rejects. */
+export async function releaseOrOwe(leases: Leases, release: Owed): Promise<void> {
+  await leases.release(release.name, release.attempt).catch(() => owe(leases, release));
+}
+
+export function releaseOwed(env: EngineEnv, leases: Leases): void {
+  const all = owed.get(leases);
+  if (all === undefined) return;
+  owed.delete(leases);
+  for (const release of all) if (env.clock.monotonic() < release.until) void releaseOrOwe(leases, release);
+}
