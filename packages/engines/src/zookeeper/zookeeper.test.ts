@@ -97,3 +97,13 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
   expect(asked[0]).toBe(Op.sync);
   await end();
 });
+
+test('a server that is silent is left, however often it is asked meanwhile', async () => {
+  const sockets = new Set<Socket>();
+  const { shared, end } = await serve((socket) => void sockets.add(socket));
+  const asking = setInterval(() => void shared.engine.records.get('a').catch(() => {}), 100);
+  await expect.poll(() => sockets.size, { timeout: 60_000 }).toBeGreaterThan(1);
+  clearInterval(asking);
+  for (const socket of sockets) socket.destroy();
+  await end();
+});
