@@ -45,3 +45,14 @@ test('close waits for changes that stand in line', async () => {
   await closed;
   expect(ended).toEqual([1, 2, 3, 'closed']);
 });
+
+test('and for calls about a text', async () => {
+  const { shared, sent } = opened({});
+  const ended: unknown[] = [];
+  const texts = shared.store('states', { type: 'text' });
+  for (const value of [1, 2, 3]) void texts.get('a').then(() => ended.push(value));
+  const closed = shared.close().then(() => ended.push('closed'));
+  while ((await sent()) > 0);
+  await closed;
+  expect(ended).toEqual([1, 2, 3, 'closed']);
+});

@@ -91,7 +91,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   readonly #run: Run;
   readonly #places: Places;
   readonly #ears: Ears;
-  readonly #order: KeyOrder;
+  protected readonly order: KeyOrder;
   readonly #hasOneConnection: boolean;
   protected readonly writer: Writer;
 
@@ -101,7 +101,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     this.#run = run;
     this.#places = places;
     this.#ears = ears;
-    this.#order = order;
+    this.order = order;
     this.#hasOneConnection = hasOneConnection;
     this.writer = writer;
   }
@@ -124,7 +124,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   }
 
   async keys(prefix: string = ''): Promise<string[]> {
-    await this.#order.ended();
+    await this.order.ended();
     const parts = await Promise.all(this.#places.indexes.map((index) => this.#run(KEYS, [index])));
     return (parts as unknown[][])
       .flat()
@@ -169,7 +169,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
 
   protected async ask(script: Script, key: string, ...args: string[]): Promise<unknown> {
     const { value } = this.#places.of(wellFormedKey(key, 'a key'));
-    return this.#order.run(value, 'reads', () => this.#run(script, [value], args));
+    return this.order.run(value, 'reads', () => this.#run(script, [value], args));
   }
 
   protected async change(script: Script, key: string, ...args: string[]): Promise<number> {
@@ -179,7 +179,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
     const group = this.#hasOneConnection ? 'changes' : script === ADD ? 'additions' : undefined;
-    return Number(await this.#order.run(value, group, () => this.writer.numbered(send)));
+    return Number(await this.order.run(value, group, () => this.writer.numbered(send)));
   }
 }
 

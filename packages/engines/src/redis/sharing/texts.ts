@@ -50,8 +50,9 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
     return this.#inTurn(key, () => this.#replace(key, deltaOf));
   }
 
+  /** A call takes several rounds to the server, each of which stands in the line of its key: so this line has another name. */
   #inTurn<T>(key: string, call: () => Promise<T>): Promise<T> {
-    return this.writer.inTurn(JSON.stringify([this.name, wellFormedKey(key, 'a key')]), call);
+    return this.order.run(JSON.stringify([this.name, wellFormedKey(key, 'a key')]), undefined, call);
   }
 
   async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {

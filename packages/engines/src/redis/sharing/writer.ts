@@ -31,22 +31,9 @@ export class Writer {
   /** The oldest first. */
   readonly #waiting: Set<number> = new Set();
   #last = 0;
-  /** The latest call about each thing for which one is under way. */
-  readonly #turns: Map<string, Promise<unknown>> = new Map();
 
   constructor(actor: string) {
     this.actor = actor;
-  }
-
-  /** For calls that take several rounds to the server: those about one thing begin when the one before has ended. */
-  async inTurn<T>(about: string, call: () => Promise<T>): Promise<T> {
-    const mine = this.#turns.get(about)?.then(call, call) ?? call();
-    this.#turns.set(about, mine);
-    try {
-      return await mine;
-    } finally {
-      if (this.#turns.get(about) === mine) this.#turns.delete(about);
-    }
   }
 
   /** `send` gets the number of this change, and that of the oldest which is not answered yet. */
