@@ -35,6 +35,8 @@ export interface TakeRequest {
   readonly ttlMs: number;
   /** It will ask again. An engine with a queue keeps a place for `ttlMs`, and says by `retryAfterMs` when to renew it. */
   readonly waits: boolean;
+  /** Two holders at once would only do work twice. An engine that keeps a name empty for a while when its holder may not know of the end need not do so. */
+  readonly mayOverlap?: boolean;
 }
 
 export interface HeldLease {
@@ -51,6 +53,8 @@ export interface HeldLease {
 export interface Leases {
   /** Why nothing can be asked at this moment, where the application's client says so: its pool has no free connection. */
   readonly obstacle?: string | undefined;
+  /** A lease has the time that it was given with: renewing makes it neither longer nor shorter. */
+  readonly isTimeFixed?: boolean;
   /** Asked again by the attempt that has the lease, it gives the same token and the full time once more: so a lost answer costs nothing. */
   take(request: TakeRequest): Promise<Taken>;
   /** False when the lease is over; it never comes back. */

@@ -35,6 +35,21 @@ describe.skipIf(path === undefined)('Consul', () => {
     expect(() => consul({ endpoints: endpoints() }).lock('x', { ttlMs: 9000 })).toThrow('at least 10000 on consul');
   });
 
+  test('a lease that Consul ends early, as when its agent leaves, goes to nobody before its holder has heard', async () => {
+    const open = () => consul({ endpoints: endpoints(), ttlMinMs: 1000 }).lock('early', { ttlMs: 2500 });
+    const first = await open().take();
+    const [{ Session }] = (await (await fetch(`${endpoints()[0]}/v1/kv/quorate/lock/early`)).json()) as [
+      { Session: string },
+    ];
+    await fetch(`${endpoints()[0]}/v1/session/destroy/${Session}`, { method: 'PUT' });
+    const second = await open().take();
+    expect(first.signal.aborted).toBe(true);
+    await second.release();
+    const third = await open().tryTake();
+    expect(third).toBeDefined();
+    await third?.release();
+  });
+
   test('a key that another program has written is no lock, and one that it overwrites is lost', async () => {
     const shared = consul({ endpoints: endpoints() });
     const write = async (): Promise<unknown> =>

@@ -156,7 +156,7 @@ export class Cache<V> {
     const stored = await records.get(name);
     if (stored !== undefined) await leases.release(name, decode<V>(stored).attempt);
     try {
-      const isFetched = (await leases.take({ name, attempt, ttlMs: loadMs, waits: false })).kind === 'busy';
+      const isFetched = (await this.#take(name, attempt, loadMs)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
       // Should who fetches die, nobody else would remove it.
@@ -165,6 +165,10 @@ export class Cache<V> {
     } finally {
       await leases.release(name, attempt);
     }
+  }
+
+  #take(name: string, attempt: string, ttlMs: number): Promise<Taken> {
+    return this.#leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
   }
 
   #record(key: string): string {
@@ -183,11 +187,15 @@ export class Cache<V> {
     const looked = this.#time.look();
     /** Who had failed before this one asked. */
     let failedBefore: string | undefined;
+    /** The revision that was there when this one came. */
+    let first: bigint | undefined;
+    /** Whose lease this one has ended. */
+    let ended: string | undefined;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       let taken: Taken;
       let stored: Stored | undefined;
       try {
-        taken = await leases.take({ name, attempt, ttlMs: loadMs, waits: false });
+        taken = await this.#take(name, attempt, loadMs);
         stored = await records.get(name);
       } catch (error) {
         leases.release(name, attempt).catch(() => {});
@@ -203,19 +211,38 @@ export class Cache<V> {
       const mayStand =
         (isNew && ageMs <= freshMs + staleMs) || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
+      first ??= stored?.revision ?? 0n;
+      if (
+        taken.kind === 'taken' &&
+        old !== undefined &&
+        old.revision !== first &&
+        kept!.isFailing !== true &&
+        ageMs <= freshMs
+      ) {
+        // What this one has waited for. Who fetched it is changing its lease for a longer one.
+        await leases.release(name, attempt).catch((error: unknown) => this.#onError(key, error));
+        return old;
+      }
       if (taken.kind === 'taken') {
         const filling = this.#fill(key, { name, token: taken.token, attempt }, stored?.revision ?? 0n, old);
         if (!mayStand || kept?.isFailing === true) return filling;
         filling.catch((error: unknown) => this.#onError(key, error));
         return old!;
       }
-      // `freshMs` has been lowered since: then the age decides, and the lease of before must keep nobody from fetching.
+      // `freshMs` has been lowered since: then the age decides.
       const lastsTooLong = (kept?.freshMs ?? 0) > freshMs;
-      if (lastsTooLong && ageMs > freshMs)
-        await leases.release(name, kept!.attempt).catch((error: unknown) => this.#onError(key, error));
-      const freshForMs = kept === undefined || lastsTooLong ? 0 : leftOf(kept, taken);
+      // Where the time of leases is fixed, nobody is told what is left of them.
+      const goesByAge = lastsTooLong || leases.isTimeFixed === true;
+      const freshForMs = kept === undefined || goesByAge ? 0 : leftOf(kept, taken);
+      // The lease of an old value must keep nobody from fetching. Who gave it may have died, and Consul ends it after twice its time.
+      const isOutlived = goesByAge && kept !== undefined && ageMs > freshMs && kept.isFailing !== true;
+      if (isOutlived && ended !== kept!.attempt) {
+        ended = kept!.attempt;
+        await leases.release(name, ended).catch((error: unknown) => this.#onError(key, error));
+        continue;
+      }
       // Nobody needs so long to fetch it: where the engine does not say whose lease it is, that does.
-      if (old !== undefined && (freshForMs > loadMs || (isNew && ageMs <= freshMs)))
+      if (old !== undefined && (freshForMs > loadMs || ((isNew || goesByAge) && ageMs <= freshMs)))
         return freshForMs === 0 ? old : { ...old, ageMs: Math.max(0, freshMs - freshForMs) };
       if (mayStand) return old!;
       if (present?.failure !== undefined) {
@@ -283,7 +310,7 @@ export class Cache<V> {
   /** From now on, the lease lasts for so long. */
   async #last({ name, token, attempt }: Filler, forMs: number): Promise<void> {
     const { engine, env, lines } = this.#place;
-    if (forMs < engine.guarantees.ttlMinMs) {
+    if (forMs < engine.guarantees.ttlMinMs || (this.#leases.isTimeFixed === true && forMs < this.#options.loadMs)) {
       // Leases of this engine last longer, and would keep everybody from fetching.
       const release = (): Promise<boolean> => this.#leases.release(name, attempt);
       void rest(env, forMs, lines.closing)
@@ -301,10 +328,9 @@ export class Cache<V> {
       if (!(error instanceof EngineError && error.code === 'unsupported')) throw error;
       // Some engines fix the time of a lease when they give it.
       await this.#leases.release(name, attempt);
-      const take = (ttlMs: number): Promise<Taken> => this.#leases.take({ name, attempt, ttlMs, waits: false });
-      await take(forMs).catch((failure: unknown) => {
+      await this.#take(name, attempt, forMs).catch((failure: unknown) => {
         if (forMs > LEASE_MAX_MS && failure instanceof EngineError && failure.code === 'refused')
-          return take(LEASE_MAX_MS);
+          return this.#take(name, attempt, LEASE_MAX_MS);
         throw failure;
       });
     }

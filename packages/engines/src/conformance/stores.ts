@@ -155,8 +155,10 @@ export const storeCases: readonly EngineCase[] = [
           await pause(subject.env, 1.5 * subject.ttlMs);
           const [next, askedAt] = [loads + 1, subject.env.clock.monotonic()];
           const values = await all();
-          // On a machine so slow that the new value is old before all have it, it is rightly filled once more.
-          if (subject.env.clock.monotonic() - askedAt >= subject.ttlMs && attempt < 5) continue;
+          // On a machine so slow that the new value is old before all have it, it is rightly filled once more. Not always: nobody waits for a lease that outlasts its value.
+          const isSlow = subject.env.clock.monotonic() - askedAt >= subject.ttlMs;
+          if (isSlow && attempt < 5) continue;
+          expectEqual(isSlow, false, 'whether each of five times the old value kept all waiting');
           const expected = [Array(4).fill(`a${next}`), next];
           return expectEqual([values, loads], expected, 'the values afterwards, and how often it was filled');
         }
@@ -177,6 +179,8 @@ export const storeCases: readonly EngineCase[] = [
         await one!.get('a');
         await pause(subject.env, 1.5 * subject.ttlMs);
         expectEqual([await other!.get('a'), errors], [1, []], 'the value and the errors');
+        await pause(subject.env, 0.5 * subject.ttlMs);
+        expectEqual([await other!.get('a'), errors], [1, []], 'the value and the errors a while later');
       }),
   },
 ];

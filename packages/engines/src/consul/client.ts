@@ -35,6 +35,8 @@ export interface ConsulAccess {
 const WAIT_MS = 60_000;
 /** It adds up to a sixteenth to the time that it waits. */
 const WAIT_LATE_MS = 10_000;
+/** Consul grants no more. */
+const LOCK_DELAY_MAX_MS = 60_000;
 
 export class ConsulClient {
   readonly #endpoints: Endpoints;
@@ -71,9 +73,10 @@ export class ConsulClient {
     return 'keys' in outcome ? outcome.keys : [];
   }
 
-  /** A session whose keys are gone with it, and free at once. It depends on its time alone, not on the health of the agent's machine. */
-  async createSession(ttlMs: number): Promise<string> {
-    const session = { TTL: `${ttlMs}ms`, Behavior: 'delete', LockDelay: '0s', NodeChecks: [], Name: 'quorate' };
+  /** A session whose keys are gone with it, and free after `delayMs`. It does not depend on the health of the agent's machine, but ends when the agent leaves. */
+  async createSession(ttlMs: number, delayMs: number): Promise<string> {
+    const LockDelay = `${Math.min(delayMs, LOCK_DELAY_MAX_MS)}ms`;
+    const session = { TTL: `${ttlMs}ms`, Behavior: 'delete', LockDelay, NodeChecks: [], Name: 'quorate' };
     const question = { method: 'PUT', path: '/v1/session/create', body: JSON.stringify(session) } as const;
     return (JSON.parse((await this.#ask(question)).text) as { ID: string }).ID;
   }

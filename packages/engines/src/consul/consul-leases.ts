@@ -1,6 +1,8 @@
 /**
  * A name is a key that a session has locked, and the index of that change is the token. `LockIndex` would be none: it begins again when the key was deleted. The
  * key's value is the attempt, by which a lost answer is found.
+ *
+ * Consul also ends a session before its time, when its agent leaves. So the name stays empty for as long as the holder could still believe in it (the lock delay), unless that gave it back.
  */
 import { EngineError } from '../engine-error.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
@@ -9,6 +11,7 @@ import type { ConsulClient, ConsulKey } from './client.ts';
 const RENEW_PART = 3;
 
 export class ConsulLeases implements Leases {
+  readonly isTimeFixed = true;
   readonly #client: ConsulClient;
   readonly #prefix: string;
 
@@ -17,7 +20,7 @@ export class ConsulLeases implements Leases {
     this.#prefix = prefix;
   }
 
-  async take({ name, attempt, ttlMs }: TakeRequest): Promise<Taken> {
+  async take({ name, attempt, ttlMs, mayOverlap = false }: TakeRequest): Promise<Taken> {
     const key = this.keyOf(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs } as const;
     const present = await this.#client.read(key);
@@ -26,7 +29,7 @@ export class ConsulLeases implements Leases {
       if (!(await this.#renew(present.Session, ttlMs))) return { ...busy, retryAfterMs: 0 };
       return { kind: 'taken', token: BigInt(present.ModifyIndex) };
     }
-    const Session = await this.#client.createSession(Math.ceil(ttlMs));
+    const Session = await this.#client.createSession(Math.ceil(ttlMs), mayOverlap ? 0 : Math.ceil(ttlMs));
     const Value = Buffer.from(attempt).toString('base64');
     const outcome = await this.#client.transact({ Verb: 'lock', Key: key, Value, Session });
     if ('keys' in outcome) return { kind: 'taken', token: BigInt(outcome.keys[0]!.ModifyIndex) };
@@ -43,7 +46,9 @@ export class ConsulLeases implements Leases {
   async release(name: string, attempt: string): Promise<boolean> {
     const present = await this.#client.read(this.keyOf(name));
     if (present?.Session === undefined || attemptIn(present) !== attempt) return false;
-    await this.#client.destroySession(present.Session);
+    // The key first: one that ends with its session has the delay. A session without keys harms nobody, and ends by itself.
+    await this.#client.transact({ Verb: 'delete-cas', Key: present.Key, Index: present.ModifyIndex });
+    await this.#client.destroySession(present.Session).catch(() => {});
     return true;
   }
 

@@ -18,6 +18,7 @@ interface Line {
 }
 
 export class KeyspaceLeases implements Leases {
+  readonly isTimeFixed = true;
   readonly #keyspace: Keyspace;
   readonly #prefix: string;
   /** Those who wait, or did. */

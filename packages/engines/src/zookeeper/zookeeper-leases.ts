@@ -26,6 +26,7 @@ const SWEEP_MS = 500;
 const ASKING_MS = 10_000;
 
 export class ZooKeeperLeases implements Leases {
+  readonly isTimeFixed = true;
   readonly #sessions: Sessions;
   readonly #prefix: string;
   readonly #clock: Clock;
