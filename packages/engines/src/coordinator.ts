@@ -201,8 +201,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** The answer of before, or the right to find one: `once` for work that does not end in the function that began it. @internal */
-  async claim(key: string, fingerprint: string, ttlMs?: number, keepMs?: number): Promise<string | Claim> {
-    return beginOnce(this.#place, key, fingerprint, ttlMs === undefined ? {} : { ttlMs }, keepMs);
+  async claim(
+    key: string,
+    fingerprint: string,
+    ttlMs?: number,
+    keepMs?: number,
+    unfinished?: string,
+  ): Promise<string | Claim> {
+    return beginOnce(this.#place, { key, fingerprint, keepMs, unfinished }, ttlMs === undefined ? {} : { ttlMs });
   }
 
   /**

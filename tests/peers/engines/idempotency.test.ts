@@ -2,12 +2,15 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
-import { type Coordinator, EngineError, type IdempotencyOptions, idempotency } from '@quorate/engines';
+import { Coordinator, EngineError, type IdempotencyOptions, idempotency } from '@quorate/engines';
+import { PortLink } from '@quorate/engines/conformance';
+import { consul } from '@quorate/engines/consul';
 import { memory } from '@quorate/engines/memory';
+import { createNodeEnv } from '@quorate/env/node';
 import express from 'express';
 import fastify, { type FastifyInstance, type RouteHandlerMethod } from 'fastify';
 import { type Handler, Hono } from 'hono';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 
 interface Payment {
   readonly amount: number;
@@ -184,6 +187,43 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([answers.map(({ status }) => status), paid]).toEqual([[201, 500], 1]);
   });
 
+  test('500 after the process of the first has vanished, and its answer should that still come', async () => {
+    const engine = memory().engine;
+    const link = new PortLink();
+    const env = createNodeEnv({ log: { level: 'silent' } });
+    open.push(async () => env[Symbol.dispose]());
+    let paid = 0;
+    let answer = (): void => {};
+    const pay: Pay = async () => {
+      paid += 1;
+      link.set('cut');
+      await new Promise<void>((resolve) => (answer = resolve));
+      return [201, paid];
+    };
+    const vanishing = await serve(new Coordinator(link.before(engine), env), { ttlMs: 500 }, pay);
+    const other = await serve(new Coordinator(engine, env), {}, pay);
+    const headers = { 'content-type': 'application/json', 'idempotency-key': 'a' };
+    const post = { method: 'POST', headers, body: '{"amount":5}' };
+    const becomes = (status: number): Promise<void> =>
+      vi.waitFor(async () => expect((await other('/payments', post)).status).toBe(status), 20_000);
+    const first = vanishing('/payments', post);
+    await vi.waitFor(() => expect(paid).toBe(1), 20_000);
+    await becomes(500);
+    answer();
+    expect((await first).status).toBe(201);
+    link.set('pass');
+    await becomes(201);
+    expect(paid).toBe(1);
+  });
+
+  test('a key of 255 characters will do, however many bytes they take', async () => {
+    let paid = 0;
+    const ask = await served({}, async () => [201, ++paid]);
+    const [key, other] = ['ä'.repeat(255), `${'ä'.repeat(254)}b`];
+    const ids = [await ask(key), await ask(other), await ask(key)].map((response) => response.json());
+    expect(await Promise.all(ids)).toEqual([{ id: 1 }, { id: 2 }, { id: 1 }]);
+  });
+
   test('the keys of two senders are two keys', async () => {
     let paid = 0;
     const senders = ['ann', 'bob', 'ann'];
@@ -207,6 +247,28 @@ test('Express without a parser before it is told so, since another body could no
   const headers = { 'idempotency-key': 'a', connection: 'close' };
   const answer = await fetch(`http://127.0.0.1:${port}/`, { method: 'POST', headers, body: 'x' });
   expect(await answer.text()).toContain('put express.json(), or another parser, before it');
+  const upload = await fetch(`http://127.0.0.1:${port}/`, { method: 'PUT', headers, body: 'x' });
+  expect(upload.status).toBe(404);
+});
+
+test.each([
+  ['trailer', 'x-sum'],
+  ['transfer-encoding', 'chunked'],
+])('an answer with %s gets no length besides', async (name, value) => {
+  const answering = idempotency(memory());
+  const server = createServer(
+    (request, response) => void answering(request, response, () => response.setHeader(name, value).end('paid')),
+  );
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  open.push(() => new Promise((resolve) => server.close(resolve)));
+  const { port } = server.address() as AddressInfo;
+  const init = { method: 'POST', headers: { 'idempotency-key': 'a', connection: 'close' } };
+  const ask = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/`, init)).text();
+  expect([await ask(), await ask()]).toEqual(['paid', 'paid']);
+});
+
+test('keepMs is refused at the start by an engine that removes nothing', () => {
+  expect(() => idempotency(consul({ endpoints: ['127.0.0.1:1'] }), { keepMs: 1000 })).toThrow('leave out keepMs');
 });
 
 test("headers that Node.js's own writeHead gets belong to the answer", async () => {

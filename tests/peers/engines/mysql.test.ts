@@ -186,6 +186,45 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
+  test('work that goes on after a deadlock has undone it leaves neither an answer nor a message', async () => {
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });
+    const shared = mysql(pool, { database: 'undone' });
+    await shared.prepare();
+    await pool.query('create table undone.t (id int primary key, n int)');
+    await pool.query('insert into undone.t values (1, 0), (2, 0), (3, 0), (4, 0), (5, 0), (6, 0), (7, 0), (8, 0)');
+    const other = await pool.getConnection();
+    const loseDeadlock = async (tx: PoolConnection): Promise<void> => {
+      await other.beginTransaction();
+      // The larger transaction wins.
+      await other.query('update undone.t set n = n + 1 where id >= 3');
+      await tx.query('update undone.t set n = 100 where id = 1');
+      const won = other.query('select * from undone.t where id = 1 for update');
+      await expect(tx.query('update undone.t set n = 100 where id = 3')).rejects.toThrow('Deadlock');
+      await won;
+      await other.rollback();
+    };
+    const send = (tx: PoolConnection) => shared.outbox('paid').send(tx, { key: 'k', body: 'paid' });
+    for (const last of [async () => {}, send]) {
+      const paid = shared.once('pay', (tx) => loseDeadlock(tx).then(() => last(tx).then(() => 'paid')));
+      await expect(paid).rejects.toMatchObject({ name: 'EngineError' });
+    }
+    expect([await shared.once('pay', () => 'anew'), await shared.outboxes()]).toEqual(['anew', []]);
+    other.release();
+    await pool.end();
+  });
+
+  test('a server that begins a transaction with the end of each keeps what is written afterwards', async () => {
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
+    const shared = mysql(pool, { database: 'chained' });
+    await shared.prepare();
+    await pool.query('set completion_type = 1');
+    await shared.once('x', () => 1);
+    await shared.engine.records.put('later', new Uint8Array(1), 0n);
+    await pool.query('rollback');
+    expect(await shared.engine.records.get('later')).toBeDefined();
+    await pool.end();
+  });
+
   test('many who want new names at once are all answered, and one gets each', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 8 });
     const shared = mysql(pool, { database: 'newcomers' });

@@ -263,6 +263,26 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }
     }));
 
+  test('a quota that the statistics do not know yet takes many places without going through all for each', () =>
+    asked(async (client) => {
+      let plan: unknown;
+      const explaining = {
+        async query(question: string | { text: string; values?: unknown[] }, values?: unknown[]) {
+          const { text, values: given = values } = typeof question === 'string' ? { text: question } : question;
+          if (text.startsWith('with free')) plan = (await client.query(`explain (format json) ${text}`, given)).rows;
+          return client.query(question as string, values);
+        },
+      };
+      const shared = postgres(explaining, { schema: 'unknown' });
+      await shared.prepare();
+      const options = { max: 1000, windowMs: 60_000 };
+      await shared.limit('old', options).take();
+      await client.query('analyze unknown.quorate_quota');
+      await shared.limit('new', options).take({ amount: 100 });
+      expect(JSON.stringify(plan)).toMatch(/ModifyTable/);
+      expect(JSON.stringify(plan)).not.toMatch(/Nested Loop/);
+    }));
+
   test('a limit whose unused places others are just taking is asked for again, and does not fail', () =>
     asked((client) =>
       asked(async (other) => {

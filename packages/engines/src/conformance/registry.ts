@@ -42,6 +42,10 @@ export const registryCases: readonly EngineCase[] = [
         await until(subject, 'its end', () => instances.all.length === 0);
         first!.link.set('pass');
         await until(subject, 'its return', () => instances.all.length === 1);
+        const hasId = async (): Promise<boolean> =>
+          (await second!.shared.engine.leases.held?.('instances/registry/'))?.length !== 0;
+        for (let left = 100; left > 0 && !(await hasId()); left--) await pause(subject.env, subject.ttlMs / 10);
+        expectThat(await hasId(), 'it keeps others from its id again');
         await registration.end();
         await until(subject, 'its farewell', () => instances.all.length === 0);
         instances.close();

@@ -151,6 +151,7 @@ export function translated(error: Refusal): EngineError {
     const advice = 'compact and defragment it, then take its alarm away with etcdctl alarm disarm';
     return new EngineError('unavailable', `etcd: ${message}: ${advice}`, { ...details, outcome: 'not-applied' });
   }
+  if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: give a shorter ttlMs`, details);
   // gRPC refuses what is very large with the code of a server that has too much to do.
   if (/too large|larger than max/.test(message))
     return new EngineError(

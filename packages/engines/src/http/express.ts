@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
-import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
+import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, send } from './responses.ts';
 
 export type ExpressRequest = IncomingMessage & {
@@ -21,8 +21,9 @@ export async function answerExpress<Tx>(
   response: ServerResponse,
   next: Next,
 ): Promise<void> {
+  const { method = 'GET', headers, originalUrl, url = '', body } = request;
+  if (!isConcerned(method)) return next();
   try {
-    const { method = 'GET', headers, originalUrl, url = '', body } = request;
     const key = headers['idempotency-key'] as string | undefined;
     if (key !== undefined && body === undefined && hasBody(request))
       throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');

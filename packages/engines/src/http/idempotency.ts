@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { checkKnown, type Names } from '../arguments.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid, shown } from '../engine-error.ts';
+import { checkKeep } from '../once/claims.ts';
 import { answerExpress, type ExpressRequest, type Next } from './express.ts';
 import { type FastifyLike, hookInto } from './fastify.ts';
 import { answerHono, type HonoContext } from './hono.ts';
@@ -23,6 +24,7 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   checkIdempotency(options);
   if (typeof (shared as Partial<Coordinator<Tx>> | undefined)?.claim !== 'function')
     throw invalid(`idempotency must get what postgres(), redis() or another engine gives, not ${shown(shared)}`);
+  checkKeep(shared.engine, options.keepMs);
   const middleware: IdempotencyMiddleware = async (...[first, second, third]: readonly unknown[]) => {
     if (typeof (first as Partial<FastifyLike> | undefined)?.addHook === 'function')
       return hookInto(shared, options, first as FastifyLike);

@@ -1,5 +1,5 @@
 /** What an idempotent request gets, whatever the framework: draft-ietf-httpapi-idempotency-key-header-07, section 2. */
-import { checkAbove, checkFunction } from '../arguments.ts';
+import { checkAbove, checkFunction, NAME_MAX_BYTES } from '../arguments.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Claim } from '../once/claims.ts';
@@ -19,7 +19,7 @@ export interface IdempotencyOptions {
    */
   // biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
   readonly sender?: ((request: any) => string | Promise<string>) | undefined;
-  /** How long others are told 409 should this process vanish during a request. Default 10,000. */
+  /** How long others are told 409 should this process vanish during a request; after that, 500. Default 10,000. */
   readonly ttlMs?: number | undefined;
   /** How long answers are kept at least; a while after that they are removed, and their keys are new again. Default: for ever. */
   readonly keepMs?: number | undefined;
@@ -58,10 +58,10 @@ interface Kept extends Answer {
 /** Undefined: none of our business. An answer: send that. A claim: carry it out and `keepAnswer`. */
 export type Verdict = undefined | { readonly answer: Answer } | { readonly claim: Claimed };
 
-/** Longer ones are no keys, and would not fit beside their sender. */
+/** Longer ones are no keys. */
 const KEY_MAX_CHARS = 255;
 /** The others may be repeated anyway. */
-const METHODS = ['POST', 'PATCH'];
+export const isConcerned = (method: string): boolean => method === 'POST' || method === 'PATCH';
 /** Request Timeout, Too Early, Too Many Requests, Service Unavailable: nothing was done, and one should come again. */
 const UNDONE = [408, 425, 429, 503];
 /** Of the connection, or made anew with each answer. */
@@ -84,18 +84,19 @@ export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: 
 
 async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
   const { method, url, body, exchange, upload, preset = [] } = asked;
-  if (!METHODS.includes(method)) return undefined;
+  if (!isConcerned(method)) return undefined;
   const key = asked.key === undefined ? undefined : unquoted(asked.key);
   if (key === undefined && options.required !== true) return undefined;
   if (key === undefined || key === '' || key.length > KEY_MAX_CHARS) {
     const detail = `Send an Idempotency-Key of 1 to ${KEY_MAX_CHARS} characters, new for each request and the same when it is repeated.`;
     return { answer: problem(400, 'Idempotency-Key is missing or cannot be used', detail) };
   }
-  const name = `request ${JSON.stringify([await senderOf(asked, options), key])}`;
+  const name = nameOf(await senderOf(asked, options), key);
   const before = claimed.get(exchange) ?? [];
   if (before.some((each) => each.shared === shared && each.name === name)) return undefined;
   try {
-    const claim = await shared.claim(name, fingerprintOf([method, url, body]), options.ttlMs, options.keepMs);
+    const { ttlMs, keepMs } = options;
+    const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
     claimed.set(exchange, [...before, { shared, name }]);
     return { claim: { key: claim, preset, uploadRead: upload?.follow() } };
@@ -106,6 +107,12 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     if (code === 'mismatch') return { answer: ANOTHER };
     throw error instanceof EngineError && (error.retryable || code === 'closed') ? comeAgain(error) : error;
   }
+}
+
+/** As it is, where it fits. */
+function nameOf(sender: unknown, key: string): string {
+  const name = `request ${JSON.stringify([sender, key])}`;
+  return Buffer.byteLength(name) <= NAME_MAX_BYTES ? name : `request ${fingerprintOf([name])}`;
 }
 
 async function again({ upload: first, ...answer }: Kept, { upload, accepted }: Asked): Promise<Answer> {

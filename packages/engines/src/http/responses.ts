@@ -102,9 +102,12 @@ function bytesOf([chunk, encoding]: readonly unknown[]): Uint8Array[] {
 const isBody = (chunk: unknown): boolean =>
   !chunk || typeof chunk === 'string' || typeof chunk === 'function' || ArrayBuffer.isView(chunk);
 
+/** With any of these the handler has said how the end of its answer is known. */
+const FRAMING = ['content-length', 'transfer-encoding', 'trailer'];
+
 /** `length`: 0 when it is not to be said. Throws for a status that there is not, and leaves nothing behind then. */
 function writeOwnHead(response: ServerResponse, length: number): void {
-  const saysLength = length > 0 && !response.hasHeader('content-length');
+  const saysLength = length > 0 && !FRAMING.some((name) => response.hasHeader(name));
   if (saysLength) response.setHeader('content-length', length);
   try {
     response.writeHead(response.statusCode);

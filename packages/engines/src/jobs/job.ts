@@ -24,6 +24,7 @@ import {
   type JobRecord,
   type JobRules,
   type KeptRun,
+  LATE_MS,
   type Missed,
   register,
   textOf,
@@ -63,7 +64,6 @@ export type JobWork<Tx> = (turn: JobTurn<Tx>) => unknown;
 const LOOK_MS = 60_000;
 /** Who was too late for one run looks no sooner whether there is another. */
 const OTHERS_TURN_MS = 1000;
-const DAY_MS = 86_400_000;
 const RUN = new Operation('job.run');
 const AGAIN = new Backoff({ baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
 
@@ -228,7 +228,7 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** To run again what was run for times to come would break the promise, and to say nothing would hide why it does not run. */
   #checkTime({ doneUntil }: JobRecord, now: number): void {
-    if (doneUntil < now + DAY_MS || this.#hasWarned) return;
+    if (doneUntil < now + LATE_MS || this.#hasWarned) return;
     this.#hasWarned = true;
     const until = new Date(doneUntil).toISOString();
     const message = `${this.name} was run up to ${until}, which is still to come: a clock was wrong. It runs again after that, or once the record ${JOBS}${this.name} is removed`;

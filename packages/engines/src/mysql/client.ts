@@ -78,8 +78,8 @@ export function queryWithin(tx: MysqlClient): Query {
   if (typeof tx === 'object' && tx !== null && 'getConnection' in tx) throw outside();
   const query = queryOf(tx, 'tx');
   return async (sql, values) => {
-    // `begin` may be on its way. What is written outside stays, whatever is said afterwards.
-    if (isOutside(tx)) await query('select 1');
+    // What is written outside stays, whatever is said afterwards. `begin` may be on its way; and an error that has undone the transaction, as a deadlock, does not say so.
+    if (isOutside(tx) || !sql.startsWith('select')) await query('select 1');
     if (isOutside(tx)) throw outside();
     const result = await query(sql, values);
     if (isOutside(tx)) throw outside();

@@ -313,6 +313,9 @@ interface Pool extends MysqlPromiseClient {
   getConnection(): Promise<PoolConnection>;
 }
 
+/** Whatever the server's `completion_type`. */
+const PLAINLY = 'and no chain no release';
+
 class MysqlTransactions implements Transactions<MysqlClient> {
   readonly client: MysqlClient;
   readonly #record: string;
@@ -336,12 +339,12 @@ class MysqlTransactions implements Transactions<MysqlClient> {
     try {
       await query('start transaction');
       const result = await work(tx).finally(takeBack);
-      await query('commit');
+      await query(`commit ${PLAINLY}`);
       connection.release();
       return result;
     } catch (error) {
       // A connection that cannot even roll back is of no use to the next one.
-      await query('rollback').then(
+      await query(`rollback ${PLAINLY}`).then(
         () => connection.release(),
         () => connection.destroy(),
       );

@@ -5,7 +5,8 @@ import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import type { Engine, Records, Stored } from '../ports.ts';
 import { limited, pause } from '../world.ts';
-import { answerTo, encodeAnswer, inProgress } from './answers.ts';
+import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
+import { Begun } from './begun.ts';
 
 /** Between two attempts to keep an answer. */
 const AGAIN_MS = 50;
@@ -40,50 +41,65 @@ export async function inTime(records: Records, name: string, keepMs: number | un
   return isOver ? undefined : stored;
 }
 
+export interface Request {
+  readonly key: string;
+  readonly fingerprint: string;
+  readonly keepMs?: number | undefined;
+  /** The answer for all who come after the work was begun and has not ended. Without it, the next one begins it again. */
+  readonly unfinished?: string | undefined;
+}
+
 /** The answer of before, or the right to do the work. Rejects with `in-progress` or `mismatch`. */
-export async function claim<Tx>(
-  place: Place<Tx>,
-  key: string,
-  fingerprint: string,
-  options?: LockOptions,
-  keepMs?: number,
-): Promise<string | Claim> {
+export async function claim<Tx>(place: Place<Tx>, request: Request, options?: LockOptions): Promise<string | Claim> {
+  const { key, fingerprint, keepMs, unfinished } = request;
   checkKeep(place.engine, keepMs);
   const { records } = place.engine;
   const name = recordName(key);
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
-  const known = async (): Promise<string | undefined> => {
+  /** `isAlone`: nobody can be at work any more. */
+  const known = async (isAlone: boolean): Promise<string | undefined> => {
     const stored = await limited(place.env, limitMs, `looking for the answer of ${key}`, () =>
       inTime(records, name, keepMs),
     );
-    return answerTo(key, fingerprint, stored);
+    const reply = answerTo(key, fingerprint, stored);
+    return isAlone || begunBy(stored) === undefined ? reply : undefined;
   };
-  const before = await known();
+  const before = await known(false);
   if (before !== undefined) return before;
   const held = await new Lock(place, name, options).tryTake();
   let isMine = false;
   try {
     // It may have been done between the question and the lease.
-    const reply = await known();
+    const reply = await known(held !== undefined);
     if (reply !== undefined) return reply;
     if (held === undefined) throw inProgress(key);
+    const begun = unfinished === undefined ? undefined : new Begun(place, held, keepMs);
+    await begun?.say(fingerprint, unfinished!);
     isMine = true;
+    return claimOf(held, fingerprint, async (answer) => {
+      if (begun !== undefined) await begun.end(answer);
+      else if (answer !== undefined) await keep(place, held, answer, keepMs);
+    });
   } finally {
     if (!isMine) await held?.[Symbol.asyncDispose]();
   }
+}
+
+/** `end`: stores the answer, or that there is none. */
+function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Array) => Promise<void>): Claim {
   return {
     async keep(reply, instead) {
       try {
-        await keep(place, held, encodeAnswer(fingerprint, reply), keepMs);
+        await end(encodeAnswer(fingerprint, reply));
       } catch (error) {
         if (instead === undefined || held.signal.aborted) throw error;
-        await keep(place, held, encodeAnswer(fingerprint, instead), keepMs);
+        await end(encodeAnswer(fingerprint, instead));
         throw error;
       } finally {
         await held[Symbol.asyncDispose]();
       }
     },
-    drop: () => held[Symbol.asyncDispose](),
+    drop: () => end().finally(() => held[Symbol.asyncDispose]()),
   };
 }
 

@@ -5,7 +5,7 @@ import type { LockOptions, Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfOnly } from '../pool.ts';
 import { answerTo, encodeAnswer, inProgress } from './answers.ts';
-import { type Claim, checkKeep, claim, inTime, recordName } from './claims.ts';
+import { type Claim, checkKeep, claim, inTime, type Request, recordName } from './claims.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import { timeLimit } from './time-limit.ts';
 import type { TransactionalEngine, Transactions } from './transactions.ts';
@@ -55,15 +55,9 @@ export async function once<Tx, T>(
 }
 
 /** The same for work that does not end in the function that begins it: gives the answer of before, or the right to find one. */
-export async function beginOnce<Tx>(
-  place: Place<Tx>,
-  key: string,
-  fingerprint: string,
-  options: LockOptions,
-  keepMs: number | undefined,
-): Promise<string | Claim> {
-  checkName(key, 'key');
-  if (!ONCE.isObserved) return claim(place, key, fingerprint, options, keepMs);
+export async function beginOnce<Tx>(place: Place<Tx>, request: Request, options: LockOptions): Promise<string | Claim> {
+  const key = checkName(request.key, 'key');
+  if (!ONCE.isObserved) return claim(place, request, options);
   const call = { engine: place.engine.name, name: key, isRepeated: false, isPutOff: false };
   const end = ONCE.begin(call);
   const ending = async (work: Promise<void>, error?: unknown): Promise<void> => {
@@ -71,7 +65,7 @@ export async function beginOnce<Tx>(
     return work;
   };
   try {
-    const claimed = await claim(place, key, fingerprint, options, keepMs);
+    const claimed = await claim(place, request, options);
     if (typeof claimed !== 'string')
       return {
         keep: (reply, instead) => ending(claimed.keep(reply, instead)),
@@ -125,7 +119,7 @@ async function answered<Tx, T>(
   if (tx !== undefined)
     throw new EngineError('unsupported', `${engine.name} has no transactions that could be joined: leave out tx`);
   const lockOptions = { ...(ttlMs !== undefined && { ttlMs }), ...(timeoutMs !== undefined && { timeoutMs }) };
-  const claimed = await claim(place, key, fingerprint, lockOptions, keepMs);
+  const claimed = await claim(place, { key, fingerprint, keepMs }, lockOptions);
   if (typeof claimed === 'string') return answerIn<T>(key, claimed);
   let answer: T;
   try {

@@ -54,6 +54,7 @@ union all select false, greatest(1, ${wait})::float8 from ${meter} where name = 
     };
     // Each place counts one call at a time, for the length of the window: so it does not matter where a window begins.
     // One that was never taken has been free since -infinity, from which some versions cannot subtract: others may be just taking it.
+    // No join with those that are free: for a name that the statistics do not know, it would go through all places for each.
     const places = `from ${quota} where name = $1 and place < $3::int`;
     this.#quota = {
       take: `update ${quota} set free_at = ${END('$3')}
@@ -61,8 +62,8 @@ where name = $1 and place = $2::int and free_at <= clock_timestamp() returning 1
       spend: `with free as materialized (
   select place ${places} and free_at <= clock_timestamp() limit $2::int for update skip locked
 ), spent as (
-  update ${quota} q set free_at = ${END('$4')} from free
-  where q.name = $1 and q.place = free.place and (select count(*) from free) = $2::int returning q.place
+  update ${quota} q set free_at = ${END('$4')}
+  where q.name = $1 and q.place = any (array(select place from free)) and (select count(*) from free) = $2::int returning q.place
 )
 select 0::float8 as wait, $3::int as places, max(place) + 1 as next from spent having count(*) > 0
 union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${places}), (array_agg(place order by free_at))[1]

@@ -6,7 +6,7 @@ import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import type { Records } from '../ports.ts';
-import { drawId, rest } from '../world.ts';
+import { drawId, limited, rest } from '../world.ts';
 
 export interface RegisterOptions {
   /** Unique in its service. Whoever has it keeps others waiting who want it too. Default: drawn. */
@@ -169,6 +169,12 @@ export class Registration<V> implements AsyncDisposable {
     }
   }
 
+  async #isOver({ name, token }: Held<unknown>): Promise<boolean> {
+    const { env, engine } = this.#place;
+    const held = await limited(env, this.#ttlMs, `asking who has ${name}`, async () => engine.leases.held?.(name));
+    return held?.some((each) => each.token === token) === false;
+  }
+
   async #show(term: Held<unknown>, seen: () => void): Promise<void> {
     const { env, engine, lines } = this.#place;
     const records = inTime(env, engine.records);
@@ -182,6 +188,8 @@ export class Registration<V> implements AsyncDisposable {
       isLost(term.signal.reason) ? [this.#ending.signal, lines.closing] : [term.signal];
     for (let count = 0, written: string | undefined; !ends().some(({ aborted }) => aborted); ) {
       try {
+        // PostgreSQL takes them under a lease that is over, too, until somebody else has the id. So it is taken again, and what is shown stays meanwhile.
+        if (isLost(term.signal.reason) && (await this.#isOver(term))) return;
         const present = this.#value;
         if (this.#change.signal.aborted) this.#change = new AbortController();
         if (written !== present) written = await this.#say(write, present, written);
