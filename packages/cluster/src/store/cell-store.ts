@@ -62,6 +62,12 @@ export class Cells {
     return this.all(name)[0];
   }
 
+  /** Who has written what `all` gives, and when; in no order. */
+  writers(name: string): { readonly actor: string; readonly atMs: number }[] {
+    const found = cellsType.get(this.#state, name);
+    return (found === undefined ? [] : listOf(found.store)).map(({ actor, value }) => ({ actor, atMs: value.atMs }));
+  }
+
   shares(name: string): CellShare[] {
     const found = cellsType.get(this.#state, name);
     return (found === undefined ? [] : listOf(found.store)).map((dot) => {

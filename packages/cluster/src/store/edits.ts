@@ -3,6 +3,7 @@ import {
   changedPart,
   decodeCrdt,
   type Json,
+  type PnCounter,
   pnCounter,
   replaceInText,
   type TextState,
@@ -41,8 +42,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
       // It says all that its writer has counted: also what a deletion has taken away that was not seen.
       replaces: true,
       make: (state, actor, _atMs, by) => {
-        const change = (by as number) > 0 ? pnCounter.increment : pnCounter.decrement;
-        return counterType.update(state, actor, (count) => change(count, actor, Math.abs(by as number)));
+        return counterType.update(state, actor, (count) => counted(count, actor, by as number));
       },
     },
   },
@@ -90,6 +90,14 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
     },
   },
 };
+
+function counted(count: PnCounter, actor: string, by: number): PnCounter {
+  if (!Number.isSafeInteger((by > 0 ? count.up : count.down).get(actor) + Math.abs(by)))
+    throw new RangeError(
+      'a process may add 2^53 to a counter in all, and take as much away: delete it, and add its value',
+    );
+  return (by > 0 ? pnCounter.increment : pnCounter.decrement)(count, actor, Math.abs(by));
+}
 
 function receivedText(bytes: string): TextState {
   try {

@@ -46,6 +46,36 @@ test('a text that is set for good stays, though its old expiry is put off elsewh
   expect(keyspaces.map((each) => each.read('text').expiresAt)).toEqual([undefined, undefined]);
 });
 
+test('a later text does not get the expiry of the one that it wins against, and may be given its own', async () => {
+  const lost = keyspaces[0]!.edit('later', (edit) => [edit.setText(BYTES, false), edit.expireAt(1000)]);
+  for (const until = Date.now() + 5; Date.now() < until; );
+  await Promise.all([lost, keyspaces[1]!.edit('later', (edit) => edit.setText(new Uint8Array([98]), false))]);
+  const seen = (): unknown[] => keyspaces.map((each) => [each.read('later').text?.[0], each.read('later').expiresAt]);
+  expect(seen()).toEqual(Array(2).fill([98, undefined]));
+  await atOnce('later', (edit) => edit.expireAt(2000));
+  expect(seen()).toEqual(Array(2).fill([98, 2000]));
+});
+
+test('what two push at once stays together', async () => {
+  const push = (items: string) => (edit: ValueEdit) => {
+    for (const [at, place] of edit.placesAt(0, 3).entries())
+      edit.setItem(place, new Uint8Array([items.charCodeAt(at)]));
+  };
+  await atOnce('pushed', push('abc'), push('123'));
+  const value = keyspaces[0]!.read('pushed');
+  const items = value.order('list').items.map(([place]) => String.fromCharCode(...value.item(place)));
+  expect(['abc123', '123abc']).toContain(items.join(''));
+});
+
+test('an increment answers what is kept, or is refused', async () => {
+  const keyspace = keyspaces[0]!;
+  await keyspace.edit('scores', (edit) => [edit.setScore('a', 0.1), edit.addToScore('a', 0.2)]);
+  expect(await keyspace.edit('scores', (edit) => edit.addToScore('a', 0.3))).toBe(keyspace.read('scores').score('a'));
+  const large = Number.MAX_SAFE_INTEGER - 1;
+  await keyspace.edit('large', (edit) => [edit.setText(new TextEncoder().encode(`${large}`), false), edit.add(-large)]);
+  await expect(keyspace.edit('large', (edit) => edit.add(-10))).rejects.toThrow('set the number anew');
+});
+
 test('a key that was made a hash and a set is gone with the last of its fields', async () => {
   await atOnce(
     'mixed',

@@ -12,6 +12,12 @@ export function placeAt(index: number, actor: string): string {
   return (index + PLACE_0).toString(16).padStart(DIGITS, '0') + actor;
 }
 
+/** For several that stay together: the others stand below the first. */
+export function placesAt(index: number, count: number, actor: string): string[] {
+  const first = placeAt(index, actor);
+  return Array.from({ length: count }, (_, at) => (at === 0 ? first : first + BELOW + placeAt(at, '')));
+}
+
 export function indexOf(place: string): number {
   return Number.parseInt(place.slice(0, DIGITS), 16) - PLACE_0;
 }

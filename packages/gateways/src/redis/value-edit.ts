@@ -3,7 +3,7 @@ import { bytesFromBinary } from '@quorate/patterns/base';
 import { ADDED, EXPIRY, type Letter, losersOf, sumOf, TYPE } from './letters.ts';
 import { numberOf, numberText, wholeNumberOf } from './numbers.ts';
 import type { Orders } from './orders.ts';
-import { placeAt, placeBetween } from './places.ts';
+import { placeBetween, placesAt } from './places.ts';
 import { Refusal } from './reply.ts';
 import { Value } from './values.ts';
 
@@ -98,7 +98,8 @@ export class ValueEdit {
     const sum = (this.value.score(name) ?? 0) + by;
     if (Number.isNaN(sum)) throw new Refusal('ERR resulting score is not a number (NaN)');
     this.#add('z', name, by);
-    return sum;
+    // As it is kept: additions in another order may round otherwise.
+    return this.value.score(name)!;
   }
 
   removeScore(name: string): void {
@@ -109,9 +110,9 @@ export class ValueEdit {
     this.#put('l', place, bytes);
   }
 
-  /** Who puts something there at the same time has another place. */
-  placeAt(index: number): string {
-    return placeAt(index, this.#edit.actor);
+  /** Who puts something there at the same time has other places, before or behind all of these. */
+  placesAt(index: number, count: number): string[] {
+    return placesAt(index, count, this.#edit.actor);
   }
 
   placeBetween(before: string, after: string | undefined): string {
@@ -160,6 +161,9 @@ export class ValueEdit {
   #addWhole(letter: Letter, name: string, by: number, now: Uint8Array | undefined): number {
     const sum = (now === undefined ? 0 : wholeNumberOf(now)) + by;
     if (!Number.isSafeInteger(sum)) throw new Refusal('ERR increment or decrement would overflow');
+    const own = this.#edit.cells.shares(ADDED[letter] + name).find(({ actor }) => actor === this.#edit.actor);
+    if (own !== undefined && Math.abs(numberOf(own.bytes) + by) > Number.MAX_SAFE_INTEGER)
+      throw new Refusal('ERR increment or decrement would overflow what this node has added: set the number anew');
     this.#add(letter, name, by);
     return sum;
   }

@@ -98,6 +98,16 @@ export class Value {
 /** Of several expiries that were set at once the longest counts, and never is the longest. */
 function expiryOf(cells: Cells): number | undefined {
   const set = cells.all(EXPIRY);
-  if (set.length === 0 || set.some((bytes) => bytes.length === 0)) return undefined;
+  if (set.length === 0 || set.some((bytes) => bytes.length === 0) || isOfLostTexts(cells)) return undefined;
   return Math.max(...set.map(numberOf));
+}
+
+/** Each expiry was given to a text that has lost against a later one, written at the same time and without any. That has no cell to say so, for most keys have only one. */
+function isOfLostTexts(cells: Cells): boolean {
+  const texts = cells.writers('s');
+  if (texts.length < 2) return false;
+  const latestMs = Math.max(...texts.map(({ atMs }) => atMs));
+  const isLost = ({ actor, atMs }: (typeof texts)[number]): boolean =>
+    atMs < latestMs && texts.some((text) => text.actor === actor && text.atMs <= atMs);
+  return cells.writers(EXPIRY).every(isLost);
 }

@@ -110,7 +110,8 @@ function put(edit: ValueEdit, items: readonly Uint8Array[], end: End): number {
   const [step, last] = end === 'left' ? [-1, places.at(0)] : [1, places.at(-1)];
   const first = last === undefined ? 0 : indexOf(last[0]) + step;
   const length = places.size + items.length;
-  for (const [i, item] of items.entries()) edit.setItem(edit.placeAt(first + i * step), item);
+  const inOrder = end === 'left' ? items.toReversed() : items;
+  for (const [at, place] of edit.placesAt(first, items.length).entries()) edit.setItem(place, inOrder[at]!);
   return length;
 }
 

@@ -16,7 +16,11 @@ export function tableIn(value: ScriptValue, line: number): Table {
 }
 
 export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
-  ['tonumber', ([value]) => toNumber(value)],
+  [
+    'tonumber',
+    ([value, base = 10], line) =>
+      numberIn(base, line) === 10 ? toNumber(value) : inBase(textIn(value, line), numberIn(base, line), line),
+  ],
   [
     'tostring',
     ([value], line) =>
@@ -44,9 +48,14 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
   ['string.sub', ([text, from, to], line) => part(textIn(text, line), numberIn(from, line), numberIn(to ?? -1, line))],
   [
     'table.insert',
-    ([table, value], line) => {
+    ([table, ...rest], line) => {
+      if (rest.length < 1 || rest.length > 2) throw scriptFault(line, "wrong number of arguments to 'insert'");
       const held = tableIn(table, line);
-      held.set(lengthOf(held) + 1, value);
+      const end = lengthOf(held) + 1;
+      const place = rest.length === 1 ? end : numberIn(rest[0], line);
+      if (!Number.isInteger(place) || place < 1) throw scriptFault(line, "'insert' needs a position from 1 on");
+      for (let at = end; at > place; at--) held.set(at, held.get(at - 1));
+      held.set(place, rest.at(-1));
       return undefined;
     },
   ],
@@ -55,6 +64,14 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
   // What a script changes goes to others as what has come of it, and never otherwise.
   ['redis.replicate_commands', () => true],
 ]);
+
+/** Undefined when it is no such number. */
+function inBase(text: string, base: number, line: number): number | undefined {
+  if (!Number.isInteger(base) || base < 2 || base > 36) throw scriptFault(line, 'base out of range');
+  const digits = text.trim().replace(base === 16 ? /^0x/i : /^/, '');
+  const isNumber = digits !== '' && [...digits].every((digit) => Number.parseInt(digit, 36) < base);
+  return isNumber ? Number.parseInt(digits, base) : undefined;
+}
 
 /** Without looking at each item: tables grow by one at a time. */
 export function lengthOf(table: Table): number {
@@ -66,5 +83,5 @@ export function lengthOf(table: Table): number {
 /** Counted from 1, or from the end when below 0. */
 function part(text: string, from: number, to: number): string {
   const start = from < 0 ? Math.max(0, text.length + from) : Math.max(0, from - 1);
-  return text.slice(start, to < 0 ? text.length + to + 1 : to);
+  return text.slice(start, to < 0 ? Math.max(0, text.length + to + 1) : to);
 }

@@ -1,7 +1,7 @@
 /** Runs a script, with an end to what it may take. */
 import { formatNumber } from '../../format-number.ts';
 import { Refusal } from '../../reply.ts';
-import { library, tableIn } from './library.ts';
+import { lengthOf, library, tableIn } from './library.ts';
 import { binary, unary } from './operators.ts';
 import type { Block, Call, Expression, Statement } from './syntax.ts';
 import { isTrue, named, numberIn, type ScriptValue, Table, textIn } from './values.ts';
@@ -48,6 +48,9 @@ export class Machine {
 
   async run(script: Block, given: Readonly<Record<string, readonly string[]>>): Promise<ScriptValue> {
     const scope = new Scope();
+    const math = new Table();
+    math.set('huge', Number.POSITIVE_INFINITY);
+    scope.set('math', math);
     for (const [name, texts] of Object.entries(given)) scope.set(name, Table.of(texts));
     const end = await this.#block(script, scope);
     return typeof end === 'object' ? end.value : undefined;
@@ -161,8 +164,20 @@ export class Machine {
     for (const [at, expression] of expressions.entries()) {
       const isMany =
         at === expressions.length - 1 && expression.kind === 'call' && /^(table\.)?unpack$/.test(expression.name);
-      if (isMany) return [...values, ...tableIn(await this.#value(expression.args[0]!, scope), expression.line).items];
+      if (isMany) return [...values, ...(await this.#unpack(expression, scope))];
       values.push(await this.#value(expression, scope));
+    }
+    return values;
+  }
+
+  async #unpack({ args, line }: Call, scope: Scope): Promise<ScriptValue[]> {
+    const [given, from = 1, to] = await this.#all(args, scope);
+    const table = tableIn(given, line);
+    if (args.length === 1) return table.items;
+    const values: ScriptValue[] = [];
+    for (let at = numberIn(from, line), last = numberIn(to ?? lengthOf(table), line); at <= last; at++) {
+      this.#step(line);
+      values.push(table.get(at));
     }
     return values;
   }

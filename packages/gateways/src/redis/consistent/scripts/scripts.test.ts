@@ -25,6 +25,12 @@ test.each([
   ['if tonumber("x") then return 1 end --[[ a\ncomment ]] return math.floor(tonumber(" 2.7 "))', 2],
   ['local a, b = 1 return b == nil and type(a)', 'number'],
   ['return redis.call("set", KEYS[1], 1766700000.123456)', ['set', 'a', '1766700000.123456']],
+  ['local t = {"a", "b"} table.insert(t, 1, "x") table.insert(t, 4, "y") return t', ['x', 'a', 'b', 'y']],
+  ['return {tonumber("10", 16), tonumber("0xff", 16), tonumber("z", 36), tonumber("2", 2) == nil}', [16, 255, 35, 1]],
+  ['return redis.call("del", unpack({"a", "b", "c", "d"}, 2, 3))', ['del', 'b', 'c']],
+  ['return redis.call("del", unpack(KEYS, 2))', ['del', 'b']],
+  ['return string.sub("hello", 1, -9)', ''],
+  ['return math.min(math.huge, 3)', 3],
   ['return', null],
 ])('%s', async (source, expected) => {
   expect(await run(source)).toEqual(expected);
@@ -37,6 +43,8 @@ test.each([
   ['return\n{} < 1', /line 2: cannot compare table with number/],
   ['return os.exit()', /there is no os\.exit\(…\) here/],
   ['return constructor.constructor', /expected a table, got nil/],
+  ['return 1e19', /no integer of 64 bits/],
+  ['return redis.call(unpack(KEYS, 1, 1e9))', /has taken 20000 steps/],
   ['while true do end', /has taken 20000 steps/],
   ['local t = "0123456789" while true do t = t .. t end', /texts of more than 16 MB/],
   [`return ${'('.repeat(1000)}1${')'.repeat(1000)}`, /more than \d+ levels/],

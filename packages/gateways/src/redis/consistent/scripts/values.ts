@@ -79,7 +79,11 @@ export function named(name: 'ok' | 'err', text: string): Table {
 export function toReply(value: ScriptValue, depth: number = 0): Reply {
   if (value === undefined || value === false) return null;
   if (value === true) return 1;
-  if (typeof value === 'number') return Math.trunc(value);
+  if (typeof value === 'number') {
+    if (!(Math.abs(value) < 2 ** 63))
+      throw new Refusal(`ERR the script answers with ${value}, which is no integer of 64 bits`);
+    return Math.trunc(value);
+  }
   if (typeof value === 'string') return value;
   const [fault, status] = [value.get('err'), value.get('ok')];
   if (typeof fault === 'string') return new Refusal(fault);
