@@ -192,6 +192,14 @@ export const storeMistakes: readonly StoreMistake[] = [
     checks: lost,
   },
   {
+    name: 'a message that comes by two ways is delivered twice',
+    file: 'cluster/dist/store/broadcast/in-order.js',
+    find: 'if (number <= this.#last)',
+    replace: 'if (number < 0)',
+    run: { nodes: 4, seconds: 40, faults: ['partition', 'pause'] },
+    checks: ['channel'],
+  },
+  {
     name: 'a token tells of writes, and not of removals',
     file: 'cluster/dist/store/seen.js',
     find: 'enableWinsFlag.merge(seen, this.wanted) !== seen',

@@ -106,10 +106,19 @@ export class Processes {
     await node.stop();
   }
 
+  /** From one other only: both still reach the rest. */
+  cutBetween(name: string, other: string, forMs: number): void {
+    this.#cut(name, [other], forMs);
+  }
+
   cutOff(name: string, forMs: number): void {
     // One that still reaches the core may ask it for something else than the others do.
     const core = this.core?.names.filter(() => this.world.stream('cuts').chance(0.7)) ?? [];
-    const cut = this.world.net.partition([name], [...this.others(name), ...core]);
+    this.#cut(name, [...this.others(name), ...core], forMs);
+  }
+
+  #cut(name: string, from: string[], forMs: number): void {
+    const cut = this.world.net.partition([name], from);
     this.world.at(this.world.nowMs + forMs, 'the cut ends', () => cut[Symbol.dispose]());
   }
 

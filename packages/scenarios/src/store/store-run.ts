@@ -7,6 +7,7 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { SeededStream } from '@quorate/sim/random';
 import { type Violation, Violations } from '../core/violations.ts';
+import { Chatter } from './chatter.ts';
 import { STORE_FAULTS, type StoreFault } from './faults.ts';
 import { Judge } from './judge.ts';
 import type { Keeping } from './keeping.ts';
@@ -51,6 +52,9 @@ export interface StoreSeedResult {
 }
 
 const LOOK_MS = 1000;
+const SPEAK_CHANCE = 0.1;
+/** Within which connections that were lost are made again. */
+const CONNECTED_MS = 10_000;
 /** After this what is in memory is on the disk, too. */
 const WRITTEN_MS = 1000;
 /** Until others take the place of a process that is away. */
@@ -68,6 +72,8 @@ export class StoreRun {
   readonly #traveller: Traveller;
   readonly #history: OneHistory | undefined;
   readonly #participants: Map<string, Participant> = new Map();
+  readonly #chatters: Map<string, Chatter> = new Map();
+  #starts = 0;
   /** Nobody writes, so that all may get to have the same. */
   #isQuiet = false;
   #isHealing = false;
@@ -140,11 +146,15 @@ export class StoreRun {
     node.store('names', keeping.options);
     this.#history?.watch(name, node);
     const random = env.random.stream('workload');
+    this.#starts += 1;
+    const chatter = new Chatter(`${name} (start ${this.#starts})`, node, this.#random, violations);
+    this.#chatters.set(name, chatter);
     const later = (): void => {
       env.timers.at(Instant.add(env.clock.monotonic(), 5 + random.below(300)), () => {
         if (this.#isHealing || !this.#processes.names.has(name)) return;
         if (!this.#isQuiet) {
           participant.act();
+          if (this.#random.chance(SPEAK_CHANCE)) chatter.speak();
           this.#traveller.visit(name, node).catch(whileAway);
         }
         later();
@@ -177,8 +187,19 @@ export class StoreRun {
     this.#tie();
     do await world.run({ forMs: LOOK_MS });
     while (!this.#keeping.isSettled() && world.nowMs < untilMs);
-    if (this.#keeping.isSettled()) await this.#judgeAll();
-    else this.#violations.report('convergence', `after ${healedMs} ms without faults they differ`);
+    if (!this.#keeping.isSettled())
+      return this.#violations.report('convergence', `after ${healedMs} ms without faults they differ`);
+    await this.#judgeAll();
+    await this.#judgeChannel();
+  }
+
+  async #judgeChannel(): Promise<void> {
+    const { world, running } = this.#processes;
+    await world.run({ forMs: CONNECTED_MS });
+    const all = [...running.keys()].map((name) => ({ name, chatter: this.#chatters.get(name)! }));
+    for (const { name, chatter } of all) void world.node(name).call(() => chatter.speak());
+    await world.run({ forMs: LOOK_MS });
+    for (const listener of all) for (const { chatter } of all) listener.chatter.expectLastOf(chatter);
   }
 
   /** Two set the same at once, and their clocks show the same. */

@@ -16,6 +16,8 @@ export interface StrikesOptions {
 /** Beyond those that a run begins with. */
 const JOINED_MAX = 2;
 const STAY_MIN = 2;
+/** That a cut is between two processes only. */
+const OF_TWO_CHANCE = 0.3;
 const AWAY_MS = { least: 100, most: 30_000 } as const;
 
 export class Strikes {
@@ -84,7 +86,7 @@ export class Strikes {
     const node = world.node(name);
     switch (fault) {
       case 'partition':
-        return processes.cutOff(name, forMs);
+        return this.#cut(name, forMs);
       case 'pause':
         return node.pause(forMs);
       case 'suspend':
@@ -114,6 +116,13 @@ export class Strikes {
       default:
         return this.end(name, fault, forMs);
     }
+  }
+
+  #cut(name: string, forMs: number): void {
+    const { random, processes } = this.#options;
+    const others = processes.others(name);
+    if (others.length > 1 && random.chance(OF_TWO_CHANCE)) processes.cutBetween(name, random.pick(others), forMs);
+    else processes.cutOff(name, forMs);
   }
 
   #dismiss(name: string, how: 'leave' | 'drain'): void {

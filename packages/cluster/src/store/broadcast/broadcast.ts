@@ -145,7 +145,9 @@ export class Broadcast implements Disposable {
         this.#peers.set(from, publisher);
         this.#outbox.add(from, this.#published);
         this.#neighbours.add(from);
-        return publisher.inOrder.connected(said.number);
+        publisher.inOrder.connected(said.number);
+        if (publisher.inOrder.isWaiting) this.#lookLater();
+        return;
       }
       case 'has':
         if (said.run === this.#run) this.#outbox.acknowledged(from, said.number);

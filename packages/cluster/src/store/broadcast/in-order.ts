@@ -25,8 +25,9 @@ export class InOrder {
     return this.#last;
   }
 
+  /** Also for what was published during a cut: that is given up before it holds up the next one. */
   get isWaiting(): boolean {
-    return this.#held.size > 0;
+    return this.#held.size > 0 || this.#last < (this.#owedAfter ?? 0);
   }
 
   /** There is a connection with the publisher, which had published so many by then. */
@@ -63,8 +64,8 @@ export class InOrder {
     const owedAfter = this.#owedAfter ?? Number.POSITIVE_INFINITY;
     const isOwed = this.#last >= owedAfter;
     if (now - this.#stuckSince < (isOwed ? OWED_GAP_MS : GAP_MS)) return;
-    const newest = [...this.#held.keys()].reduce((a, b) => Math.max(a, b));
-    this.#giveUpTo(isOwed ? newest : Math.min(newest, owedAfter));
+    const newest = [...this.#held.keys()].reduce((a, b) => Math.max(a, b), 0);
+    this.#giveUpTo(isOwed ? newest : (this.#owedAfter ?? newest));
   }
 
   #giveUpTo(last: number): void {

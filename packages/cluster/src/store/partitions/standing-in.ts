@@ -1,13 +1,29 @@
 /** Who takes the part of owners that are away, for stores that say `sloppy`. */
-import { Rendezvous, spread } from '@quorate/patterns/partitioning';
+import { HashRing, hashKey, spread } from '@quorate/patterns/partitioning';
 import { sloppyQuorum } from '@quorate/patterns/quorum';
 import type { Line } from './line.ts';
 import type { Place, Placement } from './placement.ts';
-import type { Ring } from './ring.ts';
+import type { Keeper, Ring } from './ring.ts';
 
 interface Known {
   readonly ring: Ring;
   readonly line: Line;
+}
+
+/** Enough for shares that differ by a quarter. */
+const POINTS = 16;
+/** Made again only when somebody has come or gone. */
+const circles: WeakMap<Ring, { readonly of: string; readonly circle: HashRing }> = new WeakMap();
+
+/** All keepers, as a walk around a ring of hashes meets them: for each partition in another order, which stays whoever else comes or goes. */
+function walk(ring: Ring, keepers: readonly Keeper[], partition: number): string[] {
+  if (keepers.length === 0) return [];
+  const of = keepers.map(({ name }) => name).join('\n');
+  if (circles.get(ring)?.of !== of) {
+    const nodes = keepers.map(({ name }) => ({ id: name }));
+    circles.set(ring, { of, circle: HashRing.of(nodes, { pointsPerWeight: POINTS }) });
+  }
+  return [...circles.get(ring)!.circle.walk(hashKey(String(partition)))];
 }
 
 /** As many as there are owners: those who are there, and whoever takes the part of the others. */
@@ -19,11 +35,7 @@ export function standingIn(
 ): string[] {
   if (owners.every(isUp)) return [...owners];
   const { keepers } = ring;
-  const others = keepers.flatMap(({ name, ...about }) =>
-    owners.includes(name) || !isUp(name) ? [] : [{ id: name, ...about }],
-  );
-  // For each partition others, and the same ones whoever else comes or goes.
-  const ranked = others.length === 0 ? [] : Rendezvous.of(others).preferenceList(String(partition), owners.length);
+  const ranked = walk(ring, keepers, partition).filter((name) => !owners.includes(name) && isUp(name));
   // Those first in whose zone no copy is left.
   const zoneOf = (member: string): string | undefined => keepers.find(({ name }) => name === member)?.zone;
   const apart = spread([...owners.filter(isUp), ...ranked], owners.length + ranked.length, zoneOf);
