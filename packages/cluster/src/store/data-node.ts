@@ -196,6 +196,11 @@ export class DataNode implements AsyncDisposable {
     return new CellStore(this.#host, name, options);
   }
 
+  /** For who takes away what has expired, and asks every second: false while others may have given it another end, unheard. */
+  isUpToDate(): boolean {
+    return this.#host.contact.isUpToDate();
+  }
+
   /** Who is in a room. */
   presence<T = Json>(room: string): Presence<T> {
     return new Presence(this.#presences, wellFormedKey(room, 'the name of a room'));

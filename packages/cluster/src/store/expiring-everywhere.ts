@@ -160,6 +160,7 @@ class Sweep implements Disposable {
   constructor(host: StoreHost, cells: CellStore) {
     this.#host = host;
     this.#cells = cells;
+    host.contact.isUpToDate();
     this.#timer = this.#later();
   }
 
@@ -169,7 +170,8 @@ class Sweep implements Disposable {
 
   #later(): Disposable {
     return this.#host.timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), () => {
-      for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS));
+      if (this.#host.contact.isUpToDate())
+        for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS));
       this.#timer = this.#later();
     });
   }

@@ -38,6 +38,40 @@ test('who puts off the end of a value neither undoes what others set meanwhile n
   }
 });
 
+test.each(['cut off', 'paused', 'asleep'])(
+  'a process that was %s ends nothing that was put off meanwhile',
+  async (how) => {
+    const apps = new SimApps('ab');
+    await apps.untilAllMet();
+    const keys = Array.from({ length: 300 }, (_, at) => `user ${at}`);
+    await apps.within('b', async (node) => void sessions(node));
+    await apps.within('a', (node) =>
+      sessions(node).setMany(
+        keys.map((key) => [key, 1]),
+        { ttlMs: 8000, copies: 2 },
+      ),
+    );
+    const cut = how === 'cut off' ? apps.world.net.partition(['a'], ['b']) : undefined;
+    if (how === 'paused') apps.world.node('b').pause(100_000);
+    if (how === 'asleep') apps.world.node('b').suspend(100_000);
+    await apps.world.run({ forMs: 4000 });
+    await apps.within('a', (node) => Promise.all(keys.map((key) => sessions(node).touch(key, { ttlMs: 3_600_000 }))));
+    await apps.world.run({ forMs: 96_000 });
+    cut?.[Symbol.dispose]();
+    await apps.world.run({ forMs: 120_000 });
+    for (const name of apps.names) expect(await apps.within(name, (node) => sessions(node).keys())).toHaveLength(300);
+  },
+);
+
+test('a process that has died keeps what has ended in memory for a while only', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000 }));
+  apps.world.net.partition(['a'], ['b']);
+  await apps.world.run({ forMs: 17 * 60_000 });
+  expect(apps.node('a').cells('sessions').names).toEqual([]);
+});
+
 test('what has ended gives its memory back in every process', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();

@@ -5,6 +5,7 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { type Members, Suspicions } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { NodeTransport } from '../transport/index.ts';
+import { Contact } from './contact.ts';
 import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { Feed } from './feed.ts';
@@ -42,6 +43,7 @@ export class Host implements StoreHost {
   readonly times: WriteTimes;
   readonly suspicions: Suspicions;
   readonly standstill: Standstill;
+  readonly contact: Contact;
   readonly shares: Shares;
   readonly actor: string;
   readonly writers: Writers;
@@ -83,6 +85,7 @@ export class Host implements StoreHost {
       compareMs,
       written: () => this.written(),
     });
+    this.contact = new Contact(env, members, () => this.replicator.reachable.size);
     const core = new CoreLine(transport, own);
     this.#makePartitions = () =>
       new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });

@@ -1,3 +1,4 @@
+import type { Contact } from './contact.ts';
 import type { DataHost } from './data-host.ts';
 import type { Feed } from './feed.ts';
 import type { Partitions } from './partitions/partitions.ts';
@@ -7,6 +8,7 @@ import type { WriteTimes } from './write-times.ts';
 export interface StoreHost extends DataHost {
   /** For values of which the last one counts. */
   readonly times: WriteTimes;
+  readonly contact: Contact;
   /** What not all processes have. */
   readonly partitions: Partitions;
   /** Throws when the process has left. */

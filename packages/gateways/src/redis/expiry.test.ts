@@ -15,6 +15,7 @@ class World {
   readonly keyspace: Keyspace = Object.defineProperty(
     {
       review: () => {},
+      noteEnded: () => {},
       onChange: (listener: World['change']) => {
         this.#change = listener;
         return { [Symbol.dispose]: () => {} };
@@ -73,6 +74,18 @@ test('what has expired goes within a second, but not what was put off, or is to 
   expect(expiry.size).toBe(1);
   world.run(10_000);
   expect(world.taken).toEqual(['a', 'later']);
+});
+
+test('a node that is not up to date waits, and then leaves what was put off elsewhere', () => {
+  let isUpToDate = false;
+  expiry = new Expiry(world.env, world.keyspace, () => isUpToDate);
+  for (const key of ['a', 'later']) world.change(key, { expiresAt: world.nowMs + 500 });
+  world.run(10_000);
+  expect(world.taken).toEqual([]);
+  world.change('later', { expiresAt: world.nowMs + 60_000 });
+  isUpToDate = true;
+  world.run(1000);
+  expect(world.taken).toEqual(['a']);
 });
 
 test('many that expire at once go soon, and do not hold up others meanwhile', () => {

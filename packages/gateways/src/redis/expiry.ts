@@ -26,14 +26,20 @@ export class Expiry implements Disposable {
   /** Of keys that expire, by the wall clock. */
   readonly #endings: Map<string, Ending> = new Map();
   readonly #wheel: TimingWheel<Ending>;
+  readonly #isUpToDate: () => boolean;
+  /** Have expired, and are still to be taken away. */
+  readonly #ended: Set<string> = new Set();
   #timer: Disposable;
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, keyspace: Keyspace) {
+  /** `isUpToDate`: else another node may have put off what has expired here. */
+  constructor(env: Pick<Env, 'clock' | 'timers'>, keyspace: Keyspace, isUpToDate: () => boolean = () => true) {
+    this.#isUpToDate = isUpToDate;
     this.#env = env;
     this.#keyspace = keyspace;
     this.#wheel = new TimingWheel(Instant.of(keyspace.nowMs));
     this.#listening = keyspace.onChange((key, { expiresAt }) => this.#note(key, expiresAt));
     keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt));
+    isUpToDate();
     this.#timer = this.#lookIn(LOOK_MS);
   }
 
@@ -48,6 +54,7 @@ export class Expiry implements Disposable {
   }
 
   #note(key: string, expiresAt: number | undefined): void {
+    this.#ended.delete(key);
     const known = this.#endings.get(key);
     if (known?.dueAt === expiresAt) return;
     if (known !== undefined) this.#wheel.stop(known);
@@ -75,13 +82,26 @@ export class Expiry implements Disposable {
       if (due.dueAt > now) early.push(due);
       else {
         this.#endings.delete(due.key);
-        // An edit begins with what has not expired. Whoever cannot be reached hears of it later.
-        this.#keyspace.edit(due.key, () => {}).catch(() => {});
+        this.#ended.add(due.key);
+        this.#keyspace.noteEnded(due.key);
       }
     }
     // The clock was set back since they were due.
     for (const ending of early) this.#wheel.start(ending, Instant.of(ending.dueAt));
-    return left === 0;
+    const hasMore = this.#isUpToDate() && this.#takeAway();
+    return left === 0 || hasMore;
+  }
+
+  /** Whether there are more. */
+  #takeAway(): boolean {
+    let left = KEYS_AT_ONCE;
+    for (const key of this.#ended) {
+      if (left-- === 0) return true;
+      this.#ended.delete(key);
+      // An edit begins with what has not expired. Whoever cannot be reached hears of it later.
+      this.#keyspace.edit(key, () => {}).catch(() => {});
+    }
+    return false;
   }
 
   #next(left: number, now: Instant): Ending | undefined {

@@ -85,6 +85,11 @@ export class Keyspace implements Disposable {
     }
   }
 
+  /** It has expired, and is counted no more. */
+  noteEnded(key: string): void {
+    if (this.#store.read(key).size > 0) this.#void.add(key);
+  }
+
   /** With those that have expired a moment ago. */
   get size(): number {
     return this.#store.size - this.#void.size;
