@@ -12,6 +12,8 @@ export interface SharedSession {
 export interface SessionOption {
   /** The call sees all that this session has written and read of the key. */
   readonly session?: SharedSession | undefined;
+  /** How long to wait for others, or for the server. Default on Redis: as long as its client does. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** `V`: what `get` gives. */

@@ -103,6 +103,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
   let node: CoreNode | undefined;
   let auditFile: AuditFile | undefined;
   let sharing: NodeSharing | undefined;
+  let hasStarted = false;
   try {
     auditFile = settings.auditLog === undefined ? undefined : await AuditFile.open(settings.auditLog, env);
     const audit = auditFile?.audit;
@@ -147,7 +148,15 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       // Whoever names a place for metrics alone may have left it open to more people than the keys.
       const live = faces === undefined ? livePages(env, () => sharing) : undefined;
       const metrics = () => (sharing === undefined ? [] : dataMetrics(sharing.node.figures));
-      const http = await startHttpGateway(node.core, { ...face, ...httpPlace, credentials: own, live, metrics });
+      const isStarting = (): boolean => !hasStarted;
+      const http = await startHttpGateway(node.core, {
+        ...face,
+        ...httpPlace,
+        credentials: own,
+        live,
+        metrics,
+        isStarting,
+      });
       started.push(http);
       addresses.http = formatAddress(http.address);
     }
@@ -177,6 +186,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       started.push(redis);
       addresses.redis = formatAddress(redis.address);
     }
+    hasStarted = true;
     return running({ node, faces: started, addresses, env, data, auditFile });
   } catch (error) {
     for (const face of started) await face.close();

@@ -21,6 +21,18 @@ const settings = (at: number): StartNodeSettings => ({
   logLevel: 'error',
 });
 
+test('a node is not ready before it shares data', async () => {
+  const [httpPort, dataPort, absent] = [7695, 7696, 7697];
+  const { tls: _, ...plain } = settings(0);
+  const more = { dataDir: join(directory, 'ready'), httpPort, dataPort, dataSeeds: [`127.0.0.1:${absent}`] };
+  const starting = startNode({ ...plain, ...more });
+  const ready = async (): Promise<unknown> => (await fetch(`http://127.0.0.1:${httpPort}/ready`)).json();
+  const first = await vi.waitFor(ready, { timeout: 30_000, interval: 5 });
+  await using _node = await starting;
+  expect(first).toMatchObject({ ready: false, reasons: expect.arrayContaining([expect.stringContaining('starting')]) });
+  await vi.waitFor(async () => expect(await ready()).toMatchObject({ ready: true }), 30_000);
+});
+
 test('nodes with certificates share data with the key that lies beside them, and none without one', async () => {
   const subjects = PORTS.map((_, at) => ({ name: `n${at}`, hosts: ['127.0.0.1'], isServer: true }));
   await certify(directory, subjects, 1);

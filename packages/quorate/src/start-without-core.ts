@@ -71,6 +71,9 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   if (replaceMs !== undefined && !(Number.isSafeInteger(replaceMs) && replaceMs > 0))
     throw new SettingsError(`replaceMs: expected a whole number above 0, got ${JSON.stringify(replaceMs)}`);
   const { env, seal } = await surroundings(given, host);
+  const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
+  if (given.host === undefined && far !== undefined)
+    env.log.warn(`this process listens on ${host} alone, where ${far} cannot reach it from another machine: say host`);
   let disk: StoreDisk | undefined;
   try {
     disk = await openDisk(env, cluster, given.dataDir);

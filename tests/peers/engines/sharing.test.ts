@@ -192,6 +192,23 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     expect(() => shared.channel('news')[Symbol.asyncIterator]()).toThrow('closed');
   });
 
+  test('calls keep their timeoutMs when the server does not answer', async () => {
+    const shared = redis(
+      sendingBy(() => new Promise(() => {})),
+      { prefix: `case ${++count}` },
+    );
+    const options = { timeoutMs: 10 };
+    const [names, texts] = [shared.store('names'), shared.store('texts', { type: 'text' })];
+    const calls = [
+      names.set('a', 1, options),
+      names.getMany(['a'], options),
+      names.keys('', options),
+      texts.get('a', options),
+    ];
+    const codes = await Promise.all(calls.map((call) => call.catch(({ code }) => code)));
+    expect(codes).toEqual(Array(4).fill('timed-out'));
+  });
+
   test('close keeps its time when the server does not answer', async () => {
     let isSilent = false;
     const client = sendingBy((...command) => (isSilent ? new Promise(() => {}) : own.call(...command)));

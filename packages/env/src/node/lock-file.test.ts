@@ -71,6 +71,13 @@ describe('a lock file', () => {
     await expect(acquireLockFile(path)).resolves.toBeDefined();
   });
 
+  test('of a thread of this process that has ended, and its socket with it, is taken over', async () => {
+    const holder = { ...(await ownHolder()), token, socket: 'lock-0000000c.sock' };
+    writeFileSync(path, JSON.stringify(holder));
+    await using _lock = await acquireLockFile(path);
+    expect(JSON.parse(readFileSync(path, 'utf8'))).not.toMatchObject({ token });
+  });
+
   test('from before the machine restarted is taken over, whoever has the id now', async () => {
     writeFileSync(path, JSON.stringify({ ...(await ownHolder()), boot: 'an earlier one', token }));
     await expect(acquireLockFile(path)).resolves.toBeDefined();

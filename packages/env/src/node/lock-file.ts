@@ -39,6 +39,8 @@ interface Holder {
 
 /** A dead holder may have died while it was taking over from another dead one; deeper than this is not a crash. */
 const TAKEOVERS_MAX = 8;
+/** The tokens of this thread. */
+const heldHere: Set<string> = new Set();
 
 /**
  * Takes the lock file at `path`. The file is created exclusively and names its holder. When the holder is dead the file is taken
@@ -54,11 +56,10 @@ export async function acquireLockFile(path: string): Promise<AsyncDisposable> {
     sign?.[Symbol.dispose]();
     throw diskError('lock', path, cause);
   }
-  let held = true;
+  heldHere.add(token);
   return {
     async [Symbol.asyncDispose]() {
-      if (!held) return;
-      held = false;
+      if (!heldHere.delete(token)) return;
       if (readHolder(path)?.token === token) rmSync(path, { force: true });
       sign?.[Symbol.dispose]();
     },
@@ -166,6 +167,8 @@ async function livenessOf(path: string, found: Holder, self: Holder): Promise<'a
   const sign = found.socket === undefined ? 'gone' : await looksAlive(path, found.socket);
   if (sign === 'alive' || sign === 'unknown') return sign;
   if (sign === 'dead' && sharesKernel(found, self)) return 'dead';
+  // A worker thread that was ended takes its socket with it, and leaves the process. In another process, what is gone may only not have been copied.
+  if (found.socket !== undefined && isSameProcess(found, self) && !heldHere.has(found.token)) return 'dead';
   const hasRestarted = found.boot !== '' && self.boot !== '' && found.boot !== self.boot;
   if (isOnOneDisk(found, self) && hasRestarted) return 'dead';
   if (found.host !== self.host) return 'unknown';
@@ -174,6 +177,9 @@ async function livenessOf(path: string, found: Holder, self: Holder): Promise<'a
   const started = startOf(found.pid);
   return started !== '' && found.started !== '' && started !== found.started ? 'dead' : 'alive';
 }
+
+const isSameProcess = (a: Holder, b: Holder): boolean =>
+  a.pid === b.pid && a.host === b.host && a.boot === b.boot && a.started === b.started;
 
 /** Only then does a socket that nobody answers on say that its process has ended: those of another machine, or of a second mount, are not heard here. */
 function sharesKernel(found: Holder, self: Holder): boolean {

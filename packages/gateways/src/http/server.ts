@@ -21,6 +21,8 @@ export interface HttpGatewayOptions {
   readonly log: Log;
   /** Further metric families, read anew for every scrape. */
   readonly metrics?: () => readonly Metric[];
+  /** Whether more of the node is still to be started: it is not ready then. */
+  readonly isStarting?: () => boolean;
   /** Origins and host names whose pages may use this port, besides its own. `*`: all. */
   readonly allowedSites?: readonly string[];
   /** Where etcd clients are told to connect: the node is ready once the members' list says so. */
@@ -57,9 +59,10 @@ const json = (value: unknown, status = 200): Page => ({
 const paths = ['/health', '/ready', '/status', '/metrics'];
 
 /** Ready: knows a leader, holds a sound log, and has its data but for what is in flight. An alarm is said, but is none of the node's failings. */
-function readiness(core: Core, { clientUrl }: HttpGatewayOptions): Page {
+function readiness(core: Core, { clientUrl, isStarting }: HttpGatewayOptions): Page {
   const { raft, alarms, removed } = core.status;
   const reasons: string[] = [];
+  if (isStarting?.() === true) reasons.push('it is still starting: shared data may be catching up');
   if (removed === true) reasons.push('this node was removed from the cluster');
   if (raft.leader === undefined) reasons.push('no leader is known');
   if (raft.damaged) reasons.push('the log is damaged and being repaired from peers');

@@ -5,8 +5,8 @@ import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { invalid, shown } from '../../engine-error.ts';
-import type { EndOptions, ListenedStore, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet } from '../../sharing.ts'; // biome-ignore format: one import
-import type { EngineEnv } from '../../world.ts';
+import type { EndOptions, ListenedStore, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet } from '../../sharing.ts'; // biome-ignore format: one import
+import { type EngineEnv, limited } from '../../world.ts';
 import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { KeyOrder } from './key-order.ts';
@@ -106,10 +106,10 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     this.writer = writer;
   }
 
-  abstract get(key: string): Promise<V>;
+  abstract get(key: string, options?: SessionOption): Promise<V>;
 
-  getMany(keys: Iterable<string>): Promise<V[]> {
-    return getMany(keys, (key) => this.get(key));
+  getMany(keys: Iterable<string>, options?: SessionOption): Promise<V[]> {
+    return getMany(keys, (key) => this.get(key, options));
   }
 
   scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
@@ -119,11 +119,15 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     );
   }
 
-  deleteMany(keys: Iterable<string>): Promise<void> {
-    return deleteMany(keys, (key) => this.delete(key));
+  deleteMany(keys: Iterable<string>, options?: SessionOption): Promise<void> {
+    return deleteMany(keys, (key) => this.delete(key, options));
   }
 
-  async keys(prefix: string = ''): Promise<string[]> {
+  async keys(prefix: string = '', options?: SessionOption): Promise<string[]> {
+    return this.inTime(options, () => this.#keys(prefix));
+  }
+
+  async #keys(prefix: string): Promise<string[]> {
     await this.order.ended();
     const parts = await Promise.all(this.#places.indexes.map((index) => this.#run(KEYS, [index])));
     return (parts as unknown[][])
@@ -133,8 +137,8 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
       .sort(byText);
   }
 
-  async delete(key: string): Promise<boolean> {
-    return (await this.change(DELETE, key)) > 0;
+  async delete(key: string, options?: SessionOption): Promise<boolean> {
+    return (await this.change(DELETE, key, options)) > 0;
   }
 
   changes(): AsyncIterableIterator<{ readonly key: string }> {
@@ -167,19 +171,36 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     return false;
   }
 
-  protected async ask(script: Script, key: string, ...args: string[]): Promise<unknown> {
-    const { value } = this.#places.of(wellFormedKey(key, 'a key'));
-    return this.order.run(value, 'reads', () => this.#run(script, [value], args));
+  /** What was asked for stays in its line, and may still be done. */
+  protected inTime<R>(options: SessionOption | undefined, call: () => Promise<R>): Promise<R> {
+    const timeoutMs = options?.timeoutMs;
+    if (timeoutMs === undefined) return call();
+    return limited(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
   }
 
-  protected async change(script: Script, key: string, ...args: string[]): Promise<number> {
+  protected async ask(
+    script: Script,
+    key: string,
+    options: SessionOption | undefined,
+    ...args: string[]
+  ): Promise<unknown> {
+    const { value } = this.#places.of(wellFormedKey(key, 'a key'));
+    return this.inTime(options, () => this.order.run(value, 'reads', () => this.#run(script, [value], args)));
+  }
+
+  protected async change(
+    script: Script,
+    key: string,
+    options: SessionOption | undefined,
+    ...args: string[]
+  ): Promise<number> {
     const name = wellFormedKey(key, 'a key');
     const { value, index } = this.#places.of(name);
     const keys = [value, index, `${index}/${this.writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
     const group = this.#hasOneConnection ? 'changes' : script === ADD ? 'additions' : undefined;
-    return Number(await this.order.run(value, group, () => this.writer.numbered(send)));
+    return Number(await this.inTime(options, () => this.order.run(value, group, () => this.writer.numbered(send))));
   }
 }
 
@@ -188,66 +209,66 @@ const valueOf = <T>(text: unknown): T | undefined =>
   text === null || text === undefined ? undefined : (JSON.parse(String(text)) as T);
 
 export class RedisRegister<T = Json> extends RedisStore<T | undefined> implements SharedRegister<T> {
-  override async get(key: string): Promise<T | undefined> {
-    return valueOf(await this.ask(GET, key));
+  override async get(key: string, options?: SessionOption): Promise<T | undefined> {
+    return valueOf(await this.ask(GET, key, options));
   }
 
-  async getAll(key: string): Promise<T[]> {
-    const value = await this.get(key);
+  async getAll(key: string, options?: SessionOption): Promise<T[]> {
+    const value = await this.get(key, options);
     return value === undefined ? [] : [value];
   }
 
-  async set(key: string, value: T): Promise<void> {
-    await this.change(SET, key, textOf(value));
+  async set(key: string, value: T, options?: SessionOption): Promise<void> {
+    await this.change(SET, key, options, textOf(value));
   }
 
-  setMany(entries: Iterable<readonly [key: string, value: T]>): Promise<void> {
-    return setMany(entries, (key, value) => this.set(key, value));
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: SessionOption): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value, options));
   }
 }
 
 export class RedisCounter extends RedisStore<number> implements SharedCounter {
-  override async get(key: string): Promise<number> {
-    return Number((await this.ask(GET, key)) ?? 0);
+  override async get(key: string, options?: SessionOption): Promise<number> {
+    return Number((await this.ask(GET, key, options)) ?? 0);
   }
 
-  async add(key: string, by: number = 1): Promise<void> {
+  async add(key: string, by: number = 1, options?: SessionOption): Promise<void> {
     if (!Number.isSafeInteger(by)) throw invalid(`what is added to "${key}" must be a whole number, not ${shown(by)}`);
-    if (by !== 0) await this.change(ADD, key, String(by));
+    if (by !== 0) await this.change(ADD, key, options, String(by));
   }
 }
 
 export class RedisSet extends RedisStore<string[]> implements SharedSet {
-  override async get(key: string): Promise<string[]> {
-    return ((await this.ask(SET_GET, key)) as unknown[]).map(String).sort(byText);
+  override async get(key: string, options?: SessionOption): Promise<string[]> {
+    return ((await this.ask(SET_GET, key, options)) as unknown[]).map(String).sort(byText);
   }
 
-  async has(key: string, item: string): Promise<boolean> {
-    return Number(await this.ask(SET_HAS, key, item)) === 1;
+  async has(key: string, item: string, options?: SessionOption): Promise<boolean> {
+    return Number(await this.ask(SET_HAS, key, options, item)) === 1;
   }
 
-  async add(key: string, item: string): Promise<void> {
-    await this.change(SET_ADD, key, wellFormedKey(item, 'an element'));
+  async add(key: string, item: string, options?: SessionOption): Promise<void> {
+    await this.change(SET_ADD, key, options, wellFormedKey(item, 'an element'));
   }
 
-  async remove(key: string, item: string): Promise<void> {
-    await this.change(SET_REMOVE, key, item);
+  async remove(key: string, item: string, options?: SessionOption): Promise<void> {
+    await this.change(SET_REMOVE, key, options, item);
   }
 }
 
 export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements SharedMap<T> {
-  override async get(key: string): Promise<Record<string, T>> {
-    const found = ((await this.ask(MAP_GET, key)) as unknown[]).map(String);
+  override async get(key: string, options?: SessionOption): Promise<Record<string, T>> {
+    const found = ((await this.ask(MAP_GET, key, options)) as unknown[]).map(String);
     const entries = Array.from({ length: found.length / 2 }, (_, i) => [found[2 * i]!, found[2 * i + 1]!] as const);
     return Object.fromEntries(entries.sort(([a], [b]) => byText(a, b)).map(([name, text]) => [name, JSON.parse(text)]));
   }
 
-  async set(key: string, name: string, value: T): Promise<void> {
-    await this.change(MAP_SET, key, wellFormedKey(name, 'a name'), textOf(value));
+  async set(key: string, name: string, value: T, options?: SessionOption): Promise<void> {
+    await this.change(MAP_SET, key, options, wellFormedKey(name, 'a name'), textOf(value));
   }
 
-  async remove(key: string, name: string): Promise<void> {
-    await this.change(MAP_REMOVE, key, name);
+  async remove(key: string, name: string, options?: SessionOption): Promise<void> {
+    await this.change(MAP_REMOVE, key, options, name);
   }
 }
 
@@ -256,12 +277,12 @@ export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implement
     return true;
   }
 
-  override async get(key: string): Promise<T | undefined> {
-    return valueOf(await this.ask(GET, key));
+  override async get(key: string, options?: SessionOption): Promise<T | undefined> {
+    return valueOf(await this.ask(GET, key, options));
   }
 
   async set(key: string, value: T, options?: EndOptions): Promise<void> {
-    await this.change(SET_UNTIL, key, textOf(value), leftOf(options));
+    await this.change(SET_UNTIL, key, options, textOf(value), leftOf(options));
   }
 
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: EndOptions): Promise<void> {
@@ -269,7 +290,7 @@ export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implement
   }
 
   async touch(key: string, options: EndOptions): Promise<boolean> {
-    return (await this.change(TOUCH, key, leftOf(options))) > 0;
+    return (await this.change(TOUCH, key, options, leftOf(options))) > 0;
   }
 }
 

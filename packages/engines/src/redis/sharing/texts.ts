@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { changedPart, decodeCrdt, encodeCrdt, replaceInText, type TextState, text } from '@quorate/patterns/crdt';
 import { invalid } from '../../engine-error.ts';
-import type { SharedTexts } from '../../sharing.ts';
+import type { SessionOption, SharedTexts } from '../../sharing.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
 
 /** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */
@@ -12,52 +12,55 @@ redis.call('set', KEYS[1], ARGV[4])
 if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`);
 
 export class RedisTexts extends RedisStore<string> implements SharedTexts {
-  override async get(key: string): Promise<string> {
-    return text.value(await this.#read(key));
+  override async get(key: string, options?: SessionOption): Promise<string> {
+    return text.value(await this.#read(key, options));
   }
 
-  async insert(key: string, index: number, inserted: string): Promise<void> {
-    await this.#edit(key, (state) => replaceInText(state, { index, count: 0, inserted }, this.writer.actor));
+  async insert(key: string, index: number, inserted: string, options?: SessionOption): Promise<void> {
+    await this.#edit(key, options, (state) => replaceInText(state, { index, count: 0, inserted }, this.writer.actor));
   }
 
-  async remove(key: string, index: number, count: number): Promise<void> {
-    await this.#edit(key, (state) => replaceInText(state, { index, count, inserted: '' }, this.writer.actor));
+  async remove(key: string, index: number, count: number, options?: SessionOption): Promise<void> {
+    await this.#edit(key, options, (state) => replaceInText(state, { index, count, inserted: '' }, this.writer.actor));
   }
 
-  async set(key: string, value: string): Promise<void> {
-    await this.#edit(key, (state) => replaceInText(state, changedPart(text.value(state), value), this.writer.actor));
+  async set(key: string, value: string, options?: SessionOption): Promise<void> {
+    await this.#edit(key, options, (state) =>
+      replaceInText(state, changedPart(text.value(state), value), this.writer.actor),
+    );
   }
 
-  async save(key: string): Promise<Uint8Array> {
-    return encodeCrdt(text, await this.#read(key));
+  async save(key: string, options?: SessionOption): Promise<Uint8Array> {
+    return encodeCrdt(text, await this.#read(key, options));
   }
 
-  async merge(key: string, received: Uint8Array): Promise<void> {
+  async merge(key: string, received: Uint8Array, options?: SessionOption): Promise<void> {
     const state = readReceived(received);
-    await this.#edit(key, () => state);
+    await this.#edit(key, options, () => state);
   }
 
-  override async delete(key: string): Promise<boolean> {
-    return this.#edit(key, (state) => text.delete(state, 0, text.length(state)));
+  override async delete(key: string, options?: SessionOption): Promise<boolean> {
+    return this.#edit(key, options, (state) => text.delete(state, 0, text.length(state)));
   }
 
-  async #read(key: string): Promise<TextState> {
-    return readText(await this.#inTurn(key, () => this.ask(GET, key)));
+  async #read(key: string, options: SessionOption | undefined): Promise<TextState> {
+    return readText(await this.#inTurn(key, options, () => this.ask(GET, key, undefined)));
   }
 
   /** False when it changes nothing. */
-  #edit(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {
-    return this.#inTurn(key, () => this.#replace(key, deltaOf));
+  #edit(key: string, options: SessionOption | undefined, deltaOf: (state: TextState) => TextState): Promise<boolean> {
+    return this.#inTurn(key, options, () => this.#replace(key, deltaOf));
   }
 
   /** A call takes several rounds to the server, each of which stands in the line of its key: so this line has another name. */
-  #inTurn<T>(key: string, call: () => Promise<T>): Promise<T> {
-    return this.order.run(JSON.stringify([this.name, wellFormedKey(key, 'a key')]), undefined, call);
+  #inTurn<T>(key: string, options: SessionOption | undefined, call: () => Promise<T>): Promise<T> {
+    const line = JSON.stringify([this.name, wellFormedKey(key, 'a key')]);
+    return this.inTime(options, () => this.order.run(line, undefined, call));
   }
 
   async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {
     for (;;) {
-      const stored = await this.ask(GET, key);
+      const stored = await this.ask(GET, key, undefined);
       const before = readText(stored);
       const after = text.merge(before, deltaOf(before));
       if (after === before) return false;
@@ -65,7 +68,8 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
         .update(String(stored ?? ''))
         .digest('hex');
       const bytes = Buffer.from(encodeCrdt(text, after)).toString('base64');
-      if ((await this.change(REPLACE, key, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return true;
+      if ((await this.change(REPLACE, key, undefined, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0)
+        return true;
     }
   }
 }
