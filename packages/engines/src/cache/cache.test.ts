@@ -143,15 +143,41 @@ describe('a cache', () => {
   test('is shared also when it is fresh for longer than a lease may last, as on Consul', () =>
     simulated(1, async (env, { shared }) => {
       const { leases } = shared.engine;
-      const take = leases.take.bind(leases);
+      Object.assign(leases, { isTimeFixed: true });
       leases.renew = () => Promise.reject(new EngineError('unsupported', 'its time is fixed'));
-      leases.take = (request) =>
-        request.ttlMs > 86_400_000 ? Promise.reject(new EngineError('refused', 'too long')) : take(request);
       let loads = 0;
       const get = () => shared.cache('x', () => ++loads, { freshMs: 7 * 86_400_000 }).get('a');
       const values = [await get(), await get()];
       await pause(env, 1000);
       expect([values, loads]).toEqual([[1, 1], 1]);
+    }));
+
+  test('is fetched once where leases have a fixed time that is shorter than the load, and holds none afterwards', () =>
+    simulated(1, async (env, { shared }) => {
+      Object.assign(shared.engine.leases, { isTimeFixed: true });
+      let loads = 0;
+      const load = (): Promise<number> => pause(env, 45_000).then(() => ++loads);
+      const get = () => shared.cache('x', load, { freshMs: 600_000, loadMs: 60_000 }).get('a');
+      expect(await Promise.all([get(), get(), get()])).toEqual([1, 1, 1]);
+      await pause(env, 500_000);
+      expect([await get(), await shared.engine.leases.held!('')]).toEqual([1, []]);
+      await pause(env, 101_000);
+      expect(await get()).toBe(2);
+    }));
+
+  test('keeps nobody waiting for a value that could not be stored', () =>
+    simulated(1, async (env, { shared }) => {
+      const { records } = shared.engine;
+      const put = records.put.bind(records);
+      records.put = () => {
+        records.put = put;
+        return Promise.reject(new EngineError('unavailable', 'the connection broke'));
+      };
+      const get = () => shared.cache('x', () => 1, { freshMs: 60_000 }).get('a');
+      await get();
+      const since = env.clock.monotonic();
+      await get();
+      expect(env.clock.monotonic() - since).toBeLessThan(500);
     }));
 
   test('says that it is its source which takes too long, not the engine', () =>

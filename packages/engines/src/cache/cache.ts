@@ -13,8 +13,9 @@ import { checkResult } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
-import type { Fence, Leases, Records, Stored, Taken } from '../ports.ts';
+import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
+import { FetchLeases, type Filler } from './fetch-leases.ts';
 
 const GET: Names<CacheGetOptions> = { signal: true };
 
@@ -55,16 +56,13 @@ interface Kept<V> {
   readonly isFailing?: boolean;
   /** Why the last one who asked the source got nothing that could be given. */
   readonly failure?: Failure;
+  /** When the source has failed last. */
+  readonly failedAt?: number;
 }
 
 interface Failure {
   readonly name: string;
   readonly message: string;
-}
-
-/** Who fetches. */
-interface Filler extends Fence {
-  readonly attempt: string;
 }
 
 interface Known<V> {
@@ -81,14 +79,15 @@ const LOOK_MIN_MS = 20;
 const LOOK_MAX_MS = 250;
 /** A source that has failed is asked no sooner, however many want it. */
 const RETRY_MS = 1000;
-/** A day: Consul refuses longer leases. */
-const LEASE_MAX_MS = 86_400_000;
+/** Stands for the lease, where the age says that nobody is to fetch. */
+const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
 
 export class Cache<V> {
   readonly name: string;
   readonly #place: Place<unknown>;
   readonly #records: Records;
   readonly #leases: Leases;
+  readonly #fetchers: FetchLeases;
   readonly #load: Load<V>;
   readonly #options: Required<Omit<CacheOptions, 'entriesMax' | 'onError'>>;
   readonly #onError: (key: string, error: unknown) => void;
@@ -109,6 +108,7 @@ export class Cache<V> {
     this.#place = place as unknown as Place<unknown>;
     this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
     this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
+    this.#fetchers = new FetchLeases(place.env, place.engine, this.#leases, loadMs, Math.min(freshMs, RETRY_MS));
     this.#time = new EngineClock(place.env, place.engine);
     this.#load = load;
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
@@ -156,7 +156,7 @@ export class Cache<V> {
     const stored = await records.get(name);
     if (stored !== undefined) await leases.release(name, decode<V>(stored).attempt);
     try {
-      const isFetched = (await this.#take(name, attempt, loadMs)).kind === 'busy';
+      const isFetched = (await this.#fetchers.take(name, attempt)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
       // Should who fetches die, nobody else would remove it.
@@ -167,10 +167,6 @@ export class Cache<V> {
     }
   }
 
-  #take(name: string, attempt: string, ttlMs: number): Promise<Taken> {
-    return this.#leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
-  }
-
   #record(key: string): string {
     return `cache/${this.name}/${key}`;
   }
@@ -178,7 +174,7 @@ export class Cache<V> {
   /** What the others have, or what this one fetches for them. */
   async #fetch(key: string): Promise<Known<V>> {
     const { env } = this.#place;
-    const [records, leases] = [this.#records, this.#leases];
+    const leases = this.#leases;
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
     const name = this.#record(key);
     const attempt = drawId(env);
@@ -187,16 +183,13 @@ export class Cache<V> {
     const looked = this.#time.look();
     /** Who had failed before this one asked. */
     let failedBefore: string | undefined;
-    /** The revision that was there when this one came. */
-    let first: bigint | undefined;
     /** Whose lease this one has ended. */
     let ended: string | undefined;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       let taken: Taken;
       let stored: Stored | undefined;
       try {
-        taken = await this.#take(name, attempt, loadMs);
-        stored = await records.get(name);
+        ({ taken, stored } = await this.#look(name, attempt, known));
       } catch (error) {
         leases.release(name, attempt).catch(() => {});
         // A cache must not be what a program fails for.
@@ -211,18 +204,6 @@ export class Cache<V> {
       const mayStand =
         (isNew && ageMs <= freshMs + staleMs) || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
-      first ??= stored?.revision ?? 0n;
-      if (
-        taken.kind === 'taken' &&
-        old !== undefined &&
-        old.revision !== first &&
-        kept!.isFailing !== true &&
-        ageMs <= freshMs
-      ) {
-        // What this one has waited for. Who fetched it is changing its lease for a longer one.
-        await leases.release(name, attempt).catch((error: unknown) => this.#onError(key, error));
-        return old;
-      }
       if (taken.kind === 'taken') {
         const filling = this.#fill(key, { name, token: taken.token, attempt }, stored?.revision ?? 0n, old);
         if (!mayStand || kept?.isFailing === true) return filling;
@@ -231,30 +212,53 @@ export class Cache<V> {
       }
       // `freshMs` has been lowered since: then the age decides.
       const lastsTooLong = (kept?.freshMs ?? 0) > freshMs;
-      // Where the time of leases is fixed, nobody is told what is left of them.
-      const goesByAge = lastsTooLong || leases.isTimeFixed === true;
+      const goesByAge = lastsTooLong || this.#fetchers.goesByAge;
       const freshForMs = kept === undefined || goesByAge ? 0 : leftOf(kept, taken);
-      // The lease of an old value must keep nobody from fetching. Who gave it may have died, and Consul ends it after twice its time.
-      const isOutlived = goesByAge && kept !== undefined && ageMs > freshMs && kept.isFailing !== true;
+      // The lease of an old value must keep nobody from fetching. Who was to give it back may have failed to.
+      const isOutlived =
+        goesByAge && taken !== NOT_YET && kept !== undefined && ageMs > freshMs && kept.isFailing !== true;
       if (isOutlived && ended !== kept!.attempt) {
         ended = kept!.attempt;
         await leases.release(name, ended).catch((error: unknown) => this.#onError(key, error));
         continue;
       }
       // Nobody needs so long to fetch it: where the engine does not say whose lease it is, that does.
-      if (old !== undefined && (freshForMs > loadMs || ((isNew || goesByAge) && ageMs <= freshMs)))
+      if (old !== undefined && (freshForMs > loadMs || (isNew && ageMs <= freshMs)))
         return freshForMs === 0 ? old : { ...old, ageMs: Math.max(0, freshMs - freshForMs) };
       if (mayStand) return old!;
       if (present?.failure !== undefined) {
         failedBefore ??= lookMs === LOOK_MIN_MS ? present.attempt : '';
         if (present.attempt !== failedBefore) throw failureOf(present.failure);
       }
-      if (env.clock.monotonic() - startedAt > 2 * loadMs + RETRY_MS) {
-        const message = `${name}: no instance could fetch it within ${2 * loadMs + RETRY_MS} ms`;
+      const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + RETRY_MS;
+      if (env.clock.monotonic() - startedAt > waitMaxMs) {
+        const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         throw new EngineError('timed-out', message, { outcome: 'not-applied' });
       }
       await rest(env, Math.min(lookMs, Math.max(taken.retryAfterMs, LOOK_MIN_MS)), undefined);
     }
+  }
+
+  /** Whether this one is to fetch, and what is there. `known`: the revision that is fresh here no more. */
+  async #look(
+    name: string,
+    attempt: string,
+    known: bigint | undefined,
+  ): Promise<{ taken: Taken; stored: Stored | undefined }> {
+    const isTooEarly = (stored: Stored | undefined): boolean => {
+      if (stored === undefined || !this.#fetchers.goesByAge) return false;
+      const { at, failedAt, isFailing, isForgotten } = decode<V>(stored);
+      const now = this.#time.now();
+      if (failedAt !== undefined) return Math.abs(now - failedAt) < RETRY_MS;
+      return !isFailing && !isForgotten && stored.revision !== known && now - at <= this.#options.freshMs;
+    };
+    const before = this.#fetchers.goesByAge ? await this.#records.get(name) : undefined;
+    if (isTooEarly(before)) return { taken: NOT_YET, stored: before };
+    const taken = await this.#fetchers.take(name, attempt);
+    const stored = await this.#records.get(name);
+    if (taken.kind === 'busy' || !isTooEarly(stored)) return { taken, stored };
+    await this.#leases.release(name, attempt);
+    return { taken: NOT_YET, stored };
   }
 
   /** Fetches, and lets the others know. */
@@ -271,7 +275,7 @@ export class Cache<V> {
     };
     if (lines.closing.aborted) giveUp();
     try {
-      const value = await this.#ask(key, giveUp);
+      const value = await this.#fetchers.during(filler, this.#ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };
       // That there is nothing is an answer, too.
       if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
@@ -280,8 +284,9 @@ export class Cache<V> {
       return { value, ageMs: answer === undefined ? freshMs : 0, revision: answer ?? 0n };
     } catch (error) {
       if (isClosed) throw error;
+      const failedAt = this.#time.now();
       // It has grown older while the source was asked.
-      const ageMs = (old?.ageMs ?? 0) + this.#time.now() - now;
+      const ageMs = (old?.ageMs ?? 0) + failedAt - now;
       if (old === undefined || ageMs > freshMs + staleIfErrorMs) {
         const { name, message } = Object(error) as Partial<Failure>;
         const failure = { name: String(name ?? 'Error'), message: String(message ?? reasonOf(error)) };
@@ -289,51 +294,33 @@ export class Cache<V> {
           old === undefined
             ? { value: null, at: 0, isForgotten: true }
             : { value: old.value, at: now - old.ageMs, isFailing: true };
-        await this.#tellFailure(filler, { ...kept, ...by, failure }, revision, RETRY_MS).catch(() => {});
+        await this.#tellFailure(filler, { ...kept, ...by, failure, failedAt }, revision).catch(() =>
+          this.#leave(filler),
+        );
         throw error;
       }
       this.#onError(key, error);
-      const kept = { value: old.value, at: now - old.ageMs, ...by, isFailing: true };
+      const kept = { value: old.value, at: now - old.ageMs, ...by, isFailing: true, failedAt };
       return { ...old, ageMs, revision: (await this.#keep(key, filler, kept, revision, RETRY_MS)) ?? 0n };
     }
   }
 
   /** To those who wait for what could not be fetched. */
-  async #tellFailure(filler: Filler, kept: Kept<V | null>, ifRevision: bigint, retryMs: number): Promise<void> {
+  async #tellFailure(filler: Filler, kept: Kept<V | null>, ifRevision: bigint): Promise<void> {
     const { name } = filler;
     // It has changed if the key was forgotten meanwhile: then that is what others have to know.
     await this.#records.put(name, encode(kept), ifRevision, filler);
-    await this.#last(filler, retryMs);
+    await this.#fetchers.end(filler, RETRY_MS);
     await this.#records.expire?.(name, 2 * this.#options.loadMs);
   }
 
-  /** From now on, the lease lasts for so long. */
-  async #last({ name, token, attempt }: Filler, forMs: number): Promise<void> {
-    const { engine, env, lines } = this.#place;
-    if (forMs < engine.guarantees.ttlMinMs || (this.#leases.isTimeFixed === true && forMs < this.#options.loadMs)) {
-      // Leases of this engine last longer, and would keep everybody from fetching.
-      const release = (): Promise<boolean> => this.#leases.release(name, attempt);
-      void rest(env, forMs, lines.closing)
-        .then(release)
-        .catch(() => {});
-      return;
-    }
-    const renew = (): Promise<boolean> => this.#leases.renew(name, token, forMs);
-    try {
-      // Without it the value would be fetched anew after `loadMs`, and never be removed.
-      await renew().catch((error: unknown) =>
-        error instanceof EngineError && error.code === 'unavailable' ? renew() : Promise.reject(error),
-      );
-    } catch (error) {
-      if (!(error instanceof EngineError && error.code === 'unsupported')) throw error;
-      // Some engines fix the time of a lease when they give it.
-      await this.#leases.release(name, attempt);
-      await this.#take(name, attempt, forMs).catch((failure: unknown) => {
-        if (forMs > LEASE_MAX_MS && failure instanceof EngineError && failure.code === 'refused')
-          return this.#take(name, attempt, LEASE_MAX_MS);
-        throw failure;
-      });
-    }
+  /** Others would wait for what does not come. */
+  #leave({ name, attempt }: Filler): void {
+    const release = (): Promise<boolean> => this.#leases.release(name, attempt);
+    // The first may meet another connection that is broken.
+    release()
+      .catch(release)
+      .catch(() => {});
   }
 
   /** Gives the revision, or 0n when the engine does not take it: then the others fetch for themselves. Undefined: the key was forgotten meanwhile. */
@@ -361,11 +348,12 @@ export class Cache<V> {
         // Its time was up, or it was written late, by who had the lease before.
         answer = await records.put(name, bytes, stored?.revision ?? 0n, filler);
       }
-      await this.#last(filler, forMs);
+      await this.#fetchers.end(filler, forMs);
       await records.expire?.(name, freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS));
       return answer.revision;
     } catch (error) {
       this.#onError(key, error);
+      this.#leave(filler);
       return 0n;
     }
   }

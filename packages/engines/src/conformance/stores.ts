@@ -165,6 +165,20 @@ export const storeCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: 'a cached value that is forgotten just as it is stored can be fetched again',
+    run: (subject) =>
+      withClients(subject, 2, async (first, second) => {
+        const options = { freshMs: 100 * subject.ttlMs };
+        const load = (): Promise<string> => pause(subject.env, 20).then(() => 'value');
+        const [one, other] = [first!, second!].map(({ shared }) => shared.cache('forgotten', load, options));
+        for (let afterMs = 20; afterMs < 44; afterMs += 3) {
+          const key = String(afterMs);
+          await Promise.all([one!.get(key), pause(subject.env, afterMs).then(() => other!.forget(key))]);
+          expectEqual(await other!.get(key), 'value', 'the value afterwards');
+        }
+      }),
+  },
+  {
     name: 'a cached value is fresh for longer than it may take to fetch it',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {

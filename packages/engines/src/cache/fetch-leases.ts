@@ -1,0 +1,81 @@
+/**
+ * Who fetches a value has a lease of its name. Where that can be made longer and shorter, it then lasts for as long as the value is fresh: so the engine's clock says when the
+ * next one fetches. Elsewhere it is given back, and the age of the value says so.
+ */
+import { EngineError } from '../engine-error.ts';
+import type { Engine, Fence, Leases, Taken } from '../ports.ts';
+import { type EngineEnv, rest } from '../world.ts';
+
+/** Who fetches. */
+export interface Filler extends Fence {
+  readonly attempt: string;
+}
+
+/** Of a lease whose time is fixed: all engines that have such allow it. */
+const FIXED_MS = 10_000;
+const RENEW_PART = 3;
+
+export class FetchLeases {
+  readonly #env: EngineEnv;
+  readonly #leases: Leases;
+  readonly #loadMs: number;
+  readonly #ttlMinMs: number;
+  #goesByAge: boolean;
+
+  /** `shortestMs`: for which nobody is to fetch. */
+  constructor(
+    env: EngineEnv,
+    { guarantees }: Pick<Engine, 'guarantees'>,
+    leases: Leases,
+    loadMs: number,
+    shortestMs: number,
+  ) {
+    this.#env = env;
+    this.#leases = leases;
+    this.#loadMs = loadMs;
+    this.#ttlMinMs = guarantees.ttlMinMs;
+    this.#goesByAge = leases.isTimeFixed === true || guarantees.ttlMinMs > shortestMs;
+  }
+
+  get goesByAge(): boolean {
+    return this.#goesByAge;
+  }
+
+  /** For so long one who dies while he fetches keeps others waiting. */
+  get ttlMs(): number {
+    return Math.max(this.#ttlMinMs, this.#goesByAge ? Math.min(this.#loadMs, FIXED_MS) : this.#loadMs);
+  }
+
+  take(name: string, attempt: string): Promise<Taken> {
+    return this.#leases.take({ name, attempt, ttlMs: this.ttlMs, waits: false, mayOverlap: true });
+  }
+
+  /** Keeps the lease while `work` goes on. */
+  async during<T>({ name, token }: Filler, work: Promise<T>): Promise<T> {
+    const { ttlMs } = this;
+    if (ttlMs >= this.#loadMs) return work;
+    const ended = new AbortController();
+    const renewing = async (): Promise<void> => {
+      for (;;) {
+        await rest(this.#env, ttlMs / RENEW_PART, ended.signal);
+        if (ended.signal.aborted || !(await this.#leases.renew(name, token, ttlMs).catch(() => true))) return;
+      }
+    };
+    void renewing();
+    return work.finally(() => ended.abort());
+  }
+
+  /** He has done: for so long nobody is to fetch. */
+  async end({ name, token, attempt }: Filler, forMs: number): Promise<void> {
+    const end = (): Promise<boolean> =>
+      this.#goesByAge ? this.#leases.release(name, attempt) : this.#leases.renew(name, token, forMs);
+    try {
+      await end();
+    } catch (error) {
+      if (!(error instanceof EngineError && ['unsupported', 'unavailable'].includes(error.code))) throw error;
+      // An engine that has not said that it cannot.
+      this.#goesByAge ||= error.code === 'unsupported';
+      await end();
+    }
+  }
+}
