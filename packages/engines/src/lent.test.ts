@@ -40,5 +40,5 @@ test('the same on MySQL', async () => {
   const tx = await transactions.run(async (own) => own);
   await expect(tx.query('late')).rejects.toThrow('the transaction has ended');
   await expect(tx.execute('late')).rejects.toThrow('the transaction has ended');
-  expect(asked).toEqual(['start transaction', 'commit']);
+  expect(asked).toEqual(['start transaction', 'commit and no chain no release']);
 });

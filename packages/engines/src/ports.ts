@@ -35,7 +35,7 @@ export interface TakeRequest {
   readonly ttlMs: number;
   /** It will ask again. An engine with a queue keeps a place for `ttlMs`, and says by `retryAfterMs` when to renew it. */
   readonly waits: boolean;
-  /** Two holders at once would only do work twice. An engine that keeps a name empty for a while when its holder may not know of the end need not do so. */
+  /** Two who believe to hold it do no harm. An engine that keeps a name empty for a while when its holder may not know of the end need not do so. */
   readonly mayOverlap?: boolean;
 }
 

@@ -9,11 +9,14 @@ import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import type { ConsulClient, ConsulKey } from './client.ts';
 
 const RENEW_PART = 3;
+/** Each takes a connection, of the 200 that an agent gives to all programs of one address. Further waiters ask now and then. */
+const LISTENING_MAX = 16;
 
 export class ConsulLeases implements Leases {
   readonly isTimeFixed = true;
   readonly #client: ConsulClient;
   readonly #prefix: string;
+  #listening = 0;
 
   constructor(client: ConsulClient, prefix: string) {
     this.#client = client;
@@ -53,11 +56,16 @@ export class ConsulLeases implements Leases {
   }
 
   async *released(name: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    let index = '0';
-    while (!signal.aborted) {
-      const now = await this.#client.change(this.keyOf(name), index, signal);
-      if (!now.isThere) yield;
-      index = now.index;
+    if (this.#listening >= LISTENING_MAX) return;
+    this.#listening += 1;
+    try {
+      for (let index = '0'; !signal.aborted; ) {
+        const now = await this.#client.change(this.keyOf(name), index, signal);
+        if (!now.isThere) yield;
+        index = now.index;
+      }
+    } finally {
+      this.#listening -= 1;
     }
   }
 

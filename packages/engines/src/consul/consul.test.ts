@@ -15,6 +15,7 @@ test('what cannot be used is refused with what to give instead', () => {
 test.each([
   [404, 'no such page', 'refused', 'is this the HTTP address of Consul?'],
   [403, 'Permission denied', 'refused', 'give a token that may write the keys of the prefix, and sessions'],
+  [409, '{"Errors":[{"OpIndex":0,"What":"Permission denied"}]}', 'refused', 'give a token that may write'],
   [413, 'Request body too large', 'refused', 'Request body too large: keep less in one record'],
   [500, 'No cluster leader', 'unavailable', 'No cluster leader'],
 ])('an answer of %i is %s', async (status, text, code, message) => {

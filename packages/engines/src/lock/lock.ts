@@ -43,8 +43,11 @@ export class Lock<Tx = never> {
   readonly #place: Place<Tx>;
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
+  readonly #mayOverlap: boolean;
 
-  constructor(place: Place<Tx>, name: string, options: LockOptions = {}) {
+  /** `mayOverlap`: see `TakeRequest`. */
+  constructor(place: Place<Tx>, name: string, options: LockOptions = {}, mayOverlap: boolean = false) {
+    this.#mayOverlap = mayOverlap;
     this.#place = place;
     this.name = name;
     this.#ttlMs = checkAbove('ttlMs', options.ttlMs ?? 10_000, 0);
@@ -95,7 +98,14 @@ export class Lock<Tx = never> {
     // Engines with a queue keep their own order.
     const isUnfair = waits && engine.guarantees.waiters === 'unfair';
     const yields = isUnfair && lines.isOthersTurn(this.name, env.clock.monotonic());
-    const options = { name: this.name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, yields };
+    const options = {
+      name: this.name,
+      ttlMs: this.#ttlMs,
+      timeoutMs: this.#timeoutMs,
+      waits,
+      yields,
+      mayOverlap: this.#mayOverlap,
+    };
     let abort: AbortListener | undefined;
     let held: Held<Tx> | undefined;
     let loss: EngineError | undefined;

@@ -18,6 +18,7 @@ export interface TenureOptions {
   readonly yields?: boolean;
   /** How long the engine may stay silent before `failed`, as long as it has not answered at all. */
   readonly timeoutMs: number;
+  readonly mayOverlap?: boolean;
 }
 
 export interface TenureEvents {
@@ -179,7 +180,8 @@ export class Tenure {
     const take = async (): Promise<Taken> => {
       let taken: Taken | undefined;
       try {
-        taken = await this.#leases.take({ name, attempt: this.#attempt, ttlMs, waits });
+        const { mayOverlap = false } = this.#options;
+        taken = await this.#leases.take({ name, attempt: this.#attempt, ttlMs, waits, mayOverlap });
         return taken;
       } finally {
         // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end. Also when the answer was lost.

@@ -103,5 +103,5 @@ test('what means something only in a transaction is not written outside of one',
   expect(asked).toEqual(['select']);
   connection.serverStatus = 3;
   await send();
-  expect(asked).toEqual(['select', 'insert']);
+  expect(asked).toEqual(['select', 'select', 'insert']);
 });

@@ -71,6 +71,12 @@ export async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
+export function undoneBy(error: unknown): EngineError | undefined {
+  if (!UNDONE.has((error as { errno?: unknown } | undefined)?.errno)) return undefined;
+  const message = `MySQL has undone the whole transaction, which is to be begun anew: ${messageOf(error)}`;
+  return new EngineError('unavailable', message, { outcome: 'not-applied', cause: error });
+}
+
 /** For what means something only in a transaction: outside, each statement would be one of its own. */
 export function queryWithin(tx: MysqlClient): Query {
   const outside = (): EngineError =>

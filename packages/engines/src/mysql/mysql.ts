@@ -39,6 +39,7 @@ import {
   queryWithin,
   type Result,
   type Row,
+  undoneBy,
 } from './client.ts';
 import { bytes, GROWN, microseconds, NOW, NUMBERS } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
@@ -216,8 +217,11 @@ async function checkHeld(query: Query, tables: Tables, under: Fence, advice?: st
   if ((await query(heldIn(tables), fenceOf(under))).count === 0) throw leaseLost(under, advice);
 }
 
+/** A row of revision 0 is being tried by another transaction, and seen only by one that reads what is not committed. */
 const storedIn = ([row]: readonly Row[]): Stored | undefined =>
-  row && { value: new Uint8Array(row['value'] as Buffer), revision: BigInt(row['rev'] as number) };
+  row === undefined || BigInt(row['rev'] as number) === 0n
+    ? undefined
+    : { value: new Uint8Array(row['value'] as Buffer), revision: BigInt(row['rev'] as number) };
 
 class MysqlRecords implements Records {
   readonly #query: Query;
@@ -335,7 +339,7 @@ class MysqlTransactions implements Transactions<MysqlClient> {
     }
     const connection = await asked(() => (pool as Pool).getConnection());
     const query = queryOf(connection, 'client');
-    const { tx, takeBack } = lend(connection, ['query', 'execute']);
+    const { tx, takeBack } = lend(connection, ['query', 'execute'], undoneBy);
     try {
       await query('start transaction');
       const result = await work(tx).finally(takeBack);

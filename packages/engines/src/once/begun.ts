@@ -2,18 +2,14 @@
  * Work that is never begun twice: a record says so before it begins, with the answer for those who come should it never end. Nobody but its writer changes that record, so
  * the real answer can take its place however late, and needs no lease.
  */
-import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
-import { limited, pause, rest } from '../world.ts';
+import { limited, pause } from '../world.ts';
 import { begunBy, encodeAnswer } from './answers.ts';
+import { mayPass, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
 const AGAIN_MS = 50;
-/** Once nobody waits for it any more: every second, for ten minutes. */
-const LATE = { againMs: 1000, attempts: 600 } as const;
-
-const mayPass = (error: unknown): boolean => error instanceof EngineError && error.retryable;
 
 export class Begun<Tx> {
   readonly #place: Place<Tx>;
@@ -60,16 +56,8 @@ export class Begun<Tx> {
     }
   }
 
-  async #later(answer: Uint8Array | undefined): Promise<void> {
-    const { env, lines } = this.#place;
-    for (let attempt = 0; attempt < LATE.attempts && !lines.closing.aborted; attempt++) {
-      try {
-        return await this.#ask(() => this.#replace(answer));
-      } catch (error) {
-        if (!mayPass(error)) return;
-      }
-      await rest(env, LATE.againMs, lines.closing);
-    }
+  #later(answer: Uint8Array | undefined): Promise<void> {
+    return tellLate(this.#place, () => this.#ask(() => this.#replace(answer)));
   }
 
   async #replace(answer: Uint8Array | undefined): Promise<void> {

@@ -7,10 +7,14 @@ import type { Engine, Records, Stored } from '../ports.ts';
 import { limited, pause } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { Begun } from './begun.ts';
+import { mayPass, tellLate } from './late.ts';
 
 /** Between two attempts to keep an answer. */
 const AGAIN_MS = 50;
 const TIMEOUT_MS = 5000;
+
+/** By engine and name: answers that it was away for. Who asks again here may be faster than they are. */
+const untold = new WeakMap<object, Map<string, Stored>>();
 
 /** Records and leases of keys begin so. */
 export const recordName = (key: string): string => `once/${key}`;
@@ -58,10 +62,11 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
   /** `isAlone`: nobody can be at work any more. */
   const known = async (isAlone: boolean): Promise<string | undefined> => {
+    const own = untold.get(place.engine)?.get(name);
     const stored = await limited(place.env, limitMs, `looking for the answer of ${key}`, () =>
       inTime(records, name, keepMs),
     );
-    const reply = answerTo(key, fingerprint, stored);
+    const reply = answerTo(key, fingerprint, stored ?? own);
     return isAlone || begunBy(stored) === undefined ? reply : undefined;
   };
   const before = await known(false);
@@ -103,22 +108,36 @@ function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Ar
   };
 }
 
-/** The work is done and will not be undone, so this is tried for as long as the lease lasts. */
+/** The work is done and will not be undone, so its caller waits for this as long as the lease lasts. */
 async function keep<Tx>(
-  { engine, env }: Place<Tx>,
+  place: Place<Tx>,
   held: Held<Tx>,
   answer: Uint8Array,
   keepMs: number | undefined,
 ): Promise<void> {
-  const put = (): Promise<unknown> => engine.records.put(held.name, answer, 0n, held);
+  const { engine, env } = place;
+  const put = async (): Promise<void> => {
+    // When there is one already, it is this one, whose acknowledgement was lost: nobody else could write it under this lease.
+    await engine.records.put(held.name, answer, 0n, held).catch(async (error: unknown) => {
+      if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
+      // Unless another is at the work by now, the next one shall hear that it is done.
+      const isFree = (await engine.leases.held?.(held.name))?.every(({ name }) => name !== held.name) === true;
+      if (!isFree || !(await engine.records.put(held.name, answer, 0n)).stored) throw error;
+    });
+    if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
+  };
+  const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
   for (;;) {
     try {
-      // When there is one already, it is this one, whose acknowledgement was lost: nobody else could write it under this lease.
-      await limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
-      if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
-      return;
+      return await tell();
     } catch (error) {
-      if (!(error instanceof EngineError && error.retryable) || held.signal.aborted) throw error;
+      if (!mayPass(error)) throw error;
+      if (held.signal.aborted) {
+        const answers = untold.get(engine) ?? new Map<string, Stored>();
+        untold.set(engine, answers.set(held.name, { value: answer, revision: 0n }));
+        void tellLate(place, tell).then(() => answers.delete(held.name));
+        throw error;
+      }
     }
     await pause(env, AGAIN_MS);
   }

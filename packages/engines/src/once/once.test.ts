@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
 
@@ -28,4 +28,35 @@ test('work whose answer is too large for the engine is not done again', async ()
   await expect(charge()).rejects.toMatchObject({ message: 'request is too large', outcome: 'applied' });
   await expect(charge()).rejects.toMatchObject({ code: 'refused', outcome: 'applied' });
   expect(charged).toBe(1);
+});
+
+test('work whose lease the engine has ended meanwhile is not done again', async () => {
+  const shared = memory();
+  const { leases } = shared.engine;
+  const take = vi.spyOn(leases, 'take');
+  let charged = 0;
+  const charge = (): Promise<number> =>
+    shared.once('charge 7', async () => {
+      const { name, attempt } = take.mock.lastCall![0];
+      await leases.release(name, attempt);
+      return ++charged;
+    });
+  expect([await charge(), await charge()]).toEqual([1, 1]);
+});
+
+test('work whose answer the engine was away for is not done again: not here, nor elsewhere once it has been told', async () => {
+  const shared = memory();
+  const { records, leases } = shared.engine;
+  const away = () => Promise.reject(new EngineError('unavailable', 'away'));
+  const broken = [
+    vi.spyOn(records, 'put').mockImplementation(away),
+    vi.spyOn(leases, 'renew').mockImplementation(away),
+  ];
+  let charged = 0;
+  const charge = (): Promise<number> => shared.once('charge 7', () => ++charged, { ttlMs: 200 });
+  await expect(charge()).rejects.toMatchObject({ code: 'unavailable' });
+  expect(await charge()).toBe(1);
+  for (const each of broken) each.mockRestore();
+  await vi.waitFor(async () => expect(await records.get('once/charge 7')).toBeDefined(), 20_000);
+  expect([await charge(), charged]).toEqual([1, 1]);
 });

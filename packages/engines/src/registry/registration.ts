@@ -127,7 +127,8 @@ export class Registration<V> implements AsyncDisposable {
   async #run(seen: () => void): Promise<void> {
     const { env } = this.#place;
     const { signal } = this.#ending;
-    const lock = new Lock(this.#place, `instances/${this.service}/value/${this.id}`, { ttlMs: this.#ttlMs });
+    // Only one can write under it in any case, and an instance that lives must not be kept from its own id.
+    const lock = new Lock(this.#place, `instances/${this.service}/value/${this.id}`, { ttlMs: this.#ttlMs }, true);
     let isSeen = false;
     const show = (term: Held<unknown>): Promise<void> =>
       this.#show(term, () => {
