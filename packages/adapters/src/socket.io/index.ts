@@ -1,1 +1,1 @@
-export { type Heard, type Rooms, type SharedChannels, socketIoAdapter } from './socket-io.ts';
+export { type Heard, type Rooms, type SharedChannels, type SocketIoOptions, socketIoAdapter } from './socket-io.ts';

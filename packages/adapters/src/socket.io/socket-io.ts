@@ -24,6 +24,11 @@ export interface SharedChannels {
   presence(room: string): Rooms;
 }
 
+export interface SocketIoOptions extends ClusterAdapterOptions {
+  /** Servers with the same key are one for their clients. Default `socket.io`. */
+  readonly key?: string | undefined;
+}
+
 /** A namespace of Socket.IO: `/` unless the application has others. */
 interface Namespace {
   readonly name: string;
@@ -60,10 +65,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #meeting: Promise<void> | undefined;
   #met: () => void = () => {};
 
-  constructor(namespace: Namespace, shared: SharedChannels, options: ClusterAdapterOptions) {
+  constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
     super(namespace, options);
     this.#shared = shared;
-    this.#name = `socket.io${namespace.name}`;
+    this.#name = key + namespace.name;
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
     this.#meeting = new Promise((resolve) => {
@@ -201,7 +206,7 @@ function unlessItEnds(): void {}
 /** For `new Server({ adapter: socketIoAdapter(node) })`: rooms, broadcasts and answers go across all processes. */
 export function socketIoAdapter(
   shared: SharedChannels,
-  options: ClusterAdapterOptions = {},
+  options: SocketIoOptions = {},
 ): (namespace: Namespace) => Adapter {
   // Socket.IO calls it with `new`, which an arrow function refuses.
   return function adapterOf(namespace) {

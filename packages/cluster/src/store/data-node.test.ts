@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimApps } from './apps.fixture.ts';
+import { PRESENCE } from './records.ts';
 
 test('what one process adds is there in all others', async () => {
   const apps = new SimApps('abc');
@@ -140,4 +141,16 @@ test('a key that holds many megabytes reaches a process that was away, and holds
   await apps.world.run({ forMs: 60_000 });
   expect(await apps.within('b', (node) => node.store('names').get('ann'))).toBe('Ann');
   expect(await apps.within('b', (node) => node.store('pages').get('book'))).toHaveLength(17 * 2 ** 20);
+});
+
+test('who was present in a process that died is forgotten also in rooms that nobody looks at', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  await apps.within('b', (node) => node.presence('document 1').join('ann'));
+  await apps.world.run({ forMs: 100 });
+  const rooms = () => apps.within('a', (node) => node.store(PRESENCE, { type: 'map' }).keys());
+  expect(await rooms()).toEqual(['document 1']);
+  apps.world.node('b').kill();
+  await apps.world.run({ forMs: 16 * 60_000 });
+  expect(await rooms()).toEqual([]);
 });

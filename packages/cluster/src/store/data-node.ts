@@ -217,7 +217,7 @@ export class DataNode implements AsyncDisposable {
   }
 
   listen(channel: string, listener: (message: Json) => void): Disposable {
-    return this.#publications.subscribe(channel, listener);
+    return this.#publications.subscribe(channel, (message) => listener(message));
   }
 
   listenToAll(listener: (message: Json, channel: string) => void): Disposable {

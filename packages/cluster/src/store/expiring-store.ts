@@ -79,7 +79,7 @@ export class ExpiringStore<T = Json> {
     this.#host.expectOpen();
     const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());
     const listening = this.#values.follow({
-      changed: (key) => feed.push({ key }),
+      changed: (key) => feed.push({ key }, key.length),
       failed: (error) => feed.fail(error),
     });
     return feed;

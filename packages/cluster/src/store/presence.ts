@@ -15,10 +15,17 @@ import { MapStore } from './stores.ts';
 /** Entries of a process that has been gone for so long are taken away. Should it come back, it makes them anew. */
 const FORGET_MS = 600_000;
 
+/** Between looks at all rooms, also those that nobody asks for any more. */
+const SWEEP_MS = FORGET_MS / 2;
+
 /** `names`: of the entries that may have changed; undefined when that can be any. */
 type Listener = (names: readonly string[] | undefined) => void;
 
 class Rooms extends MapStore {
+  get all(): string[] {
+    return this.held;
+  }
+
   names(room: string): string[] {
     return mapType.keys(this.state(room));
   }
@@ -40,6 +47,8 @@ export class Presences {
   readonly #gone: Map<string, Instant> = new Map();
   /** By room. */
   readonly #listeners: Map<string, Set<Listener>> = new Map();
+  #sweeping: Disposable | undefined;
+  #isClosed = false;
 
   constructor(host: StoreHost, members: Members) {
     this.#host = host;
@@ -56,7 +65,34 @@ export class Presences {
       if (members.others.has(member)) this.#gone.delete(member);
       else this.#gone.set(member, this.#gone.get(member) ?? host.monotonic());
       for (const listeners of this.#listeners.values()) for (const listener of listeners) listener(undefined);
+      this.#sweepLater();
     });
+    host.whileThere(PRESENCE, () => ({ [Symbol.dispose]: () => this.#close() }));
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    this.#sweeping?.[Symbol.dispose]();
+  }
+
+  #sweepLater(): void {
+    if (this.#isClosed) return;
+    this.#sweeping ??= this.#host.timers.at(Instant.add(this.#host.monotonic(), SWEEP_MS), () => {
+      this.#sweeping = undefined;
+      for (const room of this.#rooms.all) this.#sweep(room);
+    });
+  }
+
+  #sweep(room: string): void {
+    for (const name of this.#rooms.names(room)) {
+      const kept = this.#rooms.entry(room, name);
+      if (kept === undefined || this.#members.isThere(kept.member, kept.run)) continue;
+      // It may have gone before this process came.
+      if (!this.#gone.has(kept.member) && !this.#members.others.has(kept.member))
+        this.#gone.set(kept.member, this.#host.monotonic());
+      if (this.#isForgotten(kept)) this.#rooms.remove(room, name).catch(unlessStopped);
+      else this.#sweepLater();
+    }
   }
 
   /** What was said under the epoch before counts no more. */

@@ -12,10 +12,13 @@ const QUEUED_BYTES = 4 * 1024 * 1024;
 const QUEUED_BYTES_MAX = 48 * 1024 * 1024;
 const LOOK_MS = 2;
 
+/** `size`: about how many bytes it has. */
+type Listener = (message: Json, size: number) => void;
+
 export class Publications implements Disposable {
   readonly #host: StoreHost;
   readonly #broadcast: Broadcast;
-  readonly #listeners: Map<string, Set<(message: Json) => void>> = new Map();
+  readonly #listeners: Map<string, Set<Listener>> = new Map();
   readonly #toAll: Set<(message: Json, channel: string) => void> = new Set();
 
   constructor(host: StoreHost, ways: Omit<BroadcastOptions, 'deliver'>) {
@@ -27,8 +30,9 @@ export class Publications implements Disposable {
   publish(channel: string, message: Json): void {
     this.#host.expectOpen();
     this.#expectRoom(channel, BULK_QUEUED_BYTES_MAX, 'publish more slowly');
-    this.#broadcast.send(channel, JSON.stringify(message));
-    this.#tell(channel, message);
+    const json = JSON.stringify(message);
+    this.#broadcast.send(channel, json);
+    this.#tell(channel, message, json.length);
   }
 
   /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
@@ -42,7 +46,7 @@ export class Publications implements Disposable {
       await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), resolve));
   }
 
-  subscribe(channel: string, listener: (message: Json) => void): Disposable {
+  subscribe(channel: string, listener: Listener): Disposable {
     const listeners = this.#listeners.get(channel) ?? new Set();
     this.#listeners.set(channel, listeners);
     listeners.add(listener);
@@ -80,14 +84,15 @@ export class Publications implements Disposable {
     try {
       const channel = reader.text();
       if (this.#toAll.size > 0 || this.#listeners.has(channel))
-        this.#tell(channel, frozenJson(JSON.parse(reader.text()), 'a message'));
+        this.#tell(channel, frozenJson(JSON.parse(reader.text()), 'a message'), payload.length);
     } catch (error) {
       if (!(error instanceof BytesError || error instanceof SyntaxError)) throw error;
     }
   }
 
-  #tell(channel: string, message: Json): void {
-    for (const listener of [...(this.#listeners.get(channel) ?? []), ...this.#toAll]) listener(message, channel);
+  #tell(channel: string, message: Json, size: number): void {
+    for (const listener of [...(this.#listeners.get(channel) ?? [])]) listener(message, size);
+    for (const listener of [...this.#toAll]) listener(message, channel);
   }
 }
 
@@ -109,7 +114,7 @@ export class Channel<T = Json> {
   /** What is published from now on. */
   [Symbol.asyncIterator](): AsyncIterableIterator<T> {
     const feed = this.#publications.feed<T>(`channel "${this.name}"`, () => listening[Symbol.dispose]());
-    const listening = this.#publications.subscribe(this.name, (message) => feed.push(message as T));
+    const listening = this.#publications.subscribe(this.name, (message, size) => feed.push(message as T, size));
     return feed;
   }
 }

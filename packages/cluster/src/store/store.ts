@@ -80,7 +80,7 @@ export abstract class Store<K extends KindName> {
   changes(): AsyncIterableIterator<StoreChange> {
     this.#host.expectOpen();
     const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());
-    const changed = (key: string): void => feed.push({ key });
+    const changed = (key: string): void => feed.push({ key }, key.length);
     const listening =
       this.#spread === undefined
         ? this.listen(changed)

@@ -45,3 +45,11 @@ test('who breaks off a loop is listened for no more', async () => {
   for await (const _ of feed) break;
   expect(ended).toHaveBeenCalledOnce();
 });
+
+test('of items whose size is known it holds many small ones, and few large ones', async () => {
+  const feed = new Feed<number>({ ended() {}, tooSlow: (held) => new Error(`${held} wait`) });
+  for (let i = 0; i < 100_000; i++) feed.push(i, 10);
+  for (let i = 0; i < 100_000; i++) if ((await feed.next()).value !== i) expect.unreachable();
+  for (let i = 0; i < 100; i++) feed.push(i, 1_000_000);
+  await expect(feed.next()).rejects.toThrow('64 wait');
+});

@@ -1,5 +1,13 @@
-/** Items that nobody has fetched yet. */
+/** Items that nobody has fetched yet: so many, where nobody says how large they are. */
 const HELD_MAX = 10_000;
+const HELD_BYTES_MAX = 64_000_000;
+/** What an item takes besides itself. */
+const ITEM_BYTES = 100;
+
+interface Held<T> {
+  readonly item: T;
+  readonly bytes: number;
+}
 
 export interface FeedOptions {
   /** Called once, when nobody reads any more, or nothing more comes. */
@@ -12,9 +20,10 @@ export interface FeedOptions {
 export class Feed<T> implements AsyncIterableIterator<T> {
   readonly #options: FeedOptions;
   /** The next one is the last: taking from the front of a long array costs all of it. */
-  #next: T[] = [];
+  #next: Held<T>[] = [];
   /** Behind those, in their order. */
-  #later: T[] = [];
+  #later: Held<T>[] = [];
+  #heldBytes = 0;
   /** The reader was waiting, and has had no turn since: however much comes at once, he is not slow. */
   #isWoken = false;
   readonly #readers: {
@@ -28,7 +37,8 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     this.#options = options;
   }
 
-  push(item: T): void {
+  /** `size`: about how many bytes it has. 64 MB are held for a reader. */
+  push(item: T, size?: number): void {
     if (this.#isOver) return;
     const reader = this.#readers.shift();
     if (reader !== undefined) {
@@ -38,9 +48,14 @@ export class Feed<T> implements AsyncIterableIterator<T> {
       });
       return reader.resolve({ value: item, done: false });
     }
-    if (this.#isWoken || this.#next.length + this.#later.length < HELD_MAX) return void this.#later.push(item);
+    if (this.#isWoken || this.#heldBytes < HELD_BYTES_MAX) {
+      const bytes = size === undefined ? HELD_BYTES_MAX / HELD_MAX : size + ITEM_BYTES;
+      this.#heldBytes += bytes;
+      return void this.#later.push({ item, bytes });
+    }
+    const held = this.#next.length + this.#later.length;
     this.#forget();
-    this.fail(this.#options.tooSlow(HELD_MAX));
+    this.fail(this.#options.tooSlow(held));
   }
 
   /** Ends it with an error, which the reader gets after what is held. */
@@ -61,7 +76,11 @@ export class Feed<T> implements AsyncIterableIterator<T> {
 
   async next(): Promise<IteratorResult<T, undefined>> {
     if (this.#next.length === 0) [this.#next, this.#later] = [this.#later.reverse(), this.#next];
-    if (this.#next.length > 0) return { value: this.#next.pop()!, done: false };
+    const held = this.#next.pop();
+    if (held !== undefined) {
+      this.#heldBytes -= held.bytes;
+      return { value: held.item, done: false };
+    }
     if (this.#failure !== undefined) {
       const failure = this.#failure;
       this.#failure = undefined;
@@ -84,5 +103,6 @@ export class Feed<T> implements AsyncIterableIterator<T> {
   #forget(): void {
     this.#next = [];
     this.#later = [];
+    this.#heldBytes = 0;
   }
 }

@@ -35,7 +35,7 @@ export class RedisChannel<T = Json> implements SharedChannel<T> {
     return this.#ears.feed(`channel "${this.name}"`, (feed) =>
       this.#ears.listen(
         this.#places.channel,
-        (text) => feed.push(JSON.parse(text) as T),
+        (text) => feed.push(JSON.parse(text) as T, text.length),
         (error) => feed.fail(error),
       ),
     );

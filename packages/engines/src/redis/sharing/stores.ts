@@ -145,7 +145,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     return this.#ears.feed(`changes of store "${this.name}"`, (feed) => {
       const listening = this.#ears.listen(
         this.#places.channel,
-        (key) => feed.push({ key }),
+        (key) => feed.push({ key }, key.length),
         (error) => feed.fail(error),
       );
       const sweep = this.hasEnds ? new Sweep(this.#env, this.#run, this.#places) : undefined;
