@@ -23,7 +23,7 @@ export interface SharedStore<V = unknown> {
   /** In the order of the keys. */
   getMany(keys: Iterable<string>, options?: SessionOption): Promise<V[]>;
   /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
-  scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]>;
+  scan(prefix?: string, options?: SessionOption): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]>;
   /** All keys that hold something, sorted; those that begin with `prefix`. */
   keys(prefix?: string, options?: SessionOption): Promise<string[]>;
   /** Takes away all that a key holds. */

@@ -204,9 +204,10 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
       names.getMany(['a'], options),
       names.keys('', options),
       texts.get('a', options),
+      names.scan('', options).next(),
     ];
     const codes = await Promise.all(calls.map((call) => call.catch(({ code }) => code)));
-    expect(codes).toEqual(Array(4).fill('timed-out'));
+    expect(codes).toEqual(Array(5).fill('timed-out'));
   });
 
   test('close keeps its time when the server does not answer', async () => {

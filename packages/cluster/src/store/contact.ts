@@ -1,5 +1,5 @@
 /**
- * Whether this process can be thought to have what others have written. One that cannot must not take away what has expired: elsewhere it may have been given another end, and a
+ * Up to when this process can be thought to have what others have written. What has expired since must not be taken away: elsewhere it may have been given another end, and a
  * removal wins against that.
  */
 import type { Env } from '@quorate/env';
@@ -7,37 +7,54 @@ import type { Members } from '../membership/index.ts';
 
 /** Between two questions, by either clock: the process or its machine has stood still. */
 const STILL_MS = 3000;
+/** Until a shorter standstill is over, or a cut is noticed. */
+const NOTICE_MS = 6000;
 /** In which it has compared its data with that of others several times. */
 const CATCH_UP_MS = 30_000;
 /** One that has died may only be cut off. But most stay away, and memory must be given back at last. */
 const CUT_MS = 15 * 60_000;
+/** Who has stood still for longer begins to count that anew. */
+const ASLEEP_MS = 60_000;
+
+export interface ContactOptions {
+  readonly members: Members;
+  readonly connections: () => number;
+  /** It has begun with data of an earlier run, which may have had others that it knows nothing of. */
+  readonly hasPast: boolean;
+}
 
 export class Contact {
   readonly #clock: Env['clock'];
-  readonly #members: Members;
-  readonly #connections: () => number;
+  readonly #options: ContactOptions;
   #asked: { readonly at: number; readonly wallMs: number } | undefined;
+  #awakeSince: number;
   #doubtedUntil = Number.NEGATIVE_INFINITY;
+  #sureMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ clock }: Pick<Env, 'clock'>, members: Members, connections: () => number) {
+  constructor({ clock }: Pick<Env, 'clock'>, options: ContactOptions) {
     this.#clock = clock;
-    this.#members = members;
-    this.#connections = connections;
+    this.#options = options;
+    this.#awakeSince = clock.monotonic();
   }
 
-  /** Who goes by it asks when it begins, and then every second: a longer pause counts as a standstill. */
-  isUpToDate(): boolean {
-    const now = { at: this.#clock.monotonic(), wallMs: this.#clock.wall() };
-    const before = this.#asked ?? now;
-    this.#asked = now;
-    const hasStood = Math.max(now.at - before.at, now.wallMs - before.wallMs) > STILL_MS;
-    if (hasStood || this.#missesSomebody(now.wallMs)) this.#doubtedUntil = now.at + CATCH_UP_MS;
-    return now.at >= this.#doubtedUntil;
-  }
-
-  #missesSomebody(wallMs: number): boolean {
-    const { others, all } = this.#members;
-    if (this.#connections() < others.size) return true;
-    return all.some(({ state, sinceMs }) => state.rank === 'dead' && wallMs - sinceMs < CUT_MS);
+  /** By the wall clock. Who goes by it asks when it begins, and then every second: a longer pause counts as a standstill. */
+  heardUntilMs(): number {
+    const [at, wallMs] = [this.#clock.monotonic(), this.#clock.wall()];
+    const before = this.#asked ?? { at, wallMs };
+    this.#asked = { at, wallMs };
+    const { members, connections, hasPast } = this.#options;
+    const { all } = members;
+    const isAlone = all.length <= 1;
+    if (isAlone && !hasPast) return wallMs;
+    const stoodMs = Math.max(at - before.at, wallMs - before.wallMs);
+    if (stoodMs > ASLEEP_MS) this.#awakeSince = at;
+    const isAwakeLong = at - this.#awakeSince >= CUT_MS;
+    const missesSomebody =
+      (isAlone && !isAwakeLong) ||
+      connections() < members.others.size ||
+      all.some(({ state, sinceMs }) => state.rank === 'dead' && wallMs - sinceMs < CUT_MS);
+    if (stoodMs > STILL_MS || missesSomebody) this.#doubtedUntil = at + CATCH_UP_MS;
+    if (at >= this.#doubtedUntil) this.#sureMs = wallMs - NOTICE_MS;
+    return Math.min(wallMs, isAwakeLong ? Math.max(this.#sureMs, wallMs - CUT_MS) : this.#sureMs);
   }
 }

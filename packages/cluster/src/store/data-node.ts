@@ -196,9 +196,9 @@ export class DataNode implements AsyncDisposable {
     return new CellStore(this.#host, name, options);
   }
 
-  /** For who takes away what has expired, and asks every second: false while others may have given it another end, unheard. */
-  isUpToDate(): boolean {
-    return this.#host.contact.isUpToDate();
+  /** For who takes away what has expired, and asks every second: what has ended later than this, by the wall clock, may have got another end unheard. */
+  heardUntilMs(): number {
+    return this.#host.contact.heardUntilMs();
   }
 
   /** Who is in a room. */

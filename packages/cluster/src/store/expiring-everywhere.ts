@@ -160,7 +160,7 @@ class Sweep implements Disposable {
   constructor(host: StoreHost, cells: CellStore) {
     this.#host = host;
     this.#cells = cells;
-    host.contact.isUpToDate();
+    host.contact.heardUntilMs();
     this.#timer = this.#later();
   }
 
@@ -170,16 +170,15 @@ class Sweep implements Disposable {
 
   #later(): Disposable {
     return this.#host.timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), () => {
-      if (this.#host.contact.isUpToDate())
-        for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS));
+      const untilMs = this.#host.contact.heardUntilMs();
+      for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS), untilMs);
       this.#timer = this.#later();
     });
   }
 
-  #look(record: string): void {
+  #look(record: string, untilMs: number): void {
     const cells = this.#cells.read(record);
-    const nowMs = this.#host.wallMs();
-    const over = cells.names.filter((name) => isOver(cells, name.slice(1), nowMs));
+    const over = cells.names.filter((name) => isOver(cells, name.slice(1), untilMs));
     if (over.length === 0) return;
     const edited = this.#cells.edit(record, (edit) => {
       for (const name of over) edit.remove(name);

@@ -63,6 +63,23 @@ test.each(['cut off', 'paused', 'asleep'])(
   },
 );
 
+test('nor does one that starts with an old disk before the others', async () => {
+  const apps = new SimApps('ab', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000, copies: 2 }));
+  apps.world.node('b').kill();
+  await apps.within('a', (node) => sessions(node).touch('ann', { ttlMs: 7_200_000 }));
+  const cut = apps.world.net.partition(['a'], ['b']);
+  await apps.world.run({ forMs: 20 * 60_000 });
+  apps.world.node('b').restart();
+  await apps.world.run({ forMs: 5000 });
+  expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBeUndefined();
+  await apps.world.run({ forMs: 120_000 });
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 120_000 });
+  expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBe(1);
+});
+
 test('a process that has died keeps what has ended in memory for a while only', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();

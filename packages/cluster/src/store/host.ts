@@ -85,7 +85,11 @@ export class Host implements StoreHost {
       compareMs,
       written: () => this.written(),
     });
-    this.contact = new Contact(env, members, () => this.replicator.reachable.size);
+    this.contact = new Contact(env, {
+      members,
+      connections: () => this.replicator.reachable.size,
+      hasPast: disk?.isNew === false,
+    });
     const core = new CoreLine(transport, own);
     this.#makePartitions = () =>
       new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });

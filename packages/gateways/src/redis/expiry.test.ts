@@ -77,13 +77,13 @@ test('what has expired goes within a second, but not what was put off, or is to 
 });
 
 test('a node that is not up to date waits, and then leaves what was put off elsewhere', () => {
-  let isUpToDate = false;
-  expiry = new Expiry(world.env, world.keyspace, () => isUpToDate);
+  let heardUntilMs = world.nowMs + 499;
+  expiry = new Expiry(world.env, world.keyspace, () => heardUntilMs);
   for (const key of ['a', 'later']) world.change(key, { expiresAt: world.nowMs + 500 });
   world.run(10_000);
   expect(world.taken).toEqual([]);
   world.change('later', { expiresAt: world.nowMs + 60_000 });
-  isUpToDate = true;
+  heardUntilMs += 1;
   world.run(1000);
   expect(world.taken).toEqual(['a']);
 });

@@ -26,20 +26,24 @@ export class Expiry implements Disposable {
   /** Of keys that expire, by the wall clock. */
   readonly #endings: Map<string, Ending> = new Map();
   readonly #wheel: TimingWheel<Ending>;
-  readonly #isUpToDate: () => boolean;
-  /** Have expired, and are still to be taken away. */
-  readonly #ended: Set<string> = new Set();
+  readonly #heardUntilMs: () => number;
+  /** Have expired, and when; they are still to be taken away. */
+  readonly #ended: Map<string, number> = new Map();
   #timer: Disposable;
 
-  /** `isUpToDate`: else another node may have put off what has expired here. */
-  constructor(env: Pick<Env, 'clock' | 'timers'>, keyspace: Keyspace, isUpToDate: () => boolean = () => true) {
-    this.#isUpToDate = isUpToDate;
+  /** `heardUntilMs`: another node may have put off what has expired here since then. */
+  constructor(
+    env: Pick<Env, 'clock' | 'timers'>,
+    keyspace: Keyspace,
+    heardUntilMs: () => number = () => keyspace.nowMs,
+  ) {
+    this.#heardUntilMs = heardUntilMs;
     this.#env = env;
     this.#keyspace = keyspace;
     this.#wheel = new TimingWheel(Instant.of(keyspace.nowMs));
     this.#listening = keyspace.onChange((key, { expiresAt }) => this.#note(key, expiresAt));
     keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt));
-    isUpToDate();
+    heardUntilMs();
     this.#timer = this.#lookIn(LOOK_MS);
   }
 
@@ -82,20 +86,21 @@ export class Expiry implements Disposable {
       if (due.dueAt > now) early.push(due);
       else {
         this.#endings.delete(due.key);
-        this.#ended.add(due.key);
+        this.#ended.set(due.key, due.dueAt);
         this.#keyspace.noteEnded(due.key);
       }
     }
     // The clock was set back since they were due.
     for (const ending of early) this.#wheel.start(ending, Instant.of(ending.dueAt));
-    const hasMore = this.#isUpToDate() && this.#takeAway();
+    const hasMore = this.#takeAway(this.#heardUntilMs());
     return left === 0 || hasMore;
   }
 
   /** Whether there are more. */
-  #takeAway(): boolean {
+  #takeAway(untilMs: number): boolean {
     let left = KEYS_AT_ONCE;
-    for (const key of this.#ended) {
+    for (const [key, endedMs] of this.#ended) {
+      if (endedMs > untilMs) return false;
       if (left-- === 0) return true;
       this.#ended.delete(key);
       // An edit begins with what has not expired. Whoever cannot be reached hears of it later.

@@ -81,7 +81,7 @@ export class Port implements Disposable {
     this.random = () => random.float();
     this.channels = new Channels(node);
     this.waiters = new Waiters(env, keyspace);
-    this.expiry = new Expiry(env, keyspace, () => node.isUpToDate());
+    this.expiry = new Expiry(env, keyspace, () => node.heardUntilMs());
     this.startedMs = env.clock.wall();
   }
 

@@ -225,12 +225,15 @@ export class Partitions implements Disposable {
     const { clock } = this.#env;
     const startedAt = clock.monotonic();
     this.#pace.hurry();
-    const isPossible = (): boolean =>
-      clock.monotonic() - startedAt < HAND_OVER_MS && this.#takers.length >= this.#takersNeeded;
-    await this.#awaitNewcomers();
-    if (this.#takersNeeded === 0 || !isPossible() || (await this.#giveAway(isPossible))) return;
     // Else all stop, and nobody expects anything to stay.
-    if (this.#takers.length >= this.#takersNeeded)
+    const mayBeMissed = (): boolean => this.#takers.length + this.#lost >= this.#takersNeeded;
+    // What it has taken for others nobody else may have, and a cut may just have ended.
+    const isPossible = (): boolean =>
+      clock.monotonic() - startedAt < HAND_OVER_MS &&
+      (this.#takers.length >= this.#takersNeeded || (this.#exchange.lent > 0 && mayBeMissed()));
+    await this.#awaitNewcomers();
+    if (this.#takersNeeded === 0 || (isPossible() && (await this.#giveAway(isPossible)))) return;
+    if (mayBeMissed())
       this.#env.log.warn(
         'this process stops before others have all that it keeps, which may be lost: await drain() first',
       );
@@ -261,6 +264,12 @@ export class Partitions implements Disposable {
   /** Others that are there, and take part. */
   get #takers(): string[] {
     return this.view.keepers.flatMap(({ name }) => (this.#members.others.has(name) ? [name] : []));
+  }
+
+  /** How many that take part have died, or are cut off. */
+  get #lost(): number {
+    const dead = new Set(this.#members.all.flatMap(({ member, state }) => (state.rank === 'dead' ? [member] : [])));
+    return this.view.keepers.filter(({ name }) => dead.has(name)).length;
   }
 
   get #takersNeeded(): number {

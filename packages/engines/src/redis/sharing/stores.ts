@@ -112,10 +112,10 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     return getMany(keys, (key) => this.get(key, options));
   }
 
-  scan(prefix?: string): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
+  scan(prefix?: string, options?: SessionOption): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
     return scan(
-      () => this.keys(prefix),
-      (key) => this.get(key) as Promise<Exclude<V, undefined>>,
+      () => this.keys(prefix, options),
+      (key) => this.get(key, options) as Promise<Exclude<V, undefined>>,
     );
   }
 

@@ -128,16 +128,27 @@ export class Machine {
 
   async #each({ names, of, body }: Extract<Statement, { kind: 'each' }>, scope: Scope): Promise<End> {
     const table = tableIn(await this.#value(of.args[0]!, scope), of.line);
-    const entries = of.name === 'pairs' ? [...table.entries] : table.items.map((item, at) => [at + 1, item] as const);
+    // The table may change meanwhile.
+    const keys = of.name === 'pairs' ? [...table.entries.keys()] : undefined;
     let at = 0;
     return this.#repeat(body, scope, async (round) => {
-      const entry = entries[at++];
+      while (keys !== undefined && at < keys.length && table.get(keys[at]) === undefined) at += 1;
+      const key = keys === undefined ? ++at : keys[at++];
+      const entry = table.get(key) === undefined ? undefined : [key, table.get(key)];
       for (const [place, name] of names.entries()) round.set(name, entry?.[place]);
       return entry !== undefined;
     });
   }
 
   async #assign({ targets, values }: Extract<Statement, { kind: 'assign' }>, scope: Scope): Promise<End> {
+    // Where it all goes is known before anything changes.
+    const places: (readonly [Table, ScriptValue] | undefined)[] = [];
+    for (const target of targets)
+      places.push(
+        target.kind === 'index'
+          ? [tableIn(await this.#value(target.of, scope), target.line), await this.#value(target.at, scope)]
+          : undefined,
+      );
     const found = await this.#all(values, scope);
     for (const [at, target] of targets.entries()) {
       const value = found[at];
@@ -149,8 +160,7 @@ export class Machine {
           );
         owner.set(target.name, value);
       } else if (target.kind === 'index') {
-        const table = tableIn(await this.#value(target.of, scope), target.line);
-        const key = await this.#value(target.at, scope);
+        const [table, key] = places[at]!;
         if (key === undefined) throw scriptFault(target.line, 'a table has nothing under nil');
         table.set(key, value);
       }

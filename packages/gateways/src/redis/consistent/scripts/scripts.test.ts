@@ -31,6 +31,10 @@ test.each([
   ['return redis.call("del", unpack(KEYS, 2))', ['del', 'b']],
   ['return string.sub("hello", 1, -9)', ''],
   ['return math.min(math.huge, 3)', 3],
+  ['local t = {1} local n = 0 for _, v in ipairs(t) do n = n + 1 if n < 4 then t[n + 1] = v end end return n', 4],
+  ['local t = {a = 1, b = 2, c = 3} local n = 0 for _, v in pairs(t) do t.b = nil t.c = 7 n = n + v end return n', 8],
+  ['local n = 1 --[==[ a ]] comment ]==] n = n + 1\nreturn n', 2],
+  ['local t = {1, 2} local i = 1 i, t[i] = 2, 9 return t', [9, 2]],
   ['return', null],
 ])('%s', async (source, expected) => {
   expect(await run(source)).toEqual(expected);

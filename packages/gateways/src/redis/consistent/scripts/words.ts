@@ -12,7 +12,7 @@ const KEYWORDS: ReadonlySet<string> = new Set(
     ' ',
   ),
 );
-const SPACE = /(\s|--\[\[[\s\S]*?\]\]|--(?!\[\[).*)+/y;
+const SPACE = /(\s|--\[(=*)\[[\s\S]*?\]\2\]|--(?!\[=*\[).*)+/y;
 const WORD =
   /([A-Za-z_]\w*)|(0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)|(\[\[[\s\S]*?\]\])|("(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*')|(\.\.\.?|[=~<>]=|[-+*/%^#<>=(){}[\];:,.])/y;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b', f: '\f', v: '\v' };
