@@ -44,13 +44,19 @@ export class Endpoints {
   #at = 0;
 
   /** `service`: for messages. `example`: an address as it usually is. */
-  constructor(service: string, endpoints: readonly string[], example: string, tls?: ConnectionOptions) {
+  constructor(
+    service: string,
+    endpoints: readonly string[],
+    example: string,
+    tls?: ConnectionOptions,
+    socketsMax: number = SOCKETS_MAX,
+  ) {
     this.#service = service;
     this.#tls = tls;
     const isList = Array.isArray(endpoints) && endpoints.length > 0;
     if (!isList) throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shown(endpoints)}`);
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
-    const options = { keepAlive: true, maxSockets: SOCKETS_MAX };
+    const options = { keepAlive: true, maxSockets: socketsMax };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }
 

@@ -1,5 +1,7 @@
 import { EngineError } from './engine-error.ts';
 
+type Ask = (...parameters: unknown[]) => Promise<unknown>;
+
 /**
  * The connection of a pool as one transaction has it. It goes back when that ends, so that a query which nobody awaited would run within the transaction of somebody else, and be rolled
  * back with it, or spoil it. So queries that come later are refused.
@@ -9,19 +11,30 @@ export function lend<C extends object>(
   asks: readonly string[],
   /** For an error with which the server has ended the transaction by itself: what later queries are refused with. Else each would be committed alone. */
   undoneBy?: (error: unknown) => EngineError | undefined,
-): { readonly tx: C; takeBack(): void } {
+): { readonly tx: C; takeBack(): Promise<unknown> } {
   let isOver = false;
   let undone: EngineError | undefined;
+  let last: Promise<unknown> = Promise.resolve();
+  /** One after the other, as the connection does them: one that waits there could not be stopped any more. */
   const watched =
-    (ask: (...parameters: unknown[]) => Promise<unknown>) =>
-    async (...parameters: unknown[]): Promise<unknown> => {
-      if (undone !== undefined) throw undone;
-      try {
-        return await ask.apply(connection, parameters);
-      } catch (error) {
-        undone ??= undoneBy!(error);
-        throw error;
-      }
+    (owner: object, ask: Ask): Ask =>
+    (...parameters) => {
+      const asked = last.then(async () => {
+        if (undone !== undefined) throw undone;
+        try {
+          const answer = await ask.apply(owner, parameters);
+          // A prepared statement.
+          const { execute } = Object(answer) as { execute?: Ask };
+          return execute === undefined
+            ? answer
+            : Object.assign(answer as object, { execute: watched(answer as object, execute) });
+        } catch (error) {
+          undone ??= undoneBy!(error);
+          throw error;
+        }
+      });
+      last = asked.catch(() => {});
+      return asked;
     };
   const refuse = () =>
     Promise.reject(
@@ -35,13 +48,14 @@ export function lend<C extends object>(
       const own = Reflect.get(target, property, target);
       if (!asks.includes(property as string)) return own;
       if (isOver) return refuse;
-      return undoneBy === undefined ? own : watched(own as Parameters<typeof watched>[0]);
+      return undoneBy === undefined ? own : watched(target, own as Ask);
     },
   });
   return {
     tx,
     takeBack() {
       isOver = true;
+      return last;
     },
   };
 }

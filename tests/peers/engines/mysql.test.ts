@@ -199,7 +199,9 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       await other.query('update undone.t set n = n + 1 where id >= 3');
       await tx.query('update undone.t set n = 100 where id = 1');
       const won = other.query('select * from undone.t where id = 1 for update');
-      await expect(tx.query('update undone.t set n = 100 where id = 3')).rejects.toThrow('Deadlock');
+      const lost = tx.query('update undone.t set n = 100 where id = 3');
+      const queued = tx.execute('insert into undone.t values (10, 0)');
+      await Promise.all([expect(lost).rejects.toThrow('Deadlock'), expect(queued).rejects.toThrow('undone')]);
       await won;
       await other.rollback();
     };
@@ -209,7 +211,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       const paid = shared.once('pay', (tx) => loseDeadlock(tx).then(() => last(tx).then(() => 'paid')));
       await expect(paid).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
     }
-    expect((await pool.query('select id from undone.t where id = 9'))[0]).toEqual([]);
+    expect((await pool.query('select id from undone.t where id >= 9'))[0]).toEqual([]);
     expect([await shared.once('pay', () => 'anew'), await shared.outboxes()]).toEqual(['anew', []]);
     other.release();
     await pool.end();

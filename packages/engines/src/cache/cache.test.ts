@@ -173,11 +173,27 @@ describe('a cache', () => {
         records.put = put;
         return Promise.reject(new EngineError('unavailable', 'the connection broke'));
       };
+      const { leases } = shared.engine;
+      const [release, backAt] = [leases.release.bind(leases), env.clock.monotonic() + 100];
+      leases.release = (name, attempt) =>
+        env.clock.monotonic() < backAt
+          ? Promise.reject(new EngineError('unavailable', 'away'))
+          : release(name, attempt);
       const get = () => shared.cache('x', () => 1, { freshMs: 60_000 }).get('a');
       await get();
       const since = env.clock.monotonic();
       await get();
       expect(env.clock.monotonic() - since).toBeLessThan(500);
+    }));
+
+  test('answers all, though it is forgotten faster than it can be fetched', () =>
+    simulated(10, async (env, ...instances) => {
+      const load = (): Promise<number> => pause(env, 3000).then(() => 1);
+      const caches = instances.map(({ shared }) => shared.cache('x', load, { freshMs: 60_000 }));
+      const other = instances[0]!.shared.cache('x', load, { freshMs: 60_000 });
+      const values = Promise.all(caches.map((cache) => cache.get('a')));
+      for (let left = 15; left > 0; left--) await pause(env, 2000).then(() => other.forget('a'));
+      expect(await values).toEqual(Array(10).fill(1));
     }));
 
   test('says that it is its source which takes too long, not the engine', () =>

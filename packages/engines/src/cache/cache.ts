@@ -230,6 +230,9 @@ export class Cache<V> {
         failedBefore ??= lookMs === LOOK_MIN_MS ? present.attempt : '';
         if (present.attempt !== failedBefore) throw failureOf(present.failure);
       }
+      // It is forgotten faster than it can be fetched: each would wait for all before him.
+      if (present?.isForgotten === true && present.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
+        return { value: await this.#ask(key), ageMs: freshMs, revision: 0n };
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + RETRY_MS;
       if (env.clock.monotonic() - startedAt > waitMaxMs) {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
@@ -294,8 +297,8 @@ export class Cache<V> {
           old === undefined
             ? { value: null, at: 0, isForgotten: true }
             : { value: old.value, at: now - old.ageMs, isFailing: true };
-        await this.#tellFailure(filler, { ...kept, ...by, failure, failedAt }, revision).catch(() =>
-          this.#leave(filler),
+        await this.#tellFailure(filler, { ...kept, ...by, failure, failedAt }, revision).catch(
+          () => void this.#fetchers.leave(filler, lines.closing),
         );
         throw error;
       }
@@ -312,15 +315,6 @@ export class Cache<V> {
     await this.#records.put(name, encode(kept), ifRevision, filler);
     await this.#fetchers.end(filler, RETRY_MS);
     await this.#records.expire?.(name, 2 * this.#options.loadMs);
-  }
-
-  /** Others would wait for what does not come. */
-  #leave({ name, attempt }: Filler): void {
-    const release = (): Promise<boolean> => this.#leases.release(name, attempt);
-    // The first may meet another connection that is broken.
-    release()
-      .catch(release)
-      .catch(() => {});
   }
 
   /** Gives the revision, or 0n when the engine does not take it: then the others fetch for themselves. Undefined: the key was forgotten meanwhile. */
@@ -353,7 +347,7 @@ export class Cache<V> {
       return answer.revision;
     } catch (error) {
       this.#onError(key, error);
-      this.#leave(filler);
+      void this.#fetchers.leave(filler, this.#place.lines.closing);
       return 0n;
     }
   }

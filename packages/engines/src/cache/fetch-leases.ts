@@ -14,6 +14,7 @@ export interface Filler extends Fence {
 /** Of a lease whose time is fixed: all engines that have such allow it. */
 const FIXED_MS = 10_000;
 const RENEW_PART = 3;
+const AGAIN_MS = 200;
 
 export class FetchLeases {
   readonly #env: EngineEnv;
@@ -63,6 +64,18 @@ export class FetchLeases {
     };
     void renewing();
     return work.finally(() => ended.abort());
+  }
+
+  /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last. */
+  async leave({ name, attempt }: Filler, closing: AbortSignal): Promise<void> {
+    const until = this.#env.clock.monotonic() + this.ttlMs;
+    do {
+      try {
+        return void (await this.#leases.release(name, attempt));
+      } catch {
+        await rest(this.#env, AGAIN_MS, closing);
+      }
+    } while (!closing.aborted && this.#env.clock.monotonic() < until);
   }
 
   /** He has done: for so long nobody is to fetch. */

@@ -35,6 +35,8 @@ export interface ConsulAccess {
 const WAIT_MS = 60_000;
 /** It adds up to a sixteenth to the time that it waits. */
 const WAIT_LATE_MS = 10_000;
+/** Of the 200 that an agent gives to all programs of one address. */
+const SOCKETS_MAX = 12;
 /** Consul grants no more. */
 const LOCK_DELAY_MAX_MS = 60_000;
 
@@ -43,7 +45,7 @@ export class ConsulClient {
   readonly #headers: Readonly<Record<string, string>>;
 
   constructor({ endpoints, token, tls }: ConsulAccess) {
-    this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls);
+    this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls, SOCKETS_MAX);
     this.#headers = token === undefined ? {} : { 'x-consul-token': token };
   }
 

@@ -9,8 +9,8 @@ import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import type { ConsulClient, ConsulKey } from './client.ts';
 
 const RENEW_PART = 3;
-/** Each takes a connection, of the 200 that an agent gives to all programs of one address. Further waiters ask now and then. */
-const LISTENING_MAX = 16;
+/** Each takes a connection of its own. Further waiters ask now and then. */
+const LISTENING_MAX = 4;
 
 export class ConsulLeases implements Leases {
   readonly isTimeFixed = true;

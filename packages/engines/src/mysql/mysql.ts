@@ -339,7 +339,7 @@ class MysqlTransactions implements Transactions<MysqlClient> {
     }
     const connection = await asked(() => (pool as Pool).getConnection());
     const query = queryOf(connection, 'client');
-    const { tx, takeBack } = lend(connection, ['query', 'execute'], undoneBy);
+    const { tx, takeBack } = lend(connection, ['query', 'execute', 'prepare'], undoneBy);
     try {
       await query('start transaction');
       const result = await work(tx).finally(takeBack);

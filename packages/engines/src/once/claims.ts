@@ -13,8 +13,19 @@ import { mayPass, tellLate } from './late.ts';
 const AGAIN_MS = 50;
 const TIMEOUT_MS = 5000;
 
-/** By engine and name: answers that it was away for. Who asks again here may be faster than they are. */
-const untold = new WeakMap<object, Map<string, Stored>>();
+/** What one process knows by itself, by name, when the engine has been away for longer than a lease lasts. */
+interface Own {
+  readonly atWork: Set<string>;
+  /** Answers that the engine is still to hear. */
+  readonly untold: Map<string, Stored>;
+}
+
+const owns = new WeakMap<object, Own>();
+
+function ownOf<Tx>({ lines }: Place<Tx>): Own {
+  if (!owns.has(lines)) owns.set(lines, { atWork: new Set(), untold: new Map() });
+  return owns.get(lines)!;
+}
 
 /** Records and leases of keys begin so. */
 export const recordName = (key: string): string => `once/${key}`;
@@ -59,10 +70,11 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
   checkKeep(place.engine, keepMs);
   const { records } = place.engine;
   const name = recordName(key);
+  const { atWork, untold } = ownOf(place);
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
   /** `isAlone`: nobody can be at work any more. */
   const known = async (isAlone: boolean): Promise<string | undefined> => {
-    const own = untold.get(place.engine)?.get(name);
+    const own = untold.get(name);
     const stored = await limited(place.env, limitMs, `looking for the answer of ${key}`, () =>
       inTime(records, name, keepMs),
     );
@@ -71,6 +83,7 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
   };
   const before = await known(false);
   if (before !== undefined) return before;
+  if (atWork.has(name)) throw inProgress(key);
   const held = await new Lock(place, name, options).tryTake();
   let isMine = false;
   try {
@@ -81,9 +94,14 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
     const begun = unfinished === undefined ? undefined : new Begun(place, held, keepMs);
     await begun?.say(fingerprint, unfinished!);
     isMine = true;
+    atWork.add(name);
     return claimOf(held, fingerprint, async (answer) => {
-      if (begun !== undefined) await begun.end(answer);
-      else if (answer !== undefined) await keep(place, held, answer, keepMs);
+      try {
+        if (begun !== undefined) await begun.end(answer);
+        else if (answer !== undefined) await keep(place, held, answer, keepMs);
+      } finally {
+        atWork.delete(name);
+      }
     });
   } finally {
     if (!isMine) await held?.[Symbol.asyncDispose]();
@@ -133,9 +151,9 @@ async function keep<Tx>(
     } catch (error) {
       if (!mayPass(error)) throw error;
       if (held.signal.aborted) {
-        const answers = untold.get(engine) ?? new Map<string, Stored>();
-        untold.set(engine, answers.set(held.name, { value: answer, revision: 0n }));
-        void tellLate(place, tell).then(() => answers.delete(held.name));
+        const { untold } = ownOf(place);
+        untold.set(held.name, { value: answer, revision: 0n });
+        void tellLate(place, tell).then(() => untold.delete(held.name));
         throw error;
       }
     }

@@ -54,9 +54,23 @@ test('work whose answer the engine was away for is not done again: not here, nor
   ];
   let charged = 0;
   const charge = (): Promise<number> => shared.once('charge 7', () => ++charged, { ttlMs: 200 });
-  await expect(charge()).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(charge()).rejects.toMatchObject({ code: 'unavailable', outcome: 'applied' });
   expect(await charge()).toBe(1);
   for (const each of broken) each.mockRestore();
   await vi.waitFor(async () => expect(await records.get('once/charge 7')).toBeDefined(), 20_000);
   expect([await charge(), charged]).toEqual([1, 1]);
+});
+
+test('work that goes on here is not begun again here, though its lease is over', async () => {
+  const shared = memory();
+  const { leases } = shared.engine;
+  vi.spyOn(leases, 'renew').mockResolvedValue(false);
+  let end = (_answer: number): void => {};
+  const work = new Promise<number>((resolve) => (end = resolve));
+  const first = shared.once('charge 7', () => work, { ttlMs: 50 });
+  await vi.waitFor(() => expect(leases.renew).toHaveBeenCalled(), 20_000);
+  await vi.waitFor(async () => expect(await shared.locks()).toEqual([]), 20_000);
+  await expect(shared.once('charge 7', () => 2)).rejects.toMatchObject({ code: 'in-progress' });
+  end(1);
+  expect([await first, await shared.once('charge 7', () => 2)]).toEqual([1, 1]);
 });

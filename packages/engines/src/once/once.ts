@@ -142,7 +142,7 @@ async function kept(engine: object, claimed: Claim, key: string, answer: unknown
     }
     return reply;
   } catch (error) {
-    if (!(error instanceof EngineError) || error.retryable) throw error;
+    if (!(error instanceof EngineError)) throw error;
     throw new EngineError(error.code, error.message, { outcome: 'applied', cause: error });
   }
 }
