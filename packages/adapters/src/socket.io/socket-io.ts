@@ -39,6 +39,9 @@ const MEETING_MS = 2000;
 /** What it says to itself meanwhile, and how often. */
 const ECHO = '';
 const ECHO_MS = 20;
+const AGAIN_MS = 1000;
+/** After a warning. */
+const QUIET_MS = 60_000;
 
 const onlyHere = (options: BroadcastOptions): BroadcastOptions => ({
   ...options,
@@ -61,6 +64,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #present: Rooms;
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
   #isClosed = false;
+  #quietUntil = 0;
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
   #meeting: Promise<void> | undefined;
   #met: () => void = () => {};
@@ -84,16 +88,22 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
     );
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
-    void this.#follow(this.#present, ({ joined, left }) => {
-      for (const { id } of joined) this.#heard(id, MessageType.HEARTBEAT);
-      for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
-      void this.#untilAnswersAreHeard();
-    });
-    this.#present.join(this.uid).catch(unlessItEnds);
+    void this.#follow(
+      this.#present,
+      ({ joined, left }) => {
+        for (const { id } of joined) this.#heard(id, MessageType.HEARTBEAT);
+        for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
+        void this.#untilAnswersAreHeard();
+      },
+      () => this.#present.join(this.uid),
+    );
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {
-    await this.#all.publish(textOf(message));
+    await this.#all.publish(textOf(message)).catch((error: unknown) => {
+      this.#warn('other servers of Socket.IO have missed a message', error);
+      throw error;
+    });
     // Missed messages are not sent again.
     return '';
   }
@@ -163,30 +173,47 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.onMessage({ uid, type, nsp: this.nsp.name });
   }
 
-  /** Who was too slow has missed something, and goes on with what comes then. */
+  /** Who was too slow, or could not begin to listen, has missed something, and goes on with what comes then. `begin`: before each attempt. */
   async #follow<T>(
     source: { [Symbol.asyncIterator](): AsyncIterableIterator<T> },
     hear: (item: T) => void,
+    begin?: () => Promise<void>,
   ): Promise<void> {
-    for (let hasHeard = true; hasHeard && !this.#isClosed; ) {
-      hasHeard = false;
-      const items = source[Symbol.asyncIterator]();
-      this.#listening.add(items);
+    while (!this.#isClosed) {
+      let hasHeard = false;
+      let items: AsyncIterableIterator<T> | undefined;
       try {
+        items = source[Symbol.asyncIterator]();
+        this.#listening.add(items);
+        if (begin !== undefined) await begin();
         for await (const item of items) {
           hasHeard = true;
           // What a listener of the application throws ends no other's message.
           queueMicrotask(() => hear(item));
         }
-        hasHeard = false;
-      } catch {
-        // `hasHeard` decides.
+        return;
+      } catch (error) {
+        if (hasEnded(error)) return;
+        if (items === undefined) throw error;
+        this.#warn('this server of Socket.IO does not hear the others, and goes on trying', error);
       } finally {
-        this.#listening.delete(items);
+        this.#listening.delete(items!);
+        void items?.return?.();
       }
+      if (!hasHeard) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS).unref());
     }
   }
+
+  /** Socket.IO passes over what fails in silence. */
+  #warn(what: string, error: unknown): void {
+    if (this.#isClosed || hasEnded(error) || performance.now() < this.#quietUntil) return;
+    this.#quietUntil = performance.now() + QUIET_MS;
+    process.emitWarning(`${what}: ${String(error)}`, { code: 'QUORATE_SOCKET_IO' });
+  }
 }
+
+/** The node was stopped, or what is shared was closed. */
+const hasEnded = (error: unknown): boolean => ['stopped', 'closed'].includes(Object(error).code);
 
 /** Socket.IO passes over what cannot be sent in silence. */
 function textOf(message: ClusterMessage | ClusterResponse): string {

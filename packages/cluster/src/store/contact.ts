@@ -28,6 +28,7 @@ export class Contact {
   readonly #options: ContactOptions;
   #asked: { readonly at: number; readonly wallMs: number } | undefined;
   #awakeSince: number;
+  #mayLackPast: boolean;
   #doubtedUntil = Number.NEGATIVE_INFINITY;
   #sureMs = Number.NEGATIVE_INFINITY;
 
@@ -35,6 +36,7 @@ export class Contact {
     this.#clock = clock;
     this.#options = options;
     this.#awakeSince = clock.monotonic();
+    this.#mayLackPast = options.hasPast;
   }
 
   /** By the wall clock. Who goes by it asks when it begins, and then every second: a longer pause counts as a standstill. */
@@ -44,13 +46,15 @@ export class Contact {
     this.#asked = { at, wallMs };
     const { members, connections, hasPast } = this.#options;
     const { all } = members;
-    const isAlone = all.length <= 1;
-    if (isAlone && !hasPast) return wallMs;
+    if (all.length <= 1 && !hasPast) return wallMs;
     const stoodMs = Math.max(at - before.at, wallMs - before.wallMs);
     if (stoodMs > ASLEEP_MS) this.#awakeSince = at;
     const isAwakeLong = at - this.#awakeSince >= CUT_MS;
+    // One that has run for so long knows who else there is. The number of a run is its time of beginning.
+    this.#mayLackPast &&=
+      !isAwakeLong && !all.some(({ member, state }) => members.others.has(member) && wallMs - state.epoch >= CUT_MS);
     const missesSomebody =
-      (isAlone && !isAwakeLong) ||
+      this.#mayLackPast ||
       connections() < members.others.size ||
       all.some(({ state, sinceMs }) => state.rank === 'dead' && wallMs - sinceMs < CUT_MS);
     if (stoodMs > STILL_MS || missesSomebody) this.#doubtedUntil = at + CATCH_UP_MS;

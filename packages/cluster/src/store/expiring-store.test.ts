@@ -63,15 +63,15 @@ test.each(['cut off', 'paused', 'asleep'])(
   },
 );
 
-test('nor does one that starts with an old disk before the others', async () => {
-  const apps = new SimApps('ab', 1n, { onDisk: true });
+test.each(['b', 'bc'])('nor do those that start with an old disk before the others: %s', async (first) => {
+  const apps = new SimApps(`a${first}`, 1n, { onDisk: true });
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000, copies: 2 }));
-  apps.world.node('b').kill();
+  for (const name of first) apps.world.node(name).kill();
   await apps.within('a', (node) => sessions(node).touch('ann', { ttlMs: 7_200_000 }));
-  const cut = apps.world.net.partition(['a'], ['b']);
+  const cut = apps.world.net.partition(['a'], [...first]);
   await apps.world.run({ forMs: 20 * 60_000 });
-  apps.world.node('b').restart();
+  for (const name of first) apps.world.node(name).restart();
   await apps.world.run({ forMs: 5000 });
   expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBeUndefined();
   await apps.world.run({ forMs: 120_000 });
