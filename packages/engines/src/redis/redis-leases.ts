@@ -107,7 +107,9 @@ export class RedisLeases implements Leases {
     const answer = await this.#run(TAKE, keys, [attempt, whole(ttlMs), waits ? (isTold ? 'told' : 'asks') : '']);
     const [token, leftMs, holder] = answer as unknown[];
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
-    const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), isTold ? TURN_MISSED_MS : Number.POSITIVE_INFINITY);
+    // Who does not wait is told all that is left: a cache goes by that.
+    const mostMs = waits && isTold ? TURN_MISSED_MS : Number.POSITIVE_INFINITY;
+    const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
     return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), isTold: willHear };
   }
 
