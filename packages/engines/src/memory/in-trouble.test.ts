@@ -16,3 +16,7 @@ test.each([
   for (let seed = 1n; seed <= 5n; seed++) figures.push(await run(seed));
   expect(Math.max(...figures)).toBeGreaterThanOrEqual(reached);
 });
+
+test('a key has one answer also when that of a holder of before comes late', async () => {
+  expect(await onceInTrouble(108n)).toBeGreaterThan(0);
+});

@@ -1,4 +1,5 @@
 /** Who does the work for a key, where that is no transaction of the engine: a lease says that it is in progress, and a record under that lease keeps the answer. */
+import { sameBytes } from '@quorate/patterns/integrity';
 import { checkAbove } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
@@ -16,14 +17,14 @@ const TIMEOUT_MS = 5000;
 /** What one process knows by itself, by name, when the engine has been away for longer than a lease lasts. */
 interface Own {
   readonly atWork: Set<string>;
-  /** Answers that the engine is still to hear. */
-  readonly untold: Map<string, Stored>;
+  /** Done, but the engine is still to hear the answer: until then that of another may come first. */
+  readonly untold: Set<string>;
 }
 
 const owns = new WeakMap<object, Own>();
 
 function ownOf<Tx>({ lines }: Place<Tx>): Own {
-  if (!owns.has(lines)) owns.set(lines, { atWork: new Set(), untold: new Map() });
+  if (!owns.has(lines)) owns.set(lines, { atWork: new Set(), untold: new Set() });
   return owns.get(lines)!;
 }
 
@@ -74,16 +75,15 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
   /** `isAlone`: nobody can be at work any more. */
   const known = async (isAlone: boolean): Promise<string | undefined> => {
-    const own = untold.get(name);
     const stored = await limited(place.env, limitMs, `looking for the answer of ${key}`, () =>
       inTime(records, name, keepMs),
     );
-    const reply = answerTo(key, fingerprint, stored ?? own);
+    const reply = answerTo(key, fingerprint, stored);
     return isAlone || begunBy(stored) === undefined ? reply : undefined;
   };
   const before = await known(false);
   if (before !== undefined) return before;
-  if (atWork.has(name)) throw inProgress(key);
+  if (atWork.has(name) || untold.has(name)) throw inProgress(key);
   const held = await new Lock(place, name, options).tryTake();
   let isMine = false;
   try {
@@ -135,13 +135,17 @@ async function keep<Tx>(
 ): Promise<void> {
   const { engine, env } = place;
   const put = async (): Promise<void> => {
-    // When there is one already, it is this one, whose acknowledgement was lost: nobody else could write it under this lease.
-    await engine.records.put(held.name, answer, 0n, held).catch(async (error: unknown) => {
+    const { stored } = await engine.records.put(held.name, answer, 0n, held).catch(async (error: unknown) => {
       if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
       // Unless another is at the work by now, the next one shall hear that it is done.
       const isFree = (await engine.leases.held?.(held.name))?.every(({ name }) => name !== held.name) === true;
-      if (!isFree || !(await engine.records.put(held.name, answer, 0n)).stored) throw error;
+      if (!isFree) throw error;
+      return engine.records.put(held.name, answer, 0n);
     });
+    // What is there already is this one, whose acknowledgement was lost, or that of who had the lease before.
+    const found = stored ? answer : (await engine.records.get(held.name))?.value;
+    if (found === undefined || !sameBytes(found, answer))
+      throw new EngineError('lease-lost', `${held.name} was done by another as well, whose answer counts: ask again`);
     if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
   };
   const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
@@ -152,7 +156,7 @@ async function keep<Tx>(
       if (!mayPass(error)) throw error;
       if (held.signal.aborted) {
         const { untold } = ownOf(place);
-        untold.set(held.name, { value: answer, revision: 0n });
+        untold.add(held.name);
         void tellLate(place, tell).then(() => untold.delete(held.name));
         throw error;
       }

@@ -55,7 +55,7 @@ test('work whose answer the engine was away for is not done again: not here, nor
   let charged = 0;
   const charge = (): Promise<number> => shared.once('charge 7', () => ++charged, { ttlMs: 200 });
   await expect(charge()).rejects.toMatchObject({ code: 'unavailable', outcome: 'applied' });
-  expect(await charge()).toBe(1);
+  await expect(charge()).rejects.toMatchObject({ code: 'in-progress' });
   for (const each of broken) each.mockRestore();
   await vi.waitFor(async () => expect(await records.get('once/charge 7')).toBeDefined(), 20_000);
   expect([await charge(), charged]).toEqual([1, 1]);
