@@ -37,6 +37,21 @@ test('a disk that was put aside brings back no deleted key, and loses no write o
   expect(aside.digest).toBe(here.digest);
 });
 
+test.each(['it', 'the other one'])(
+  'who has added to a key that was deleted elsewhere learns of that in one comparison, begun by %s',
+  async (who) => {
+    const [here, away] = [new Replica('a'), new Replica('b')];
+    here.take([away.edit('set', 'ann', 'add', 'tea')]);
+    away.edit('set', 'ann', 'add', 'milk');
+    here.edit('set', 'ann', 'clear');
+    void here.records.tree;
+
+    await (who === 'it' ? away.compareWith(here) : here.compareWith(away));
+    expect(view(away.records, 'set', 'ann')).toEqual(['milk']);
+    expect(away.digest).toBe(here.digest);
+  },
+);
+
 test('a key that comes and goes gathers no names from one who never finds it gone', async () => {
   const [here, there] = [new Replica('a'), new Replica('b')];
   for (let i = 0; i < 50; i++) {

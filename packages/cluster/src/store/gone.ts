@@ -99,10 +99,13 @@ export class Gone {
     const removal = { store: type.store.empty, context: this.of([...new Set([...spent, ...unknown])]) };
     const { store, context } = type.merge(plain, removal);
     const merged = { store, context: context.without(spent) };
+    const behind = new Set(spent.filter((actor) => change.context.last(actor) > 0));
+    // It may hold a write that is gone beside a later one of the same name.
+    type.store.forEachDot(change.store, ({ actor, counter }) => counter <= this.#mark(actor) && behind.add(actor));
     return {
       change: type.merge(change, removal) as States[K],
       merged: (type.equals(merged, before) ? before : merged) as States[K],
-      lacked: spent.filter((actor) => change.context.last(actor) > 0).map(pageOf),
+      lacked: [...behind].map(pageOf),
     };
   }
 

@@ -191,7 +191,10 @@ export class Replicator implements Disposable {
         taken = Taken.refused;
         env.log.warn('a change cannot be taken', { key: change.key, reason: error.message });
       }
-    for (const correction of records.takeCorrections()) void this.spread(correction, 1, ASK_MS);
+    const corrections = records.takeCorrections();
+    for (const correction of corrections) void this.spread(correction, 1, ASK_MS);
+    // Before whatever ends the comparison.
+    if (corrections.length > 0) this.#send();
     return taken;
   }
 
