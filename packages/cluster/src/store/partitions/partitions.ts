@@ -226,7 +226,7 @@ export class Partitions implements Disposable {
     const startedAt = clock.monotonic();
     this.#pace.hurry();
     // Else all stop, and nobody expects anything to stay.
-    const mayBeMissed = (): boolean => this.#takers.length + this.#lost >= this.#takersNeeded;
+    const mayBeMissed = (): boolean => this.#takers.length + this.#lost.length >= this.#takersNeeded;
     // What it has taken for others nobody else may have, and a cut may just have ended.
     const isPossible = (): boolean =>
       clock.monotonic() - startedAt < HAND_OVER_MS &&
@@ -253,6 +253,8 @@ export class Partitions implements Disposable {
   /** Whether all is given. */
   async #giveAway(isPossible: () => boolean): Promise<boolean> {
     this.#planner.leave();
+    // Else they are asked only now and then whether they are back.
+    this.#members.seek(this.#lost);
     while (this.#exchange.isNeeded) {
       if (!isPossible()) return false;
       await pause(this.#env, LOOK_MS);
@@ -266,10 +268,10 @@ export class Partitions implements Disposable {
     return this.view.keepers.flatMap(({ name }) => (this.#members.others.has(name) ? [name] : []));
   }
 
-  /** How many that take part have died, or are cut off. */
-  get #lost(): number {
+  /** Those who take part and have died, or are cut off. */
+  get #lost(): string[] {
     const dead = new Set(this.#members.all.flatMap(({ member, state }) => (state.rank === 'dead' ? [member] : [])));
-    return this.view.keepers.filter(({ name }) => dead.has(name)).length;
+    return this.view.keepers.flatMap(({ name }) => (dead.has(name) ? [name] : []));
   }
 
   get #takersNeeded(): number {

@@ -4,17 +4,23 @@ import type { DataNode } from '../data-node.ts';
 
 const carts = (node: DataNode) => node.store('carts', { replicas: 3, sloppy: true });
 
-test('stand-ins without a disk that are stopped just after a cut give away first what they have taken', async () => {
-  const apps = new SimApps('abcde');
-  await apps.untilAllMet();
-  for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
-  await apps.world.run({ forMs: 10_000 });
-  const cut = apps.world.net.partition(['a', 'b'], ['c', 'd', 'e']);
-  await apps.world.run({ forMs: 20_000 });
-  const keys = Array.from({ length: 60 }, (_, at) => `user ${at}`);
-  await apps.within('a', (node) => carts(node).setMany(keys.map((key) => [key, 1])));
-  cut[Symbol.dispose]();
-  for (const name of 'ab') apps.begin(name, (node) => node.stop());
-  await apps.world.run({ forMs: 60_000 });
-  expect(await apps.within('c', (node) => carts(node).getMany(keys))).toEqual(keys.map(() => 1));
-});
+/** In all but the first, nobody would ask by himself in time whether the others are back. */
+const SEEDS = [1n, 13n, 14n, 17n];
+
+test.each(SEEDS)(
+  'stand-ins without a disk that are stopped just after a cut give away first what they have taken: seed %s',
+  async (seed) => {
+    const apps = new SimApps('abcde', seed);
+    await apps.untilAllMet();
+    for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
+    await apps.world.run({ forMs: 10_000 });
+    const cut = apps.world.net.partition(['a', 'b'], ['c', 'd', 'e']);
+    await apps.world.run({ forMs: 20_000 });
+    const keys = Array.from({ length: 60 }, (_, at) => `user ${at}`);
+    await apps.within('a', (node) => carts(node).setMany(keys.map((key) => [key, 1])));
+    cut[Symbol.dispose]();
+    for (const name of 'ab') apps.begin(name, (node) => node.stop());
+    await apps.world.run({ forMs: 60_000 });
+    expect(await apps.within('c', (node) => carts(node).getMany(keys))).toEqual(keys.map(() => 1));
+  },
+);
