@@ -35,7 +35,7 @@ test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', a
       for (let turn = 0; turn < turns; turn++) await undefined;
       controller.abort();
       await ended;
-      await shared.close({ timeoutMs: 10 });
+      await shared.close({ timeoutMs: 0 });
     }
   };
   await world.settle(node.call(abortEach), 60_000);

@@ -1,4 +1,4 @@
-import { checkAbove, checkKnown, checkName, type Names } from './arguments.ts';
+import { checkFrom, checkKnown, checkName, type Names } from './arguments.ts';
 import { Cache, type CacheOptions, type Load } from './cache/cache.ts';
 import { quietWhenClosed } from './closing.ts';
 import { EngineError } from './engine-error.ts';
@@ -218,7 +218,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
     const { timeoutMs = 10_000 } = options;
-    checkAbove('timeoutMs', timeoutMs, 0);
+    checkFrom('timeoutMs', timeoutMs, 0);
     this.#stop();
     if (this.#holdings.size > 0)
       await limited(this.#env, timeoutMs, 'closing', () => this.#holdings.emptied()).catch(() => {});

@@ -33,6 +33,8 @@ export type PostgresClient = PgClient | PostgresJsClient;
 export type Row = Readonly<Record<string, unknown>>;
 export type Query = (text: string, params?: unknown[]) => Promise<readonly Row[]>;
 
+const OF_AN_ORM = ' (of an ORM, hand over the connection beneath: see "With an ORM" in the manual)';
+
 /** `prepares`: each connection keeps the plans of statements with parameters. Otherwise none has a name: poolers give each one to another connection. */
 export function queryOf(client: PostgresClient, what: string, prepares: boolean = false): Query {
   const { unsafe, query } = (client ?? {}) as Partial<PostgresJsClient & PgClient>;
@@ -54,7 +56,9 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     };
     return asking(client, ask);
   }
-  throw invalid(`${what} must be a pg.Pool, a pg.Client or what postgres() of postgres.js gives, not ${shown(client)}`);
+  throw invalid(
+    `${what} must be a pg.Pool, a pg.Client or what postgres() of postgres.js gives, not ${shown(client)}${OF_AN_ORM}`,
+  );
 }
 
 /** A `pg.Client` keeps what it is asked until somebody connects it: that may be never. Only its own fields tell. */
@@ -158,7 +162,7 @@ function rowsOf(result: unknown): readonly Row[] {
   if (Array.isArray(result) && result.every((each) => Array.isArray(each?.rows))) return [];
   const { rows } = (result ?? {}) as { rows?: readonly Row[] };
   if (Array.isArray(rows)) return rows;
-  throw invalid('the client answers in another way than pg and postgres.js: is it one of PostgreSQL?');
+  throw invalid(`the client answers in another way than pg and postgres.js: is it one of PostgreSQL?${OF_AN_ORM}`);
 }
 
 /** With errors of the client as ours. */
