@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
+import { MemoryCore } from './memory-core.fixture.ts';
 import { OwnServer, program } from './own-server.fixture.ts';
 import { startRedisNodes } from './redis-nodes.fixture.ts';
 
@@ -62,7 +63,8 @@ const imported = (from: string, ...flags: readonly string[]): Promise<{ readonly
   promisify(execFile)(process.execPath, [quorate, 'import', '--from-redis', from, ...flags]);
 
 test.skipIf(redis === undefined)('large keys come in parts, and what stays behind is named', async () => {
-  await using nodes = await startRedisNodes(1);
+  using core = new MemoryCore();
+  await using nodes = await startRedisNodes(1, core.core);
   const server = await OwnRedis.start();
   const [source, target] = [new Redis(server.port), new Redis(nodes.ports[0]!)];
   const part = Buffer.alloc(22 * 2 ** 20);
@@ -73,12 +75,15 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
     .setrange('huge', 2 ** 26, 'x')
     .exec();
   await source.pipeline().set('far', 1, 'PXAT', '9000000000000000000').select(2).set('other', 1).exec();
+  await source.pipeline().select(0).sadd('consistent:set', 'x').exec();
   const { stdout } = await imported(
     `redis://127.0.0.1:${server.port}`,
     '--to-redis',
     `redis://127.0.0.1:${nodes.ports[0]}`,
   );
-  expect(stdout).toMatch(/^copied 2 keys .*\nnot "huge": .*\nnot 1 key of database 2: .*\n$/);
+  expect(stdout).toMatch(
+    /^copied 2 keys .*; not 1 of type set under "consistent:".*\nnot "huge": .*\nnot 1 key of database 2: .*\n$/,
+  );
   expect([await target.llen('long'), await target.lindex('long', 1), await target.lindex('long', 4)]).toEqual([
     5,
     'a',

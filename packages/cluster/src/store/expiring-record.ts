@@ -30,6 +30,9 @@ export function keysOf(state: State, nowMs: number): [key: string, isHeld: boole
     .flatMap((name) => (name.startsWith(VALUE) ? [[name.slice(1), !isOver(state, name.slice(1), nowMs)]] : []));
 }
 
+/** How many those are, about. O(1). */
+export const countOf = ({ store }: State): number => Math.floor(store.entries.size / 2);
+
 /** Keys that only take up room: their time is over, or one process has put off their end while another has deleted them. */
 export function spentIn(state: State, nowMs: number, keys: Iterable<string> = allIn(state)): string[] {
   return [...keys].filter((key) => isOver(state, key, nowMs) || cellOf(state, VALUE + key) === undefined);

@@ -18,6 +18,13 @@ test('a value is there for all until its time is over, and then for none', async
   }
 });
 
+test('the figure of keys counts each of them, and not the records that they share', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  await apps.within('a', (node) => sessions(node).setMany(Array.from({ length: 3000 }, (_, at) => [`user ${at}`, 1])));
+  expect(apps.node('a').figures.keys).toBe(3000);
+});
+
 test('who puts off the end of a value neither undoes what others set meanwhile nor brings back what they delete', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();

@@ -73,6 +73,8 @@ test('two processes that run are brought together, and one of them is let go', a
     `${there.address} keeps nothing that others lack\n`,
     'it keeps nothing any more: stop it\n',
   ]);
+  await there.stop();
+  await expect(run(() => leaveCommand('leave'), there.address)).rejects.toThrow('only a process that runs can leave');
   expect(joiningText([member('a:1')], [member('b:1', { state: 'left' }), member('a:1')])).toBeUndefined();
 });
 

@@ -1,5 +1,6 @@
 /** `leave`, also called `drain`: a process gives away what it keeps, before it is stopped for good. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { CoreError } from '@quorate/cluster/client';
 import type { SeenMember, SeenRing } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { address } from './arguments.ts';
@@ -8,6 +9,7 @@ import { print } from './with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
 const LOOK_MS = 500;
+const GONE = 'only a process that runs can leave: one that has died is replaced by itself, which quorate ring shows';
 
 interface Leaving {
   readonly plan: string;
@@ -59,7 +61,9 @@ export function leaveCommand(name: string): Command {
     .argument('<address>', 'its data port, as quorate members shows it', address)
     .option('--dry-run', 'only say what would be done', false)
     .action(async (endpoints: string, flags: DataFlags & { dryRun: boolean }) => {
+      let isReached = false;
       await withData({ ...flags, endpoints }, async (client) => {
+        isReached = true;
         const members = await client.ask({ ask: 'members' });
         // It may be reached at another address than the one that others know.
         const leaving = members.find(({ isSelf }) => isSelf)!.address;
@@ -76,6 +80,9 @@ export function leaveCommand(name: string): Command {
         }
         const outcome = flags.dryRun ? 'planned' : 'drained';
         if (flags.json) print(JSON.stringify({ outcome, address: leaving, ...facts }, null, 2));
+      }).catch((error: unknown) => {
+        if (isReached || !(error instanceof CoreError) || /not-trusted|key/.test(error.message)) throw error;
+        throw new CoreError(error.code, `${error.message}; ${GONE}`);
       });
     });
 }

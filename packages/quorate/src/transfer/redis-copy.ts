@@ -55,29 +55,42 @@ export async function copyRedis({ source, target, prefix, progress }: RedisCopyO
   const copied: RedisCopied = { keys: 0, bytes: 0, left: new Map(), tooLarge: [], ...(await unseenOf(source)) };
   const total = Number(await source.ask('DBSIZE'));
   const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&');
+  const consistent = await consistentOf(target);
   let cursor = '0';
   do {
     const [next, keys] = (await source.ask('SCAN', cursor, 'MATCH', `${pattern}*`, 'COUNT', KEYS_AT_ONCE)) as [
       Buffer,
       Buffer[],
     ];
-    await Promise.all(keys.map((key) => copyKey(key, { source, target, copied })));
+    await Promise.all(keys.map((key) => copyKey(key, { source, target, copied, consistent })));
     progress(copied, total);
     cursor = next.toString();
   } while (cursor !== '0');
   return copied;
 }
 
-async function copyKey(
-  key: Buffer,
-  { source, target, copied }: Pick<RedisCopyOptions, 'source' | 'target'> & { readonly copied: RedisCopied },
-): Promise<void> {
+interface Copying extends Pick<RedisCopyOptions, 'source' | 'target'> {
+  readonly copied: RedisCopied;
+  /** Beginnings of keys that can only be texts there. */
+  readonly consistent: readonly string[];
+}
+
+async function consistentOf(target: RedisConnection | undefined): Promise<string[]> {
+  const found = await target?.ask('CONFIG', 'GET', 'consistent-prefixes').catch(() => undefined);
+  return Array.isArray(found) ? (String(found[1] ?? '').match(/\S+/g) ?? []) : [];
+}
+
+async function copyKey(key: Buffer, { source, target, copied, consistent }: Copying): Promise<void> {
   const [named, left] = await Promise.all([source.ask('TYPE', key), source.ask('PTTL', key)]);
   const type = String(named);
   // It has expired or was removed since it was listed.
   if (type === 'none' || left === -2) return;
   const reading = TYPES[type];
-  if (reading === undefined) return void copied.left.set(type, (copied.left.get(type) ?? 0) + 1);
+  const prefix = type === 'string' ? undefined : consistent.find((each) => String(key).startsWith(each));
+  if (reading === undefined || prefix !== undefined) {
+    const kind = prefix === undefined ? type : `${type} under "${prefix}"`;
+    return void copied.left.set(kind, (copied.left.get(kind) ?? 0) + 1);
+  }
   const found = await source.ask(...reading.read(key));
   const elements = (Array.isArray(found) ? found : found === null ? [] : [found]) as Buffer[];
   if (elements.length === 0) return;

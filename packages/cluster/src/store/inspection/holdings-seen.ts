@@ -1,7 +1,7 @@
 /** What a process holds, as operators know it: by the stores and keys of their application. */
 
 import { recordOf as recordEverywhereOf } from '../expiring-everywhere.ts';
-import { keysOf, recordOf, valueOf } from '../expiring-record.ts';
+import { countOf, keysOf, recordOf, valueOf } from '../expiring-record.ts';
 import type { States } from '../kinds.ts';
 import type { Namespace } from '../namespace.ts';
 import type { Records } from '../records.ts';
@@ -19,6 +19,12 @@ export function seenStore(namespace: Namespace, nowMs: number): SeenStore {
   const { name, kind, size, held } = namespace;
   if (isExpiring(namespace)) return { name, type: 'expiring', keys: keysIn(namespace, nowMs).length, removed: 0 };
   return { name, type: kind, keys: held, removed: size - held };
+}
+
+/** How many keys take up room, without a look at each: those whose time is over count until they are removed. */
+export function heldIn(namespace: Namespace): number {
+  if (!isExpiring(namespace)) return namespace.held;
+  return [...namespace].reduce((sum, { state }) => sum + countOf(state as States['cells']), 0);
 }
 
 /** Those that hold something. */

@@ -10,7 +10,7 @@ import type { RingView } from '../partitions/ring-view.ts';
 import type { Records } from '../records.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Heat } from './heat.ts';
-import { keysIn, namespacesOf, seenKey, seenStore } from './holdings-seen.ts';
+import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './holdings-seen.ts';
 import type {
   Answers,
   DataFigures,
@@ -140,7 +140,7 @@ export class Inspector {
       healthScore: members.healthScore,
       connected: replicator.reachable.size,
       ...replicator.counts,
-      keys: stores.reduce((sum, { held }) => sum + held, 0),
+      keys: stores.reduce((sum, store) => sum + heldIn(store), 0),
       removedKeys: stores.reduce((sum, { size, held }) => sum + size - held, 0),
       bytes: records.bytes,
       hotKeys: used.filter(({ isHot }) => isHot).length,

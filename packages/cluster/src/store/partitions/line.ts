@@ -117,7 +117,8 @@ export class Line {
       transport.request(peer, Channels.partitions, payload, timeoutMs, (error, reply) => {
         if (reply !== undefined) suspicions.heard(peer);
         const outcome = error instanceof TransportError ? error.outcome : 'unknown';
-        resolve(reply ?? { kind: 'failed', outcome, why: error?.message ?? '' });
+        // Its number means nothing to an operator.
+        resolve(reply ?? { kind: 'failed', outcome, why: error?.message.replace(`node ${peer}`, member) ?? '' });
       }),
     );
   }
