@@ -29,6 +29,13 @@ export interface Answer {
   readonly text: string;
 }
 
+/** What waits for a connection to one address. */
+interface Queue {
+  /** Each gives up one question. */
+  readonly waiting: Set<(reason: Error) => void>;
+  answers: number;
+}
+
 /** A thousand names at once are no reason for a thousand connections. */
 const SOCKETS_MAX = 32;
 const PATIENCE_MS = 5000;
@@ -40,6 +47,7 @@ export class Endpoints {
   readonly #urls: readonly URL[];
   readonly #tls: ConnectionOptions | undefined;
   readonly #agents: { readonly 'http:': PlainAgent; readonly 'https:': TlsAgent };
+  readonly #queues = new Map<URL, Queue>();
   /** The one that answered last. */
   #at = 0;
 
@@ -115,9 +123,13 @@ export class Endpoints {
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
     const connection =
       signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, ...this.#tls };
+    const queue = this.#queues.get(url) ?? { waiting: new Set(), answers: 0 };
+    this.#queues.set(url, queue);
     return new Promise((resolve, reject) => {
+      let answersBefore = queue.answers;
       let isSent = false;
       const fail = (error: Error): void => {
+        queue.waiting.delete(giveUp);
         const outcome = isSent ? 'unknown' : 'not-applied';
         const fault = isSecure ? certificateFault(this.#service, url.host, error) : undefined;
         if (fault !== undefined) return reject(fault);
@@ -130,6 +142,7 @@ export class Endpoints {
       };
       const options = { method, headers: { ...headers }, timeout, ...connection };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
+        queue.answers += 1;
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
         response.on('error', fail);
@@ -138,14 +151,26 @@ export class Endpoints {
           resolve({ status, headers, text: Buffer.concat(chunks).toString('utf8') });
         });
       });
+      const giveUp = (reason: Error): void => {
+        fail(reason);
+        request.destroy();
+      };
+      queue.waiting.add(giveUp);
       request.on('socket', (socket) => {
+        queue.waiting.delete(giveUp);
+        answersBefore = queue.answers;
         const connected = (): void => {
           isSent = true;
         };
         if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', connected);
         else connected();
       });
-      request.on('timeout', () => request.destroy(new Error(`no answer within ${timeout} ms`)));
+      request.on('timeout', () => {
+        const silence = new Error(`no answer within ${timeout} ms`);
+        // Nor to any other: those behind it would each wait as long, some at a time.
+        if (timeout === usual && queue.answers === answersBefore) for (const each of [...queue.waiting]) each(silence);
+        request.destroy(silence);
+      });
       request.on('error', fail);
       request.end(body);
     });

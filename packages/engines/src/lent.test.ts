@@ -33,12 +33,23 @@ test('the same on MySQL', async () => {
     asked.push((sql as { sql?: string }).sql ?? sql);
     return [[], []] as [unknown, unknown];
   };
-  const connection = { query, execute: query, release: () => {}, destroy: () => {} };
+  const connection = {
+    query,
+    execute: query,
+    prepare: async () => ({ execute: query }),
+    release: () => {},
+    destroy: () => {},
+  };
   const { transactions } = mysql({ query, getConnection: async () => connection }).engine as unknown as {
     transactions: { run<T>(work: (tx: typeof connection) => Promise<T>): Promise<T> };
   };
-  const tx = await transactions.run(async (own) => own);
-  await expect(tx.query('late')).rejects.toThrow('the transaction has ended');
-  await expect(tx.execute('late')).rejects.toThrow('the transaction has ended');
-  expect(asked).toEqual(['start transaction', 'commit and no chain no release']);
+  const [tx, bound, statement] = await transactions.run(
+    async (own) => [own, own.query.bind(own), await own.prepare()] as const,
+  );
+  for (const ask of [tx.query, tx.execute, bound, statement.execute])
+    await expect(ask('late')).rejects.toThrow('the transaction has ended');
+  expect(asked).toEqual([
+    ...['set autocommit = 0', 'savepoint quorate_begun', 'release savepoint quorate_begun'],
+    ...['commit and no chain no release', 'set autocommit = 1'],
+  ]);
 });

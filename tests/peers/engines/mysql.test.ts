@@ -1,7 +1,12 @@
 import { type MysqlClient, mysql } from '@quorate/engines/mysql';
 import { createNodeEnv } from '@quorate/env/node';
 import { createPool } from 'mysql2';
-import { createPool as createPromisePool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
+import {
+  createPool as createPromisePool,
+  type PoolConnection,
+  type PoolOptions,
+  type RowDataPacket,
+} from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
@@ -201,9 +206,10 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       const won = other.query('select * from undone.t where id = 1 for update');
       const lost = tx.query('update undone.t set n = 100 where id = 3');
       const queued = tx.execute('insert into undone.t values (10, 0)');
-      await Promise.all([expect(lost).rejects.toThrow('Deadlock'), expect(queued).rejects.toThrow('undone')]);
+      await expect(lost).rejects.toThrow('Deadlock');
       await won;
       await other.rollback();
+      await queued;
     };
     const send = (tx: PoolConnection) => shared.outbox('paid').send(tx, { key: 'k', body: 'paid' });
     const write = (tx: PoolConnection) => tx.query('insert into undone.t values (9, 0)');
@@ -214,6 +220,23 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     expect((await pool.query('select id from undone.t where id >= 9'))[0]).toEqual([]);
     expect([await shared.once('pay', () => 'anew'), await shared.outboxes()]).toEqual(['anew', []]);
     other.release();
+    await pool.end();
+  });
+
+  test('work gets the connection as it is: values are taken at the call, and what follows an unseen end is not kept', async () => {
+    const typeCast: PoolOptions['typeCast'] = (field, usual) => (field.type === 'BLOB' ? field.string() : usual());
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1, typeCast });
+    const shared = mysql(pool, { database: 'unseen' });
+    await shared.prepare();
+    await pool.query('create table unseen.t (n int)');
+    const row = { n: 0 };
+    const insert = (tx: PoolConnection, n: number) => tx.query('insert into unseen.t set ?', Object.assign(row, { n }));
+    for (const _ of [1, 2])
+      expect(await shared.once('x', (tx) => Promise.all([1, 2].map((n) => insert(tx, n))).then(() => 7))).toBe(7);
+    const ended = shared.once('y', (tx) => tx.rollback().then(() => insert(tx, 3)));
+    await expect(ended).rejects.toThrow('the work has ended its transaction');
+    const [rows] = await pool.query('select n, @@autocommit as keeps from unseen.t');
+    expect(rows).toEqual([1, 2].map((n) => ({ n, keeps: 1 })));
     await pool.end();
   });
 

@@ -15,7 +15,7 @@ import { whileAwaited } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
-import { FetchLeases, type Filler } from './fetch-leases.ts';
+import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 
 const GET: Names<CacheGetOptions> = { signal: true };
 
@@ -74,7 +74,6 @@ interface Known<V> {
 
 const FILL = new Operation('cache.fill');
 
-const ENGINE_MS = 2000;
 const LOOK_MIN_MS = 20;
 const LOOK_MAX_MS = 250;
 /** A source that has failed is asked no sooner, however many want it. */
@@ -108,7 +107,7 @@ export class Cache<V> {
     this.#place = place as unknown as Place<unknown>;
     this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
     this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
-    this.#fetchers = new FetchLeases(place.env, place.engine, this.#leases, loadMs, Math.min(freshMs, RETRY_MS));
+    this.#fetchers = new FetchLeases(place.env, place.engine, loadMs, Math.min(freshMs, RETRY_MS));
     this.#time = new EngineClock(place.env, place.engine);
     this.#load = load;
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
@@ -378,9 +377,11 @@ export class Cache<V> {
         load,
         'its load takes longer than loadMs',
       );
+    } catch (error) {
+      controller.abort();
+      throw error;
     } finally {
       offAbort(lines.closing, close);
-      controller.abort();
     }
   }
 }

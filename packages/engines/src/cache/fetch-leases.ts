@@ -3,14 +3,18 @@
  * next one fetches. Elsewhere it is given back, and the age of the value says so.
  */
 import { EngineError } from '../engine-error.ts';
+import { inTime } from '../in-time.ts';
+import { releaseOrOwe, releaseOwed } from '../lock/owed.ts';
 import type { Engine, Fence, Leases, Taken } from '../ports.ts';
-import { type EngineEnv, rest } from '../world.ts';
+import { type EngineEnv, limited, rest } from '../world.ts';
 
 /** Who fetches. */
 export interface Filler extends Fence {
   readonly attempt: string;
 }
 
+/** So long a cache waits for an answer. */
+export const ENGINE_MS = 2000;
 /** Of a lease whose time is fixed: all engines that have such allow it. */
 const FIXED_MS = 10_000;
 const RENEW_PART = 3;
@@ -19,6 +23,8 @@ const AGAIN_MS = 200;
 export class FetchLeases {
   readonly #env: EngineEnv;
   readonly #leases: Leases;
+  /** The same without a time limit. */
+  readonly #patient: Leases;
   readonly #loadMs: number;
   readonly #ttlMinMs: number;
   #goesByAge: boolean;
@@ -26,13 +32,13 @@ export class FetchLeases {
   /** `shortestMs`: for which nobody is to fetch. */
   constructor(
     env: EngineEnv,
-    { guarantees }: Pick<Engine, 'guarantees'>,
-    leases: Leases,
+    { guarantees, leases }: Pick<Engine, 'guarantees' | 'leases'>,
     loadMs: number,
     shortestMs: number,
   ) {
     this.#env = env;
-    this.#leases = leases;
+    this.#leases = inTime(env, leases, ENGINE_MS);
+    this.#patient = leases;
     this.#loadMs = loadMs;
     this.#ttlMinMs = guarantees.ttlMinMs;
     this.#goesByAge = leases.isTimeFixed === true || guarantees.ttlMinMs > shortestMs;
@@ -47,8 +53,19 @@ export class FetchLeases {
     return Math.max(this.#ttlMinMs, this.#goesByAge ? Math.min(this.#loadMs, FIXED_MS) : this.#loadMs);
   }
 
-  take(name: string, attempt: string): Promise<Taken> {
-    return this.#leases.take({ name, attempt, ttlMs: this.ttlMs, waits: false, mayOverlap: true });
+  /** When it rejects, what the engine gives all the same is given back, however late. */
+  async take(name: string, attempt: string): Promise<Taken> {
+    const [env, leases, { ttlMs }] = [this.#env, this.#patient, this];
+    const taking = leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
+    try {
+      const taken = await limited(env, ENGINE_MS, `asking for ${name}`, () => taking);
+      releaseOwed(env, leases);
+      return taken;
+    } catch (error) {
+      const giveBack = () => releaseOrOwe(leases, { name, attempt, until: env.clock.monotonic() + 2 * ttlMs });
+      void taking.then(giveBack, giveBack);
+      throw error;
+    }
   }
 
   /** Keeps the lease while `work` goes on. */

@@ -65,6 +65,8 @@ export class Tenure {
   #isOver = false;
   /** Something may stand in the engine under our attempt. */
   #owes = false;
+  /** Some request has reached the engine, or may have. */
+  #mayHaveArrived = false;
   #taking: Promise<unknown> = Promise.resolve();
 
   constructor(leases: Leases, env: EngineEnv, options: TenureOptions, events: TenureEvents) {
@@ -256,13 +258,15 @@ export class Tenure {
   #failed(id: number, error: unknown): void {
     if (this.#isOver) return;
     const { timeoutMs } = this.#options;
+    // One that has timed out is given back when it ends.
+    const isUnknown = error instanceof EngineError && error.code === 'unavailable' && error.outcome === 'unknown';
+    this.#mayHaveArrived ||= this.#hasAnswered || isUnknown;
     const isFinal = !(error instanceof EngineError) || !error.retryable;
     const isSilent = !this.#hasAnswered && this.#env.clock.monotonic() - this.#startedAt >= timeoutMs;
     if (isFinal || isSilent) {
       this.#finish();
       // The lease may be ours all the same, and would keep others out until its end.
-      if (error instanceof EngineError && error.code === 'unavailable' && error.outcome === 'unknown')
-        void releaseOrOwe(this.#leases, this.#owed);
+      if (this.#mayHaveArrived) void releaseOrOwe(this.#leases, this.#owed);
       return this.#events.failed(error);
     }
     this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });

@@ -66,7 +66,7 @@ test('rows have the form that is expected here, whatever the application has cho
   const asked: unknown[] = [];
   const query = async (...parameters: unknown[]): Promise<unknown> => asked.push(parameters) && [[], []];
   await mysql({ query } as unknown as MysqlClient).engine.records.get('x');
-  const form = { rowsAsArray: false, nestTables: false };
+  const form = { rowsAsArray: false, nestTables: false, typeCast: expect.any(Function) };
   expect(asked).toEqual([[{ sql: expect.any(String), values: [Buffer.from('x')], ...form }]]);
 });
 

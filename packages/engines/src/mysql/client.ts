@@ -37,7 +37,7 @@ const UNDONE = new Set<unknown>([1213, 3101, 1020]);
 const ATTEMPTS_MAX = 10;
 
 /** Whatever the application has chosen for its own statements. */
-const ROWS = { rowsAsArray: false, nestTables: false };
+const ROWS = { rowsAsArray: false, nestTables: false, typeCast: (_field: unknown, usual: () => unknown) => usual() };
 
 export function queryOf(client: MysqlClient, what: string): Query {
   const { promise } = (client ?? {}) as Partial<MysqlCallbackClient>;
@@ -131,6 +131,7 @@ const READ_ONLY =
 const CUT_OFF = new Set<unknown>([1180, 2006, 2013]);
 /** To a database, to do something there, to a table or to a column of it. */
 const DENIED = new Set([1044, 1142, 1143, 1227]);
+const SYNTAX = 1064;
 
 function translated(error: unknown): EngineError {
   const { errno, sqlState, code } = (error ?? {}) as Readonly<Record<string, unknown>>;
@@ -150,6 +151,8 @@ function translated(error: unknown): EngineError {
   if (CUT_OFF.has(errno)) return new EngineError('unavailable', `MySQL: ${message}`, details);
   const advice = DENIED.has(errno as number)
     ? ': let somebody who may run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*'
-    : '';
+    : errno === SYNTAX
+      ? ': a pool with a queryFormat must leave ? to mysql2'
+      : '';
   return new EngineError('refused', `MySQL: ${message} (${errno})${advice}`, details);
 }

@@ -8,7 +8,6 @@
 import { checkKnown, checkName, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError, invalid, leaseLost } from '../engine-error.ts';
-import { lend } from '../lent.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
@@ -30,7 +29,6 @@ import type { TypedCoordinator } from '../typed-coordinator.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { EngineEnv } from '../world.ts';
 import {
-  asked,
   type MysqlClient,
   type MysqlPool,
   type MysqlPromiseClient,
@@ -38,12 +36,12 @@ import {
   queryOf,
   queryWithin,
   type Result,
-  type Row,
-  undoneBy,
 } from './client.ts';
 import { bytes, GROWN, microseconds, NOW, NUMBERS } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
+import { storedIn } from './stored.ts';
+import { CLAIMS, MysqlTransactions } from './transactions.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
 
@@ -52,9 +50,6 @@ export interface MysqlOptions {
   readonly database?: string;
   readonly env?: EngineEnv;
 }
-
-/** Names that are claimed share so many rows, so that a claim never has to insert one, and wait. */
-const CLAIMS = 10_000;
 
 type Tables = Readonly<
   Record<'lease' | 'fence' | 'record' | 'log' | 'meter' | 'quota' | 'claim' | 'outbox' | 'number', string>
@@ -217,12 +212,6 @@ async function checkHeld(query: Query, tables: Tables, under: Fence, advice?: st
   if ((await query(heldIn(tables), fenceOf(under))).count === 0) throw leaseLost(under, advice);
 }
 
-/** A row of revision 0 is being tried by another transaction, and seen only by one that reads what is not committed. */
-const storedIn = ([row]: readonly Row[]): Stored | undefined =>
-  row === undefined || BigInt(row['rev'] as number) === 0n
-    ? undefined
-    : { value: new Uint8Array(row['value'] as Buffer), revision: BigInt(row['rev'] as number) };
-
 class MysqlRecords implements Records {
   readonly #query: Query;
   readonly #tables: Tables;
@@ -306,74 +295,6 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
     const read = `select entry from ${this.#tables.log} where name = ? and pos >= ? order by pos limit ?`;
     const { rows } = await this.#query(read, [bytes(log), Number(from), Math.max(0, limit)]);
     return rows.map(({ entry }) => new Uint8Array(entry as Buffer));
-  }
-}
-
-interface PoolConnection extends MysqlPromiseClient {
-  release(): void;
-  destroy(): void;
-}
-interface Pool extends MysqlPromiseClient {
-  getConnection(): Promise<PoolConnection>;
-}
-
-/** Whatever the server's `completion_type`. */
-const PLAINLY = 'and no chain no release';
-
-class MysqlTransactions implements Transactions<MysqlClient> {
-  readonly client: MysqlClient;
-  readonly #record: string;
-  readonly #claim: string;
-
-  constructor(client: MysqlClient, { claim, record }: Tables) {
-    this.client = client;
-    this.#record = record;
-    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
-  }
-
-  async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
-    const pool = ('promise' in this.client ? this.client.promise() : this.client) as Partial<Pool>;
-    if (pool.getConnection === undefined) {
-      const message = 'a single connection has one transaction at a time: give mysql() a pool, or hand on yours as tx';
-      throw new EngineError('unsupported', message);
-    }
-    const connection = await asked(() => (pool as Pool).getConnection());
-    const query = queryOf(connection, 'client');
-    const { tx, takeBack } = lend(connection, ['query', 'execute', 'prepare'], undoneBy);
-    try {
-      await query('start transaction');
-      const result = await work(tx).finally(takeBack);
-      await query(`commit ${PLAINLY}`);
-      connection.release();
-      return result;
-    } catch (error) {
-      // A connection that cannot even roll back is of no use to the next one.
-      await query(`rollback ${PLAINLY}`).then(
-        () => connection.release(),
-        () => connection.destroy(),
-      );
-      throw error;
-    }
-  }
-
-  /** Two names that share a row exclude each other for a moment, no more. */
-  async claim(tx: MysqlClient, name: string): Promise<boolean> {
-    return (await queryWithin(tx)(this.#claim, [bytes(name)])).count > 0;
-  }
-
-  /** Only a row that is there can be read as it is now: looking for one that is not would lock the gap in which others insert theirs. So one is tried. */
-  async latest(tx: MysqlClient, name: string, isNew: boolean): Promise<Stored | undefined> {
-    // A claim is no look.
-    if (isNew) return undefined;
-    const query = queryWithin(tx);
-    const key = [bytes(name)];
-    const { count } = await query(`insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`, key);
-    if (count > 0) {
-      await query(`delete from ${this.#record} where name = ?`, key);
-      return undefined;
-    }
-    const { rows } = await query(`select value, rev from ${this.#record} where name = ? lock in share mode`, key);
-    return storedIn(rows);
   }
 }
 

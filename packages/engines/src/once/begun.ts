@@ -2,14 +2,14 @@
  * Work that is never begun twice: a record says so before it begins, with the answer for those who come should it never end. Nobody but its writer changes that record, so
  * the real answer can take its place however late, and needs no lease.
  */
+import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { limited, pause } from '../world.ts';
 import { begunBy, encodeAnswer } from './answers.ts';
-import { mayPass, tellLate } from './late.ts';
+import { againMs, mayPass, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
-const AGAIN_MS = 50;
 
 export class Begun<Tx> {
   readonly #place: Place<Tx>;
@@ -27,22 +27,29 @@ export class Begun<Tx> {
   async say(fingerprint: string, unfinished: string): Promise<void> {
     const { name, token } = this.#held;
     const { records } = this.#place.engine;
+    const write = async (): Promise<void> => {
+      const mark = encodeAnswer(fingerprint, unfinished, token);
+      this.#revision = (await records.put(name, mark, 0n, this.#held)).revision;
+      if (this.#keepMs !== undefined) await records.expire!(name, this.#keepMs);
+    };
+    const writing = write();
     try {
-      await this.#ask(async () => {
-        this.#revision = (
-          await records.put(name, encodeAnswer(fingerprint, unfinished, token), 0n, this.#held)
-        ).revision;
-        if (this.#keepMs !== undefined) await records.expire!(name, this.#keepMs);
-      });
+      await this.#ask(() => writing);
     } catch (error) {
-      if (mayPass(error)) void this.#later(undefined);
-      throw error;
+      const isLate = error instanceof EngineError && error.code === 'lease-lost';
+      if (!isLate && !mayPass(error)) throw error;
+      const takeBack = (): Promise<void> => this.#later(undefined);
+      // At once, for it may never be answered; and when it is, for a server that stalls shows it only then.
+      if ((error as EngineError).code === 'timed-out') void takeBack();
+      void writing.then(takeBack, takeBack);
+      const message = `${name}: the engine has taken longer than ttlMs to begin it`;
+      throw isLate ? new EngineError('unavailable', message, { outcome: 'not-applied', cause: error }) : error;
     }
   }
 
   /** `answer` undefined: nothing was done. When the engine is away for as long as the lease lasts it rejects, and goes on trying. */
   async end(answer: Uint8Array | undefined): Promise<void> {
-    for (;;) {
+    for (let attempt = 0; ; attempt++) {
       try {
         return await this.#ask(() => this.#replace(answer));
       } catch (error) {
@@ -52,7 +59,7 @@ export class Begun<Tx> {
           throw error;
         }
       }
-      await pause(this.#place.env, AGAIN_MS);
+      await pause(this.#place.env, againMs(attempt));
     }
   }
 

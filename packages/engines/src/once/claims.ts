@@ -8,10 +8,10 @@ import type { Engine, Records, Stored } from '../ports.ts';
 import { limited, pause } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { Begun } from './begun.ts';
-import { mayPass, tellLate } from './late.ts';
+import { againMs, mayPass, tellLate } from './late.ts';
 
-/** Between two attempts to keep an answer. */
-const AGAIN_MS = 50;
+/** For an answer to be kept, unless its lease is longer. An engine that is full renews the lease, and takes no answer. */
+const KEEPING_MS = 10_000;
 const TIMEOUT_MS = 5000;
 
 /** What one process knows by itself, by name, when the engine has been away for longer than a lease lasts. */
@@ -95,7 +95,7 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
     await begun?.say(fingerprint, unfinished!);
     isMine = true;
     atWork.add(name);
-    return claimOf(held, fingerprint, async (answer) => {
+    const claimed = claimOf(held, fingerprint, async (answer) => {
       try {
         if (begun !== undefined) await begun.end(answer);
         else if (answer !== undefined) await keep(place, held, answer, keepMs);
@@ -103,9 +103,20 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
         atWork.delete(name);
       }
     });
+    return impatient(place, key, claimed, Math.max(KEEPING_MS, options?.ttlMs ?? 0));
   } finally {
     if (!isMine) await held?.[Symbol.asyncDispose]();
   }
+}
+
+/** Its caller waits no longer than that. The engine is asked on, and meanwhile the key is in progress. */
+function impatient<Tx>({ env }: Place<Tx>, key: string, claimed: Claim, limitMs: number): Claim {
+  const waited = (end: () => Promise<void>): Promise<void> =>
+    limited(env, limitMs, `keeping the answer of ${key}`, end, 'the engine is full or away, and is asked on');
+  return {
+    keep: (reply, instead) => waited(() => claimed.keep(reply, instead)),
+    drop: () => waited(() => claimed.drop()),
+  };
 }
 
 /** `end`: stores the answer, or that there is none. */
@@ -126,7 +137,7 @@ function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Ar
   };
 }
 
-/** The work is done and will not be undone, so its caller waits for this as long as the lease lasts. */
+/** The work is done and will not be undone, so this goes on as long as the lease lasts. */
 async function keep<Tx>(
   place: Place<Tx>,
   held: Held<Tx>,
@@ -149,7 +160,7 @@ async function keep<Tx>(
     if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
   };
   const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
-  for (;;) {
+  for (let attempt = 0; ; attempt++) {
     try {
       return await tell();
     } catch (error) {
@@ -161,6 +172,6 @@ async function keep<Tx>(
         throw error;
       }
     }
-    await pause(env, AGAIN_MS);
+    await pause(env, againMs(attempt));
   }
 }

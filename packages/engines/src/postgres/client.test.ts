@@ -24,6 +24,16 @@ test('a client of another database is found out by its answers', async () => {
   await expect(postgres(mysql as unknown as PostgresClient).prepare()).rejects.toThrow('is it one of PostgreSQL?');
 });
 
+test('booleans that the application leaves as text are understood', async () => {
+  const asked: string[] = [];
+  const query = async (text: string) => {
+    asked.push(text);
+    return { rows: [{ done: 't' }], fields: [{ name: 'done', dataTypeID: 16 }], rowCount: 1 };
+  };
+  await postgres({ query }).prepare();
+  expect(asked.filter((text) => text.includes('create table'))).toEqual([]);
+});
+
 test('a client that nobody has connected would keep all questions for ever, and is refused', async () => {
   const { Client } = await import('pg');
   const question = postgres(new Client() as PostgresClient).prepare();

@@ -157,11 +157,24 @@ export function bytesOf(value: unknown): Uint8Array {
   );
 }
 
+interface Field {
+  readonly name: string;
+  readonly dataTypeID: number;
+}
+
+const BOOLEAN = 16;
+
 function rowsOf(result: unknown): readonly Row[] {
   // Several statements in one text have several results.
   if (Array.isArray(result) && result.every((each) => Array.isArray(each?.rows))) return [];
-  const { rows } = (result ?? {}) as { rows?: readonly Row[] };
-  if (Array.isArray(rows)) return rows;
+  const { rows, fields = [] } = (result ?? {}) as { rows?: Record<string, unknown>[]; fields?: readonly Field[] };
+  if (Array.isArray(rows)) {
+    // An application may have told its client to leave these as text.
+    for (const { name, dataTypeID } of fields)
+      if (dataTypeID === BOOLEAN)
+        for (const row of rows) if (typeof row[name] === 'string') row[name] = row[name] === 't';
+    return rows;
+  }
   throw invalid(`the client answers in another way than pg and postgres.js: is it one of PostgreSQL?${OF_AN_ORM}`);
 }
 

@@ -172,6 +172,8 @@ export class ZooKeeperLeases implements Leases {
   }
 
   held(prefix: string): Promise<readonly HeldLease[]> {
+    // It keeps a session alive, too.
+    this.#sweep();
     return this.#sessions.on(ASKING_MS, async (session) => {
       await session.sync();
       const names = ((await session.children(`${this.#prefix}/lock`)) ?? []).map(nameOf);

@@ -1,0 +1,98 @@
+/**
+ * Transactions on the application's own pool. MySQL ends one by itself, as for a deadlock, and would then commit each statement that follows, also those that wait in the
+ * connection already. So they run with autocommit off, and a savepoint shows at the end whether it still is the transaction that was begun.
+ */
+import { EngineError } from '../engine-error.ts';
+import { lend } from '../lent.ts';
+import type { Transactions } from '../once/transactions.ts';
+import type { Stored } from '../ports.ts';
+import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, queryWithin, undoneBy } from './client.ts';
+import { bytes } from './expressions.ts';
+import { storedIn } from './stored.ts';
+
+/** Names that are claimed share so many rows, so that a claim never has to insert one, and wait. */
+export const CLAIMS = 10_000;
+
+interface PoolConnection extends MysqlPromiseClient {
+  release(): void;
+  destroy(): void;
+}
+interface Pool extends MysqlPromiseClient {
+  getConnection(): Promise<PoolConnection>;
+}
+
+/** Whatever the server's `completion_type`. */
+const PLAINLY = 'and no chain no release';
+const BEGUN = 'quorate_begun';
+const NO_SUCH_SAVEPOINT = 1305;
+
+function endedEarly(error: unknown): unknown {
+  if (((error as Error).cause as { errno?: unknown } | undefined)?.errno !== NO_SUCH_SAVEPOINT) return error;
+  const message =
+    'the work has ended its transaction, so its answer is not kept: leave out commit and rollback, and statements that commit by themselves, and let errors through';
+  return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
+}
+
+export class MysqlTransactions implements Transactions<MysqlClient> {
+  readonly client: MysqlClient;
+  readonly #record: string;
+  readonly #claim: string;
+
+  constructor(client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
+    this.client = client;
+    this.#record = record;
+    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
+  }
+
+  async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
+    const pool = ('promise' in this.client ? this.client.promise() : this.client) as Partial<Pool>;
+    if (pool.getConnection === undefined) {
+      const message = 'a single connection has one transaction at a time: give mysql() a pool, or hand on yours as tx';
+      throw new EngineError('unsupported', message);
+    }
+    const connection = await asked(() => (pool as Pool).getConnection());
+    const query = queryOf(connection, 'client');
+    const lent = lend(connection, ['query', 'execute', 'prepare'], undoneBy);
+    let isEnded = false;
+    try {
+      await query('set autocommit = 0');
+      await query(`savepoint ${BEGUN}`);
+      const result = await work(lent.tx).finally(lent.takeBack);
+      await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
+        throw lent.undone ?? endedEarly(error);
+      });
+      await query(`commit ${PLAINLY}`);
+      isEnded = true;
+      return result;
+    } finally {
+      try {
+        if (!isEnded) await query(`rollback ${PLAINLY}`);
+        await query('set autocommit = 1');
+        connection.release();
+      } catch {
+        // It is of no use to the next one.
+        connection.destroy();
+      }
+    }
+  }
+
+  /** Two names that share a row exclude each other for a moment, no more. */
+  async claim(tx: MysqlClient, name: string): Promise<boolean> {
+    return (await queryWithin(tx)(this.#claim, [bytes(name)])).count > 0;
+  }
+
+  /** Only a row that is there can be read as it is now: looking for one that is not would lock the gap in which others insert theirs. So one is tried. */
+  async latest(tx: MysqlClient, name: string, isNew: boolean): Promise<Stored | undefined> {
+    // A claim is no look.
+    if (isNew) return undefined;
+    const query = queryWithin(tx);
+    const key = [bytes(name)];
+    const { count } = await query(`insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`, key);
+    if (count > 0) {
+      await query(`delete from ${this.#record} where name = ?`, key);
+      return undefined;
+    }
+    const { rows } = await query(`select value, rev from ${this.#record} where name = ? lock in share mode`, key);
+    return storedIn(rows);
+  }
+}
