@@ -3,6 +3,22 @@ import { startNode } from 'quorate';
 import { Server } from 'socket.io';
 import { expect, test, vi } from 'vitest';
 
+test('a server that emits after it was closed is heard, and not waited for', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const [here, closed] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
+  const heard = vi.fn();
+  here!.on('left', heard);
+  await vi.waitFor(async () => expect(await here!.adapter.serverCount()).toBe(2), 20_000);
+  await closed!.adapter.close();
+  closed!.serverSideEmit('left');
+  await vi.waitFor(() => expect(heard).toHaveBeenCalled(), 20_000);
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  closed!.serverSideEmit('left');
+  await vi.waitFor(() => expect(heard).toHaveBeenCalledTimes(2), 20_000);
+  expect(await here!.adapter.serverCount()).toBe(1);
+  await here!.adapter.close();
+});
+
 test('servers hear those of their own key, and no others', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const heard: string[] = [];

@@ -30,8 +30,28 @@ test('a session without an end lasts for a day, or as long as was said', async (
   expect(calls).toEqual([
     ['get', 'destroyed:a'],
     ['set', 'a', { cookie: { expires: null } }, { ttlMs: 86_400_000 }],
+    ['set', 'cookie:a', { expires: null, of: expect.any(Number) }, { ttlMs: 86_400_000 }],
     ['touch', 'a', { ttlMs: 5 }],
   ]);
+});
+
+test('a session that was touched comes with its new end, by which whoever saves it goes', async () => {
+  const held = new Map<string, unknown>();
+  const sessions = new Sessions({
+    ...asked().values,
+    get: async (key) => held.get(key),
+    set: async (key, value) => void held.set(key, value),
+    touch: async (key) => held.has(key),
+  });
+  const ending = (hours: number) => ({ cookie: { expires: new Date(Date.now() + hours * 3_600_000).toJSON() } });
+  for (const [call, session] of [
+    ['set', ending(1)],
+    ['touch', ending(3)],
+    ['set', ending(2)],
+  ] as const) {
+    await done((callback) => sessions[call]('a', session, callback));
+    expect(await new Promise((resolve) => sessions.get('a', (_error, found) => resolve(found)))).toEqual(session);
+  }
 });
 
 test('a session whose cookie has ended is gone', async () => {

@@ -32,6 +32,11 @@ const endOf = (id: string): string => `destroyed:${id}`;
 /** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. Nor does it count when that one has given the session another `maxAge`: `of` says with which data it was read. */
 const cookieOf = (id: string): string => `cookie:${id}`;
 
+type Written = { readonly cookie?: Readonly<Record<string, Json>> };
+
+/** Sessions have methods, and dates. */
+const asWritten = (session: WithCookie): Written => JSON.parse(JSON.stringify(session));
+
 /** Of all but its cookie. */
 function digestOf({ cookie: _, ...data }: { readonly cookie?: unknown }): number {
   return hashKey(JSON.stringify(Object.entries(data).sort(([a], [b]) => (a < b ? -1 : 1))));
@@ -52,21 +57,20 @@ export class Sessions {
 
   set(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     const ttlMs = this.#leftOf(session);
-    // As it would be written: sessions have methods, and dates.
     const write = async (): Promise<unknown> => {
       if (ttlMs <= 0) return this.#values.delete(id);
-      const value = JSON.parse(JSON.stringify(session)) as { readonly cookie?: Readonly<Record<string, Json>> };
-      const noteCookie = () => this.#values.set(cookieOf(id), { ...value.cookie, of: digestOf(value) }, { ttlMs });
-      if (session.isModified?.() === false && (await this.#values.touch(id, { ttlMs }))) return noteCookie();
+      const value = asWritten(session);
+      if (session.isModified?.() === false && (await this.#putOff(id, value, ttlMs))) return undefined;
       if ((await this.#values.get(endOf(id))) !== undefined) return undefined;
-      return Promise.all([this.#values.set(id, value, { ttlMs }), session.isModified && noteCookie()]);
+      return Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
     };
     tell(write(), (error) => callback?.(error));
   }
 
   touch(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     const ttlMs = this.#leftOf(session);
-    tell(ttlMs > 0 ? this.#values.touch(id, { ttlMs }) : this.#values.delete(id), (error) => callback?.(error));
+    const write = async () => (ttlMs > 0 ? this.#putOff(id, asWritten(session), ttlMs) : this.#values.delete(id));
+    tell(write(), (error) => callback?.(error));
   }
 
   destroy(id: string, callback?: (error?: unknown) => void): void {
@@ -78,6 +82,17 @@ export class Sessions {
       await this.#values.delete(id).catch(() => {});
     };
     tell(end(), (error) => callback?.(error));
+  }
+
+  /** With its cookie: whoever saves it next goes by the end that this says. False when there is no such session. */
+  async #putOff(id: string, value: Written, ttlMs: number): Promise<boolean> {
+    const isThere = await this.#values.touch(id, { ttlMs });
+    if (isThere) await this.#noteCookie(id, value, ttlMs);
+    return isThere;
+  }
+
+  #noteCookie(id: string, value: Written, ttlMs: number): Promise<void> {
+    return this.#values.set(cookieOf(id), { ...value.cookie, of: digestOf(value) }, { ttlMs });
   }
 
   async #read(id: string): Promise<unknown> {

@@ -40,6 +40,8 @@ const MEETING_MS = 2000;
 const ECHO = '';
 const ECHO_MS = 20;
 const AGAIN_MS = 1000;
+/** The sender whom Socket.IO does not count among the servers that it waits for. Handlers of `disconnect` emit after theirs was closed. */
+const NO_SERVER = 'emitter';
 /** After a warning. */
 const QUIET_MS = 60_000;
 
@@ -64,7 +66,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #present: Rooms;
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
   #isClosed = false;
-  #quietUntil = 0;
+  readonly #quietUntil: Map<string, number> = new Map();
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
   #meeting: Promise<void> | undefined;
   #met: () => void = () => {};
@@ -100,7 +102,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {
-    await this.#all.publish(textOf(message)).catch((error: unknown) => {
+    const isLate = this.#isClosed && message.type !== MessageType.ADAPTER_CLOSE;
+    await this.#all.publish(textOf(isLate ? { ...message, uid: NO_SERVER } : message)).catch((error: unknown) => {
       this.#warn('other servers of Socket.IO have missed a message', error);
       throw error;
     });
@@ -206,8 +209,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   /** Socket.IO passes over what fails in silence. */
   #warn(what: string, error: unknown): void {
-    if (this.#isClosed || hasEnded(error) || performance.now() < this.#quietUntil) return;
-    this.#quietUntil = performance.now() + QUIET_MS;
+    if (this.#isClosed || hasEnded(error) || performance.now() < (this.#quietUntil.get(what) ?? 0)) return;
+    this.#quietUntil.set(what, performance.now() + QUIET_MS);
     process.emitWarning(`${what}: ${String(error)}`, { code: 'QUORATE_SOCKET_IO' });
   }
 }
