@@ -18,12 +18,29 @@ export interface NodeRedisSubscriber {
 
 export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;
 
+const warnedOf = new WeakSet<NodeRedisSubscriber>();
+
+/** One that nobody has connected keeps the question until somebody does: that may be never. */
+export function listenBy(
+  subscriber: NodeRedisSubscriber,
+  channel: string,
+  hear: (message: string) => void,
+): Promise<unknown> {
+  if ((subscriber as { isOpen?: unknown }).isOpen === false && !warnedOf.has(subscriber)) {
+    warnedOf.add(subscriber);
+    process.emitWarning('the subscriber hears nothing until it is connected: give await client.duplicate().connect()', {
+      code: 'QUORATE_SUBSCRIBER',
+    });
+  }
+  return subscriber.subscribe(channel, hear);
+}
+
 /** Both subscribe again by themselves when they have lost their connection. */
 export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be what duplicate() of the client gives, not ${shown(subscriber)}`);
-  if (typeof call !== 'function') return (hear) => (subscriber as NodeRedisSubscriber).subscribe(channel, hear);
+  if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
   const client = subscriber as IoredisSubscriber;
   let isHeard = false;
   return (hear) => {

@@ -1,5 +1,5 @@
 /** The channels of one connection that only listens. It has each for as long as somebody listens: a channel for each user must not pile up on the server. */
-import type { IoredisSubscriber, RedisSubscriber } from '../subscriber.ts';
+import { type IoredisSubscriber, listenBy, type RedisSubscriber } from '../subscriber.ts';
 
 export type Hear = (message: string) => void;
 
@@ -25,7 +25,9 @@ export class Subscriptions {
 
   private constructor(subscriber: RedisSubscriber) {
     this.#subscriber = subscriber;
-    if (isIoredis(subscriber)) subscriber.on('message', (channel, text) => this.#subscribed.get(channel)?.(text));
+    if (!isIoredis(subscriber)) return;
+    subscriber.on('message', (channel, text) => this.#subscribed.get(channel)?.(text));
+    subscriber.on('ready' as 'message', () => this.#confirm(subscriber));
   }
 
   static of(subscriber: RedisSubscriber): Subscriptions {
@@ -73,11 +75,23 @@ export class Subscriptions {
     };
     this.#subscribed.set(channel, tell);
     try {
-      await (isIoredis(subscriber) ? subscriber.subscribe(channel) : subscriber.subscribe(channel, tell));
+      await (isIoredis(subscriber) ? subscriber.subscribe(channel) : listenBy(subscriber, channel, tell));
     } catch (error) {
-      this.#subscribed.delete(channel);
-      for (const { failed } of listeners()) failed(error as Error);
+      this.#fail(channel, error);
     }
+  }
+
+  /** On a new connection ioredis subscribes again by itself, unless it was told not to, and tells nobody when the server refuses. */
+  #confirm(subscriber: IoredisSubscriber): void {
+    for (const channel of this.#subscribed.keys())
+      subscriber.subscribe(channel).catch((error: unknown) => {
+        if (Object(error).name === 'ReplyError') this.#fail(channel, error);
+      });
+  }
+
+  #fail(channel: string, error: unknown): void {
+    this.#subscribed.delete(channel);
+    for (const { failed } of [...(this.#listeners.get(channel) ?? [])]) failed(error as Error);
   }
 
   async #end(channel: string): Promise<void> {
