@@ -154,12 +154,14 @@ const endOf = (endMs: number): Uint8Array => (endMs === NEVER ? new Uint8Array(0
 class Sweep implements Disposable {
   readonly #host: StoreHost;
   readonly #cells: CellStore;
-  #next = 0;
+  #next: number;
   #timer: Disposable;
 
   constructor(host: StoreHost, cells: CellStore) {
     this.#host = host;
     this.#cells = cells;
+    // Not always at the first: a program may never run for a whole round.
+    this.#next = Math.floor(host.wallMs() / LOOK_MS) * RECORDS_AT_ONCE;
     host.contact.heardUntilMs();
     this.#timer = this.#later();
   }

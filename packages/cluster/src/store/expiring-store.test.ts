@@ -87,6 +87,36 @@ test.each(['b', 'bc'])('nor do those that start with an old disk before the othe
   expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBe(1);
 });
 
+test('nor does a new one that has got their data', async () => {
+  const apps = new SimApps('ab', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000, copies: 2 }));
+  apps.world.node('b').kill();
+  await apps.within('a', (node) => sessions(node).touch('ann', { ttlMs: 7_200_000 }));
+  apps.world.node('a').kill();
+  apps.world.node('b').restart();
+  await apps.add('c');
+  await apps.within('c', async (node) => void sessions(node));
+  await apps.world.run({ forMs: 180_000 });
+  apps.world.node('a').restart();
+  await apps.world.run({ forMs: 30_000 });
+  expect(await apps.within('c', (node) => sessions(node).get('ann'))).toBe(1);
+});
+
+test('a program that always runs alone, and never for long, removes what has ended a week ago', async () => {
+  const apps = new SimApps('a', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 60_000 }));
+  apps.world.node('a').kill();
+  await apps.world.run({ forMs: 8 * 86_400_000 });
+  apps.world.node('a').restart();
+  await apps.world.run({ forMs: 1000 });
+  await apps.within('a', async (node) => void sessions(node));
+  expect(apps.node('a').figures.keys).toBe(1);
+  await apps.world.run({ forMs: 120_000 });
+  expect(apps.node('a').figures.keys).toBe(0);
+});
+
 test('a process that has died keeps what has ended in memory for a while only', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();

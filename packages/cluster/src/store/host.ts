@@ -84,10 +84,11 @@ export class Host implements StoreHost {
       standstill: this.standstill,
       compareMs,
       written: () => this.written(),
+      contact: () => this.contact,
     });
     this.contact = new Contact(env, {
       members,
-      connections: () => this.replicator.reachable.size,
+      connections: () => this.replicator.heard.size,
       hasPast: disk?.isNew === false,
     });
     const core = new CoreLine(transport, own);

@@ -10,6 +10,7 @@ import { Channels, type PeerTransport } from '../transport/index.ts';
 import { Batch } from './batch.ts';
 import { difference, Question, readChanges, writeChanges } from './codec.ts';
 import { differenceFrom, settle, Taken } from './comparing.ts';
+import type { Contact } from './contact.ts';
 import type { Change, Records } from './records.ts';
 import type { Standstill } from './standstill.ts';
 import { carryingMs, SIZE_BYTES_MAX, TIMEOUT_MS } from './store-options.ts';
@@ -17,7 +18,6 @@ import { within } from './within.ts';
 
 /** Of one round of a comparison. */
 const BUCKETS_AT_ONCE = 64;
-const NOTHING: Uint8Array = new Uint8Array(0);
 const ASK_MS = 5000;
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 5000;
@@ -29,6 +29,7 @@ export interface ReplicatorOptions {
   readonly standstill: Pick<Standstill, 'over'>;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   readonly written: () => Promise<void> | undefined;
+  readonly contact: () => Pick<Contact, 'lacksPastMs' | 'lackPast'>;
   /** Between comparisons with somebody drawn by lot. Default 5,000. */
   readonly compareMs?: number | undefined;
 }
@@ -209,8 +210,9 @@ export class Replicator implements Disposable {
         case Question.buckets:
           return reply(difference(differenceFrom(this.#options.records, reader)));
         case Question.settled:
-          this.#hear(from);
-          return reply(NOTHING);
+          reply(this.#doubt());
+          this.#shareDoubt(reader);
+          return this.#hear(from);
         default:
           throw new BytesError('a question that this version does not know', 0);
       }
@@ -253,13 +255,24 @@ export class Replicator implements Disposable {
       const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
       this.counts.comparisons += 1;
       if (isNew) this.counts.differences += 1;
-      if (!this.#heard.has(peer)) await other.ask(Question.settled, NOTHING);
+      if (!this.#heard.has(peer)) this.#shareDoubt(new ByteReader(await other.ask(Question.settled, this.#doubt())));
       this.#hear(peer);
       return true;
     } catch (error) {
       this.#options.env.log.debug('data was not compared', { peer, reason: reasonOf(error) });
       return false;
     }
+  }
+
+  #doubt(): Uint8Array {
+    const writer = new ByteWriter(8);
+    writer.uint(Math.floor(this.#options.contact().lacksPastMs));
+    return writer.take();
+  }
+
+  /** An earlier build says nothing. */
+  #shareDoubt(said: ByteReader): void {
+    if (said.remaining > 0) this.#options.contact().lackPast(said.uint());
   }
 
   #hear(peer: NodeId): void {

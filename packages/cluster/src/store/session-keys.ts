@@ -21,6 +21,16 @@ export interface KeySource {
   isDeleted(followed: FollowedKey): boolean;
 }
 
+/** Undefined while those are away who may have what was missed: a session waits for them. */
+async function listed(source: KeySource, missed: readonly FollowedKey[]): Promise<string[] | undefined> {
+  try {
+    return await source.list(missed);
+  } catch (error) {
+    if (missed.length > 0 && error instanceof CoreError && error.code === 'unavailable') return undefined;
+    throw error;
+  }
+}
+
 /** Sorted. Rejects with `CoreError`, `unavailable`, like a read of that session. */
 export async function keysOf(
   host: DataHost,
@@ -32,10 +42,11 @@ export async function keysOf(
   const until = Instant.add(host.monotonic(), options?.timeoutMs ?? TIMEOUT_MS);
   let missed: readonly FollowedKey[] = [];
   for (let waitMs = 0; ; waitMs = Math.max(WAIT_MS, 2 * waitMs)) {
-    const all = await source.list(missed);
-    const found = followed.map((each) => all.find((key) => each.is(key)));
-    missed = followed.filter((each, at) => found[at] === undefined && each.wasHeld && !source.isDeleted(each));
-    if (missed.length === 0) {
+    const all = await listed(source, missed);
+    const found = followed.map((each) => all?.find((key) => each.is(key)));
+    if (all !== undefined)
+      missed = followed.filter((each, at) => found[at] === undefined && each.wasHeld && !source.isDeleted(each));
+    if (all !== undefined && missed.length === 0) {
       const asked = found.filter((key): key is string => key?.startsWith(prefix) === true);
       const holds = await Promise.all(asked.map((key) => source.holds(key)));
       const gone = asked.filter((_, at) => !holds[at]);

@@ -9,7 +9,7 @@ import type { Run, Shares } from '../disk/shares.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Holdings } from './holdings.ts';
 import type { Line } from './line.ts';
-import { majority } from './placement.ts';
+import { majority, type Place } from './placement.ts';
 import type { Ring } from './ring.ts';
 
 export interface ComebackOptions {
@@ -21,6 +21,8 @@ export interface ComebackOptions {
   readonly replicator: Replicator;
   /** Another one for each run of a process. */
   readonly actor: string;
+  /** The number of this run as a member. */
+  readonly epoch: () => number;
   readonly zone?: string | undefined;
 }
 
@@ -63,10 +65,21 @@ export class Comeback {
     const { self } = line;
     if (!ring.keepers.some(({ name }) => name === self)) ring.join({ name: self, zone, was: this.#was });
     if (!this.#isBack) await this.#comeBack(awaited);
+    this.#vouch();
     if (!this.#isBack || !shares.isKept) return;
     if (this.#was !== undefined && !present.has(this.#was)) this.#takeOver(this.#was);
     else this.#isRenaming = false;
     await this.#mark();
+  }
+
+  /** Until it has said so, it does not count for those who are away: it may have come back with nothing. */
+  #vouch(): void {
+    const { ring, line, holdings, zone, epoch } = this.#options;
+    const [name, whole] = [line.self, epoch()];
+    if (ring.runOf(name).whole === whole || !ring.keepers.some((keeper) => keeper.name === name)) return;
+    const kept = ring.heldBy(name).filter((place) => ring.at(place)!.owners.includes(name));
+    const isWhole = (place: Place): boolean => (holdings.at(place)?.level ?? 0) >= majority(place.replicas);
+    if (kept.length > 0 && kept.every(isWhole)) ring.join({ ...ring.runOf(name), name, zone, whole });
   }
 
   /** Another name that it had; undefined when it has kept its name. */
@@ -103,7 +116,8 @@ export class Comeback {
     const isWritten = (await holdings.written()) !== false;
     // It may have been drained meanwhile.
     const isKeeper = ring.keepers.some(({ name }) => name === run.name);
-    if (isWritten && isKeeper) ring.join({ name: run.name, zone, was: this.#was, run: run.id });
+    if (isWritten && isKeeper)
+      ring.join({ ...ring.runOf(run.name), name: run.name, zone, was: this.#was, run: run.id });
   }
 
   /** What was kept by this process under the name that it had is kept by it under the one that it has. */

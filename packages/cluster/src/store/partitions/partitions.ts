@@ -132,7 +132,17 @@ export class Partitions implements Disposable {
     this.#listing = new Listing(quorum, this.#reads, this.#earlier);
     this.#exchange = new Exchange({ ...quorum, pace, compareMs });
     this.#sweep = new Sweep(quorum, this.#writes);
-    const comeback = new Comeback({ env, ring, line, holdings, shares, replicator, actor, zone });
+    const comeback = new Comeback({
+      env,
+      ring,
+      line,
+      holdings,
+      shares,
+      replicator,
+      actor,
+      zone,
+      epoch: () => members.epoch,
+    });
     this.#planner = new Planner({ env, ring, members, replicator, comeback, replaceMs });
     line.listen(
       (question) => (question.asked === Asked.edit ? this.#writes.answer(question) : holdings.answerDurably(question)),

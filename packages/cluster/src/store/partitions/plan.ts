@@ -10,6 +10,8 @@ export interface PlanRequest {
   readonly gone: ReadonlySet<string>;
   /** Who can be reached. A partition is left as it is when more than half of its owners cannot: they may be on the other side of a cut, and go on there. */
   readonly present: ReadonlySet<string>;
+  /** Who may have come back with less than it had, and has not caught up. */
+  readonly blank?: ReadonlySet<string>;
   /** Of those who are gone, who is waited for no longer, wherever it may be. */
   readonly givenUp: ReadonlySet<string>;
   /** By partition; undefined for one that nobody keeps yet. */
@@ -22,6 +24,7 @@ export function planStep({
   members,
   gone,
   present,
+  blank,
   givenUp,
   current,
 }: PlanRequest): [partition: number, to: Owners][] {
@@ -39,7 +42,9 @@ export function planStep({
     const awaited = placed.owners.filter((owner) => !givenUp.has(owner));
     if (awaited.length === 0) return [[partition, { owners: wanted, next: wanted }]];
     // So many have, together, every write that more than half have acknowledged.
-    if (awaited.filter((owner) => present.has(owner)).length < awaited.length / 2) return [];
+    const there = awaited.filter((owner) => present.has(owner));
+    const knowing = there.filter((owner) => blank?.has(owner) !== true);
+    if (there.length < awaited.length && knowing.length < awaited.length / 2) return [];
     const staying = awaited.filter((owner) => !gone.has(owner));
     const isUnderWay = !sameNames(placed.owners, placed.next) && placed.next.every((owner) => known.has(owner));
     if (isUnderWay && staying.length === placed.owners.length) return [];

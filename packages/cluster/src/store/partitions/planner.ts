@@ -132,12 +132,14 @@ export class Planner implements Disposable {
     const members = ring.keepers
       .filter(({ name }) => !gone.has(name))
       .map(({ name, ...about }) => ({ id: name, ...about }));
+    const blank = new Set(ring.keepers.flatMap(({ name }) => (this.#isWhole(name) ? [] : [name])));
     const asked = new Set([...this.#used, ...ring.replicas]);
     const from = JSON.stringify([
       [...asked],
       members,
       [...gone],
       [...givenUp],
+      [...blank],
       [...present].sort(),
       ring.version,
       ring.hasCore,
@@ -149,12 +151,18 @@ export class Planner implements Disposable {
       if (ring.hasCore)
         for (const [partition, placement] of current.entries())
           if (placement?.isCommitted === false) ring.change({ replicas, partition }, placement);
-      for (const [partition, to] of planStep({ replicas, members, gone, givenUp, present, current }))
+      for (const [partition, to] of planStep({ replicas, members, gone, givenUp, present, blank, current }))
         ring.change({ replicas, partition }, to);
     }
     // Who is gone counts among those who take part for as long as it may have something.
     for (const name of gone) if (givenUp.has(name) || ring.heldBy(name).length === 0) ring.leave(name);
     this.#planned = ring.isProposing ? '' : from;
+  }
+
+  #isWhole(name: string): boolean {
+    const { ring, members } = this.#options;
+    const { whole } = ring.runOf(name);
+    return whole !== undefined && members.isThere(name, whole);
   }
 
   #watch(present: ReadonlySet<string>): void {

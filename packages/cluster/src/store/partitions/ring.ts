@@ -24,12 +24,14 @@ export interface Keeper {
   readonly zone?: string;
 }
 
-/** What is known of one that has a disk. */
+/** What is known of one that takes part; all but `whole` only when it has a disk. */
 export interface KeeperRun {
   /** Another text for each time that it has started, and now and then while it runs. */
   readonly run?: string | undefined;
   /** What it was called before. */
   readonly was?: string | undefined;
+  /** The number of its run as a member, once that has all of what it keeps. */
+  readonly whole?: number | undefined;
 }
 
 interface Stored extends Owners {
