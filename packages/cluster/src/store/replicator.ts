@@ -29,7 +29,8 @@ export interface ReplicatorOptions {
   readonly standstill: Pick<Standstill, 'over'>;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   readonly written: () => Promise<void> | undefined;
-  readonly contact: () => Pick<Contact, 'lacksPastMs' | 'lackPast'>;
+  /** Processes that have compared their data share their reasons to keep what has expired. */
+  readonly contact?: () => Pick<Contact, 'lacksPastMs' | 'lackPast'>;
   /** Between comparisons with somebody drawn by lot. Default 5,000. */
   readonly compareMs?: number | undefined;
 }
@@ -266,13 +267,13 @@ export class Replicator implements Disposable {
 
   #doubt(): Uint8Array {
     const writer = new ByteWriter(8);
-    writer.uint(Math.floor(this.#options.contact().lacksPastMs));
+    writer.uint(Math.floor(this.#options.contact?.().lacksPastMs ?? 0));
     return writer.take();
   }
 
   /** An earlier build says nothing. */
   #shareDoubt(said: ByteReader): void {
-    if (said.remaining > 0) this.#options.contact().lackPast(said.uint());
+    if (said.remaining > 0) this.#options.contact?.().lackPast(said.uint());
   }
 
   #hear(peer: NodeId): void {
