@@ -55,6 +55,8 @@ const LOOK_MS = 1000;
 const SPEAK_CHANCE = 0.1;
 /** Within which connections that were lost are made again. */
 const CONNECTED_MS = 10_000;
+/** With `replicas`, a write of a process that has just started may be under way for so long, and come between two who read. */
+const CALL_MS = 10_000;
 /** After this what is in memory is on the disk, too. */
 const WRITTEN_MS = 1000;
 /** Until others take the place of a process that is away. */
@@ -185,6 +187,7 @@ export class StoreRun {
     const untilMs = world.nowMs + healedMs;
     await world.run({ forMs: LOOK_MS });
     this.#tie();
+    if (this.#options.replicas !== undefined) await world.run({ forMs: CALL_MS });
     do await world.run({ forMs: LOOK_MS });
     while (!this.#keeping.isSettled() && world.nowMs < untilMs);
     if (!this.#keeping.isSettled())
