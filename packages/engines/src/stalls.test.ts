@@ -59,3 +59,30 @@ test('a full engine holds up no caller whose work is done, and gets the answer w
     await pause(env, 2000);
     expect(await shared.once('x', () => 'again')).toBe('paid');
   }));
+
+test('a job that is resumed stays so when a pause that has timed out arrives later', () =>
+  simulated(async (shared, env, { records }) => {
+    const job = await shared.job('x', { everyMs: 3_600_000 }, () => {});
+    const put = records.put.bind(records);
+    records.put = (key, value, revision) => {
+      records.put = put;
+      return pause(env, 7000).then(() => put(key, value, revision));
+    };
+    await expect(job.pause()).rejects.toMatchObject({ code: 'timed-out' });
+    await job.resume();
+    await pause(env, 3000);
+    expect((await shared.jobs()).filter(({ isPaused }) => isPaused)).toEqual([]);
+    await job.stop();
+  }));
+
+test('calls whose answer comes late are no nearer to those of the next window', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spendWithin.bind(meters);
+    meters.spendWithin = (...asked) => {
+      meters.spendWithin = spend;
+      return spend(...asked).then((spent) => pause(env, 3000).then(() => spent));
+    };
+    const limit = shared.limit('x', { max: 1, windowMs: 10_000 });
+    const first = await limit.run(() => env.clock.monotonic());
+    expect((await limit.run(() => env.clock.monotonic())) - first).toBeGreaterThanOrEqual(10_000);
+  }));

@@ -171,6 +171,51 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await Promise.all([pool.end(), other.end()]);
   });
 
+  test('no statement of a relay or an operator waits for a transaction that has sent and stays open', async () => {
+    const pool = createPromisePool(settings(server.port));
+    pool.on('connection', (connection) => void connection.query('set innodb_lock_wait_timeout = 1'));
+    const shared = mysql(pool, { database: 'beside' });
+    await shared.prepare();
+    const [outbox, store] = [shared.outbox('x'), outboxStoreOf(shared)];
+    const open = await pool.getConnection();
+    await open.beginTransaction();
+    await outbox.send(open, { key: 'a', body: 'open' });
+    const messages = Array.from({ length: 20 }, (_, body) => ({ key: `${body % 2}`, body }));
+    await shared.once('x', (tx) => outbox.send(tx, ...messages));
+    await outbox.send(open, { key: 'a', body: 'open' });
+    await shared.lock('x').run(async (held) => {
+      await store.park('x', (await store.read('x', 0, 100, held))[0]!.position, true, 'no', held);
+      expect(await outbox.drop('0')).toBe(1);
+      const read = await store.read('x', 0, 100, held);
+      expect(read).toHaveLength(19);
+      await store.remove(
+        'x',
+        read.map(({ position }) => position),
+      );
+    });
+    await open.rollback();
+    open.release();
+    expect(await shared.outboxes()).toEqual([]);
+    await pool.end();
+  });
+
+  test('a list reads no records beyond its own', async () => {
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
+    const shared = mysql(pool, { database: 'listed' });
+    await shared.prepare();
+    await pool.query(
+      "insert into listed.quorate_record select concat('once/', place), '', 1 from listed.quorate_claim",
+    );
+    const read = async (): Promise<number> => {
+      const [rows] = await pool.query("show session status like 'Handler_read%next'");
+      return (rows as { Value: string }[]).reduce((sum, { Value }) => sum + Number(Value), 0);
+    };
+    const before = await read();
+    expect(await shared.engine.records.list('job/')).toEqual([]);
+    expect((await read()) - before).toBeLessThan(1000);
+    await pool.end();
+  });
+
   test('a connection whose transaction has ended is refused: there a guard would protect nothing', async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'ended' });

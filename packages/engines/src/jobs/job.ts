@@ -158,10 +158,8 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   async #setPaused(isPaused: true | undefined): Promise<void> {
     const now = await this.#now();
-    await this.#change((record) => {
-      const known = register(record, this.#rules, now);
-      return known.isPaused === isPaused ? known : { ...known, isPaused };
-    });
+    // Also when it is so already: the opposite may have timed out, and still be on its way.
+    await this.#change((record) => ({ ...register(record, this.#rules, now), isPaused }));
   }
 
   /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end. */

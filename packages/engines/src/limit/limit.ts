@@ -56,6 +56,8 @@ const TAKE = new Operation('limit.take');
 const MAX = 10_000;
 /** Somebody may have reset it. */
 const KNOWN_MAX_MS = 1000;
+/** A call that a quota has counted longer ago would go out too close to those of the next window: it is counted anew. Only once, or a slow engine would let nothing pass. */
+const LATE_MS = 1000;
 const NOTHING_KNOWN = {
   until: Number.NEGATIVE_INFINITY,
   isKnownUntil: Number.NEGATIVE_INFINITY,
@@ -287,10 +289,12 @@ export class Limit {
     return amount >= from && now < isKnownUntil ? { waitMs: until - now } : undefined;
   }
 
-  async #request(amount: number, ahead: boolean): Promise<Spent> {
+  async #request(amount: number, ahead: boolean, isAgain = false): Promise<Spent> {
     const askedAt = this.#env.clock.monotonic();
     const spend = (): Promise<Spent> => this.#spend(amount, ahead);
     const spent = await limited(this.#env, this.#timeoutMs, `asking for ${this.name}`, spend);
+    const isLate = this.#isWhole && spent.waitMs === 0 && this.#env.clock.monotonic() - askedAt > LATE_MS;
+    if (isLate && !isAgain) return this.#request(amount, ahead, true);
     if (spent.waitMs > 0 && spent.isAhead !== true) {
       const isKnownUntil = askedAt + Math.min(spent.waitMs, KNOWN_MAX_MS);
       this.#empty = { until: askedAt + spent.waitMs, isKnownUntil, from: amount };

@@ -13,4 +13,7 @@ export const NUMBERS = `(with recursive n (i) as (select 0 union all select i + 
 /** Names go as bytes: whatever the connection's character set, and with the spaces at their end. */
 export const bytes = (text: string): Buffer => Buffer.from(text);
 
+/** For `name >= ? and name < ?`: all that begin so. No text has the last byte. */
+export const rangeOf = (prefix: string): Buffer[] => [bytes(prefix), Buffer.concat([bytes(prefix), Buffer.of(0xff)])];
+
 export const microseconds = (ms: number): number => Math.ceil(ms * 1000);

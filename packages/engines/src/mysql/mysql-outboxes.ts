@@ -1,6 +1,6 @@
 /**
  * Messages in a table, of which one relay at a time numbers what has been committed. What is new is found by a read that locks nothing: a statement that changes what it
- * finds would wait for transactions that have not ended.
+ * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`.
  */
 import type { Transactions } from '../once/transactions.ts';
 import type {
@@ -41,6 +41,9 @@ export const outboxStatements = ({ outbox, number }: MysqlOutboxParts<never>['ta
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 
+/** In one statement. */
+const ROWS_MAX = 250;
+
 const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
   id: String(id),
   key: String(word),
@@ -71,12 +74,7 @@ export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
     const isFree = `not exists (select 1 from ${tables.outbox} h where h.name = o.name and h.holds = 1 and h.word = o.word)`;
     const fresh = `select seq from ${tables.outbox} o where name = ? and pos is null and ${isFree} order by seq limit ?`;
     const { rows: found } = await ask(fresh, [bytes(outbox), limit]);
-    if (found.length > 0)
-      await this.#number(
-        outbox,
-        under,
-        found.map(({ seq }) => Number(seq)),
-      );
+    if (found.length > 0) await this.#number(outbox, under, found);
     const ofKey = key === undefined ? '' : 'and word = ?';
     const next = `select pos, id, word, body from ${tables.outbox} o where name = ? and pos > ? and why is null ${ofKey}
 and ${isFree} order by pos limit ?`;
@@ -84,7 +82,7 @@ and ${isFree} order by pos limit ?`;
     return rows.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
   }
 
-  #number(outbox: string, under: Fence, found: readonly number[]): Promise<void> {
+  #number(outbox: string, under: Fence, found: readonly Row[]): Promise<void> {
     const { tables, within, transactions, guard } = this.#parts;
     return transactions.run(async (tx) => {
       await guard(tx, under);
@@ -92,23 +90,53 @@ and ${isFree} order by pos limit ?`;
       const count = `insert into ${tables.number} values (?, last_insert_id(?))
 on duplicate key update last = last_insert_id(last + ?)`;
       const { id } = await ask(count, [bytes(outbox), found.length, found.length]);
-      const number = `update ${tables.outbox} set pos = ? + find_in_set(seq, ?) where seq in (?) and pos is null`;
-      await ask(number, [Number(id) - found.length, found.join(), found]);
+      const number = (rows: string): string => `update ${rows} set pos = ? + place where pos is null`;
+      await this.#each(ask, found, number, [Number(id) - found.length]);
     });
   }
 
   async remove(outbox: string, positions: readonly number[]): Promise<void> {
-    const { tables, ask } = this.#parts;
-    await ask(`delete from ${tables.outbox} where name = ? and pos in (?)`, [bytes(outbox), positions]);
+    await this.#delete(this.#parts.ask, await this.#at(outbox, positions));
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void> {
-    const { tables, within, transactions, guard } = this.#parts;
+    const { within, transactions, guard } = this.#parts;
+    const found = await this.#at(outbox, [position]);
     await transactions.run(async (tx) => {
       await guard(tx, under);
-      const park = `update ${tables.outbox} set why = ?, holds = ? where name = ? and pos = ?`;
-      await within(tx)(park, [bytes(why), holdsKey ? 1 : 0, bytes(outbox), position]);
+      const park = (rows: string): string => `update ${rows} set why = ?, holds = ? where pos = ?`;
+      await this.#each(within(tx), found, park, [bytes(why), holdsKey ? 1 : 0, position]);
     });
+  }
+
+  /**
+   * A statement about those rows, each of which is reached by its key, and has its `place` among them, from 1. For `where seq in (…)` a server reads a small table whole, and for a
+   * search it locks the gaps: either would wait for transactions of the application that have sent, and make them wait, or fail, when they send again.
+   */
+  async #each(
+    ask: Ask,
+    rows: readonly Row[],
+    about: (rows: string) => string,
+    values?: readonly unknown[],
+  ): Promise<Row[]> {
+    const selects = rows.map(({ seq }, at) => `select ${at + 1} as place, ${Number(seq)} as wanted`);
+    const answers: Row[] = [];
+    for (let at = 0; at < selects.length; at += ROWS_MAX) {
+      const list = selects.slice(at, at + ROWS_MAX).join(' union all ');
+      const joined = `(${list}) list straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
+      answers.push(...(await ask(about(joined), values)).rows);
+    }
+    return answers;
+  }
+
+  async #at(outbox: string, positions: readonly number[]): Promise<readonly Row[]> {
+    const { tables, ask } = this.#parts;
+    return (await ask(`select seq from ${tables.outbox} where name = ? and pos in (?)`, [bytes(outbox), positions]))
+      .rows;
+  }
+
+  async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {
+    await this.#each(ask, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined}`);
   }
 
   async list(): Promise<readonly OutboxStatus[]> {
@@ -136,7 +164,6 @@ from ${tables.outbox} group by name order by name`;
     return untilDone(() => this.#unpark(outbox, key, drops));
   }
 
-  /** Rows are locked by `seq` alone. A search would lock the gaps between them, and make transactions of the application wait, or fail, when they send. */
   async #unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const { tables, within, transactions } = this.#parts;
     const ofKey = `select seq from ${tables.outbox} where name = ? and word = ?`;
@@ -145,29 +172,14 @@ from ${tables.outbox} group by name order by name`;
     if (found.length === 0) return 0;
     return transactions.run(async (tx) => {
       const ask = within(tx);
-      const table = `${tables.outbox} force index (primary)`;
-      const aside = await askAbout(
-        ask,
-        `select seq, holds from ${table} where seq in (?) and why is not null for update`,
-        found,
-      );
+      const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null for update`;
+      const aside = await this.#each(ask, found, lock);
       // Those behind what was held were numbered and not read: they are numbered again.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
       const again = isHeld ? (await ask(`${ofKey} and pos is not null`, values)).rows : aside;
-      await askAbout(ask, `update ${table} set pos = null, why = null, holds = 0 where seq in (?)`, again);
-      if (drops) for (const { seq } of aside) await ask(`delete from ${tables.outbox} where seq = ?`, [Number(seq)]);
+      await this.#each(ask, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);
+      if (drops) await this.#delete(ask, aside);
       return aside.length;
     });
   }
-}
-
-/** In one statement. */
-const ROWS_MAX = 500;
-
-/** `sql` takes a list of `seq`. */
-async function askAbout(ask: Ask, sql: string, rows: readonly Row[]): Promise<readonly Row[]> {
-  const answers: Row[] = [];
-  for (let at = 0; at < rows.length; at += ROWS_MAX)
-    answers.push(...(await ask(sql, [rows.slice(at, at + ROWS_MAX).map(({ seq }) => Number(seq))])).rows);
-  return answers;
 }

@@ -37,7 +37,7 @@ import {
   queryWithin,
   type Result,
 } from './client.ts';
-import { bytes, GROWN, microseconds, NOW, NUMBERS } from './expressions.ts';
+import { bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { storedIn } from './stored.ts';
@@ -182,10 +182,9 @@ where name = ? and token = ? and owner is not null and until > ${NOW}`;
   }
 
   async held(prefix: string): Promise<readonly HeldLease[]> {
-    const start = bytes(prefix);
     const list = `select name, token, until - ${NOW} as time_left from ${this.#tables.lease}
-where name >= ? and left(name, ?) = ? and owner is not null and until > ${NOW} order by name`;
-    const { rows } = await this.#query(list, [start, start.length, start]);
+where name >= ? and name < ? and owner is not null and until > ${NOW} order by name`;
+    const { rows } = await this.#query(list, rangeOf(prefix));
     return rows.map(({ name, token, time_left }) => ({
       name: String(name),
       token: BigInt(token as number),
@@ -256,9 +255,8 @@ class MysqlRecords implements Records {
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    const start = bytes(prefix);
-    const list = `select name, rev from ${this.#tables.record} where name >= ? and left(name, ?) = ? order by name`;
-    const { rows } = await this.#query(list, [start, start.length, start]);
+    const list = `select name, rev from ${this.#tables.record} where name >= ? and name < ? order by name`;
+    const { rows } = await this.#query(list, rangeOf(prefix));
     return rows.map(({ name, rev }) => ({ key: String(name), revision: BigInt(rev as number) }));
   }
 }
