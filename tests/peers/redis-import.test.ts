@@ -6,7 +6,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { startNode } from 'quorate';
+import { expect, test, vi } from 'vitest';
 import { freePorts } from '../free-ports.ts';
 import { MemoryCore } from './memory-core.fixture.ts';
 import { OwnServer, program } from './own-server.fixture.ts';
@@ -119,3 +120,24 @@ test.skipIf(redis === undefined)(
     await rm(dirname(nodes), { recursive: true });
   },
 );
+
+test.skipIf(redis === undefined)('a node with certificates is reached with --tls', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-import-'));
+  await promisify(execFile)(process.execPath, [quorate, 'certs', 'a=127.0.0.1'], { cwd: folder });
+  const [port, redisPort, dataPort] = (await freePorts(3)) as [number, number, number];
+  const node = await startNode({
+    ...{ name: 'a', dataDir: join(folder, 'a'), tls: join(folder, 'certs', 'a'), logLevel: 'error' },
+    ...{ port, httpPort: false, etcdPort: false, redisPort, dataPort, dataSeeds: [`127.0.0.1:${dataPort}`] },
+    initialCluster: { a: `127.0.0.1:${port}` },
+  });
+  const server = await OwnRedis.start();
+  const source = new Redis(server.port);
+  await source.set('user:1', 'ada');
+  const flags = ['--to-redis', `redis://127.0.0.1:${redisPort}`, '--tls', join(folder, 'certs', 'client')];
+  await vi.waitFor(async () => {
+    expect((await imported(`redis://127.0.0.1:${server.port}`, ...flags)).stdout).toMatch(/^copied 1 key/);
+  }, 30_000);
+  source.disconnect();
+  await Promise.all([server.stop(), node.stop()]);
+  await rm(folder, { recursive: true });
+});

@@ -1,13 +1,15 @@
 /** `import --from-redis`: by the Redis port of a node. */
 import { loginOf } from '../login.ts';
 import { SettingsError } from '../settings-error.ts';
+import type { ClientTlsFlags } from '../tls-settings.ts';
 import { RedisConnection } from '../transfer/redis-connection.ts';
 import { copyRedis, type RedisCopied } from '../transfer/redis-copy.ts';
+import { ownTls } from '../transfer/sides.ts';
 import { counted } from './counted.ts';
 import { formatBytes } from './status.ts';
 import { Progress } from './terminal.ts';
 
-interface ImportRedisFlags {
+interface ImportRedisFlags extends ClientTlsFlags {
   readonly fromRedis: string;
   readonly toRedis: string;
   readonly prefix: string;
@@ -27,7 +29,8 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
     throw new SettingsError(`--${other} is for an etcd: from a Redis all keys are copied, as often as you say it`);
   using source = await RedisConnection.open(flags.fromRedis, { signal });
   const login = loginOf(flags, process.env);
-  using target = flags.dryRun ? undefined : await RedisConnection.open(flags.toRedis, { signal, login });
+  const tls = await ownTls(flags);
+  using target = flags.dryRun ? undefined : await RedisConnection.open(flags.toRedis, { signal, login, tls });
   using progress = new Progress();
   const copied = await copyRedis({
     ...{ source, target, prefix: flags.prefix },

@@ -1,5 +1,5 @@
-import { connect, type Socket } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
+import { connect, isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
 import { readRedisAddress } from './redis-address.ts';
 import { RedisReplies, type RedisReply } from './redis-replies.ts';
 
@@ -8,6 +8,13 @@ export type Argument = string | number | Buffer;
 interface Login {
   readonly user: string;
   readonly password: string;
+}
+
+interface Opening {
+  readonly signal: AbortSignal;
+  readonly login?: Login | undefined;
+  /** With it TLS is spoken, whatever the address says. */
+  readonly tls?: ConnectionOptions | undefined;
 }
 
 interface Waiter {
@@ -45,15 +52,13 @@ export class RedisConnection implements Disposable {
   }
 
   /** `redis://user:password@host:port/database`, or `rediss://` for TLS. */
-  static async open(
-    address: string,
-    { signal, login }: { readonly signal: AbortSignal; readonly login?: Login | undefined },
-  ): Promise<RedisConnection> {
+  static async open(address: string, { signal, login, tls }: Opening): Promise<RedisConnection> {
     const { url, database, words } = readRedisAddress(address);
     const { hostname, port } = url;
     const at = { host: hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1', port: Number(port || 6379) };
-    const isSecure = url.protocol === 'rediss:';
-    const socket = isSecure ? connectSecurely({ ...at, servername: at.host }) : connect(at);
+    const isSecure = url.protocol === 'rediss:' || tls !== undefined;
+    const named = isIP(at.host) === 0 ? { servername: at.host } : {};
+    const socket = isSecure ? connectSecurely({ ...at, ...named, ...tls }) : connect(at);
     const connection = new RedisConnection(`${url.protocol}//${url.host}`, database, socket);
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
     try {

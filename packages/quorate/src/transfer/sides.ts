@@ -50,10 +50,16 @@ export async function ownAddress(
   }
   const login = loginOf(flags, process.env);
   const credentials = login && { username: login.user, password: login.password };
+  const tls = await ownTls(flags);
+  return tls === undefined ? { endpoints, credentials } : { endpoints, credentials, tls };
+}
+
+/** For any port of the cluster's own nodes; undefined when no certificates are given. */
+export async function ownTls(flags: ClientTlsFlags): Promise<ConnectionOptions | undefined> {
   const options = tlsOf(flags);
-  if (options === undefined) return { endpoints, credentials };
+  if (options === undefined) return undefined;
   using own = await Credentials.open(options);
-  return { endpoints, credentials, tls: { ...own.contextOptions, ...identityCheck(options.names ?? []) } };
+  return { ...own.contextOptions, ...identityCheck(options.names ?? []) };
 }
 
 /** By the names that are given, instead of the address that is called. */
