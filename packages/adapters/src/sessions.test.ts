@@ -31,6 +31,7 @@ test('a session without an end lasts for a day, or as long as was said', async (
     ['get', 'destroyed:a'],
     ['set', 'a', { cookie: { expires: null } }, { ttlMs: 86_400_000 }],
     ['set', 'cookie:a', { expires: null, of: expect.any(Number) }, { ttlMs: 86_400_000 }],
+    ['get', 'a'],
     ['touch', 'a', { ttlMs: 5 }],
   ]);
 });
@@ -52,6 +53,17 @@ test('a session that was touched comes with its new end, by which whoever saves 
     await done((callback) => sessions[call]('a', session, callback));
     expect(await new Promise((resolve) => sessions.get('a', (_error, found) => resolve(found)))).toEqual(session);
   }
+});
+
+test('a slow request that only reads does not cut short a session that has got a longer maxAge meanwhile', async () => {
+  const { calls, values } = asked();
+  const sessions = new Sessions({
+    ...values,
+    get: async () => ({ user: 'ann', cookie: { originalMaxAge: 3_600_000 } }),
+  });
+  const before = { cookie: { originalMaxAge: 2000, expires: new Date(Date.now() + 60_000) } };
+  await done((callback) => sessions.touch('a', before, callback));
+  expect(calls).toEqual([]);
 });
 
 test('a session whose cookie has ended is gone', async () => {

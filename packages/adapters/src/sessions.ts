@@ -42,6 +42,14 @@ function digestOf({ cookie: _, ...data }: { readonly cookie?: unknown }): number
   return hashKey(JSON.stringify(Object.entries(data).sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
+type Note = Readonly<Record<string, Json>>;
+
+const noteOf = (value: Written): Note => ({ ...value.cookie, of: digestOf(value) });
+
+/** Since that cookie was read, another request has given the session other data, and another `maxAge`. */
+const isOutdated = ({ of, originalMaxAge }: Note, kept: Written): boolean =>
+  of !== undefined && of !== digestOf(kept) && originalMaxAge !== kept.cookie?.['originalMaxAge'];
+
 export class Sessions {
   readonly #values: ExpiringValues;
   readonly #ttlMs: number;
@@ -86,13 +94,15 @@ export class Sessions {
 
   /** With its cookie: whoever saves it next goes by the end that this says. False when there is no such session. */
   async #putOff(id: string, value: Written, ttlMs: number): Promise<boolean> {
+    const kept = (await this.#values.get(id)) as Written | undefined;
+    if (kept !== undefined && isOutdated(noteOf(value), kept)) return true;
     const isThere = await this.#values.touch(id, { ttlMs });
     if (isThere) await this.#noteCookie(id, value, ttlMs);
     return isThere;
   }
 
   #noteCookie(id: string, value: Written, ttlMs: number): Promise<void> {
-    return this.#values.set(cookieOf(id), { ...value.cookie, of: digestOf(value) }, { ttlMs });
+    return this.#values.set(cookieOf(id), noteOf(value), { ttlMs });
   }
 
   async #read(id: string): Promise<unknown> {
@@ -100,10 +110,8 @@ export class Sessions {
     const [session, end, noted] = await Promise.all(keys.map((key) => this.#values.get(key)));
     if (session === undefined || end !== undefined) return undefined;
     if (!noted) return session;
-    const { of, ...cookie } = noted as { readonly of?: number; readonly originalMaxAge?: number | null };
-    const kept = session as WithCookie;
-    const isOfOtherData = of !== undefined && of !== digestOf(kept);
-    return isOfOtherData && cookie.originalMaxAge !== kept.cookie?.originalMaxAge ? kept : { ...kept, cookie };
+    const { of: _, ...cookie } = noted as Note;
+    return isOutdated(noted as Note, session as Written) ? session : { ...(session as Written), cookie };
   }
 
   #leftOf({ cookie }: WithCookie): number {
