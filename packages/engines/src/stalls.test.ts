@@ -77,7 +77,7 @@ test('a job that is resumed stays so when a pause that has timed out arrives lat
 
 test('calls whose answer comes late are no nearer to those of the next window', () =>
   simulated(async (shared, env, { meters }) => {
-    const spend = meters.spendWithin.bind(meters);
+    const spend = meters.spendWithin!.bind(meters);
     meters.spendWithin = (...asked) => {
       meters.spendWithin = spend;
       return spend(...asked).then((spent) => pause(env, 3000).then(() => spent));

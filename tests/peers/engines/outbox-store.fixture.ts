@@ -2,6 +2,7 @@ import type { Fence } from '@quorate/engines';
 
 interface Store {
   read(outbox: string, position: number, limit: number, under: Fence): Promise<{ position: number; body: string }[]>;
+  remove(outbox: string, positions: readonly number[]): Promise<void>;
   park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void>;
 }
 
