@@ -48,7 +48,7 @@ export class EarlierOwners implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  /** What those say to a question (`state`, `excerpt`, `keys`) who have something that the owners may lack. Undefined when one that is there was not heard. */
+  /** What those say to a question (`state`, `excerpt`, `keys`) who have something that the owners may lack. Undefined when one that is there was not heard, or too many are away. */
   async ask(place: Place, asked: number, body: Uint8Array, settings: Reading): Promise<Uint8Array[] | undefined> {
     const { env, ring, line } = this.#options;
     const writer = new ByteWriter(1 + body.length);
@@ -60,6 +60,7 @@ export class EarlierOwners implements Disposable {
     const away = ring.keepers.filter(({ name }) => earlier.includes(name) && !awaited.has(name));
     // So many may be left out, and each write is still with one that was heard.
     const spare = settings.isSloppy ? earlier.length : place.replicas - settings.answers - away.length;
+    if (spare < 0) return undefined;
     const answers: (Uint8Array | undefined)[] = [];
     const all = Promise.all(
       [...awaited].map(async (member) => {
@@ -67,7 +68,7 @@ export class EarlierOwners implements Disposable {
         awaited.delete(member);
       }),
     );
-    while (awaited.size > Math.max(0, spare) || [...awaited].some((member) => !line.isSilent(member)))
+    while (awaited.size > spare || [...awaited].some((member) => !line.isSilent(member)))
       await within(env, LOOK_MS, all);
     return answers.every((answer) => answer !== undefined) ? answers.filter(({ length }) => length > 0) : undefined;
   }

@@ -38,3 +38,29 @@ test('those who have all replace one that is away after replaceMs', async () => 
   await apps.world.run({ forMs: 40_000 });
   expect(apps.node('a').ring.partitions.filter(({ owners }) => owners.includes('d:7500'))).toEqual([]);
 });
+
+test('two new ones that come first after all have stopped hide no key from old ones', async () => {
+  const apps = await placed('abcde');
+  const keys = Array.from({ length: 60 }, (_, at) => `order ${at}`);
+  await apps.within('a', (node) =>
+    orders(node).setMany(
+      keys.map((key) => [key, 1]),
+      { copies: 3 },
+    ),
+  );
+  for (const name of apps.names) apps.world.node(name).kill();
+  for (const name of 'fg') await apps.add(name);
+  for (const name of 'fg') await apps.within(name, async (node) => void orders(node));
+  await apps.world.run({ forMs: 5000 });
+  for (const name of 'ab') apps.world.node(name).restart();
+  await apps.world.run({ forMs: 40_000 });
+  const read = (node: DataNode) =>
+    Promise.all(
+      keys.map((key) =>
+        orders(node)
+          .get(key)
+          .catch(() => 'away'),
+      ),
+    );
+  expect(await apps.within('a', read)).not.toContain(undefined);
+});

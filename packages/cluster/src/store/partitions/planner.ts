@@ -98,8 +98,12 @@ export class Planner implements Disposable {
   /** Somebody who is there waits for the next step: he keeps something and takes no part, or this process takes none yet. */
   get #isAwaited(): boolean {
     const { ring, members } = this.#options;
+    return ring.keepers.some(({ name }) => name === members.self) ? this.#isAnyGoing : !this.#isLeaving;
+  }
+
+  get #isAnyGoing(): boolean {
+    const { ring, members } = this.#options;
     const keepers = new Set(ring.keepers.map(({ name }) => name));
-    if (!keepers.has(members.self)) return !this.#isLeaving;
     const isGoing = (owner: string): boolean => !keepers.has(owner) && members.others.has(owner);
     return ring.replicas.some((replicas) => ring.all(replicas).some((placement) => placement?.owners.some(isGoing)));
   }
@@ -143,6 +147,7 @@ export class Planner implements Disposable {
       [...present].sort(),
       ring.version,
       ring.hasCore,
+      ring.contested.length,
     ]);
     if (from === this.#planned) return;
     for (const replicas of asked) {
@@ -155,7 +160,9 @@ export class Planner implements Disposable {
         ring.change({ replicas, partition }, to);
     }
     // Who is gone counts among those who take part for as long as it may have something.
-    for (const name of gone) if (givenUp.has(name) || ring.heldBy(name).length === 0) ring.leave(name);
+    const earlier = new Set(ring.contested.flatMap((place) => ring.earlier(place)));
+    for (const name of gone)
+      if (givenUp.has(name) || (ring.heldBy(name).length === 0 && !earlier.has(name))) ring.leave(name);
     this.#planned = ring.isProposing ? '' : from;
   }
 
@@ -175,6 +182,10 @@ export class Planner implements Disposable {
       if (present.has(name)) this.#away.delete(name);
       else if (!this.#away.has(name)) this.#away.set(name, now);
     for (const name of this.#away.keys()) if (!known.has(name)) this.#away.delete(name);
+    if (this.#away.size === 0 || !this.#isAnyGoing) return;
+    // No move ends while an owner is away, and who goes cannot wait: with him a second one would be missing.
+    const longAgo = Instant.add(now, -this.#replaceMs);
+    for (const [name, since] of this.#away) if (since > longAgo) this.#away.set(name, longAgo);
   }
 
   #awayFor(times: number): Set<string> {

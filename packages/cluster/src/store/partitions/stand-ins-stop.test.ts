@@ -24,3 +24,19 @@ test.each(SEEDS)(
     expect(await apps.within('c', (node) => carts(node).getMany(keys))).toEqual(keys.map(() => 1));
   },
 );
+
+test('one that is stopped just after another has crashed gives its share away all the same', async () => {
+  const apps = new SimApps('abc');
+  const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void orders(node));
+  const keys = Array.from({ length: 60 }, (_, at) => `order ${at}`);
+  await apps.within('a', (node) => orders(node).setMany(keys.map((key) => [key, 1])));
+  apps.world.node('c').kill();
+  for (const name of 'de') await apps.add(name);
+  for (const name of 'de') await apps.within(name, async (node) => void orders(node));
+  await apps.world.run({ forMs: 10_000 });
+  await apps.within('b', (node) => node.stop());
+  await apps.world.run({ forMs: 1000 });
+  expect(await apps.within('a', (node) => orders(node).getMany(keys))).toEqual(keys.map(() => 1));
+});

@@ -43,6 +43,8 @@ export class Sweep implements Disposable {
   async #look(holding: Holding): Promise<void> {
     const { ring, line, env } = this.#options;
     const owners = ring.at(holding.place)?.owners ?? [];
+    // An earlier owner may have put it off.
+    if (ring.earlier(holding.place).length > 0) return;
     if (owners.find((owner) => line.isUp(owner)) !== line.self) return;
     for (const entries of [...holding.records.namespaces]) {
       if (entries.kind !== 'cells') continue;
