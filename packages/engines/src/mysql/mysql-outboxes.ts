@@ -44,6 +44,9 @@ const bytes = (text: string): Buffer => Buffer.from(text);
 /** In one statement. */
 const ROWS_MAX = 250;
 
+/** With `sql_safe_updates` MariaDB takes a list of rows for a change without a key. To MySQL this is a comment. */
+const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
+
 const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
   id: String(id),
   key: String(word),
@@ -71,12 +74,14 @@ export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
     key: string | undefined,
   ): Promise<readonly NumberedMessage[]> {
     const { tables, ask } = this.#parts;
-    const isFree = `not exists (select 1 from ${tables.outbox} h where h.name = o.name and h.holds = 1 and h.word = o.word)`;
-    const fresh = `select seq from ${tables.outbox} o where name = ? and pos is null and ${isFree} order by seq limit ?`;
+    // Left to itself a server reads and sorts all that waits, each time.
+    const inOrder = `${tables.outbox} o force index (next)`;
+    const isFree = `(select 1 from ${tables.outbox} h force index (held) where h.name = o.name and h.holds = 1 and h.word = o.word limit 1) is null`;
+    const fresh = `select seq from ${inOrder} where name = ? and pos is null and ${isFree} order by seq limit ?`;
     const { rows: found } = await ask(fresh, [bytes(outbox), limit]);
     if (found.length > 0) await this.#number(outbox, under, found);
     const ofKey = key === undefined ? '' : 'and word = ?';
-    const next = `select pos, id, word, body from ${tables.outbox} o where name = ? and pos > ? and why is null ${ofKey}
+    const next = `select pos, id, word, body from ${inOrder} where name = ? and pos > ? and why is null ${ofKey}
 and ${isFree} order by pos limit ?`;
     const { rows } = await ask(next, [bytes(outbox), position, ...(key === undefined ? [] : [bytes(key)]), limit]);
     return rows.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
@@ -124,15 +129,19 @@ on duplicate key update last = last_insert_id(last + ?)`;
     for (let at = 0; at < selects.length; at += ROWS_MAX) {
       const list = selects.slice(at, at + ROWS_MAX).join(' union all ');
       const joined = `(${list}) list straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
-      answers.push(...(await ask(about(joined), values)).rows);
+      answers.push(...(await ask(unchecked(about(joined)), values)).rows);
     }
     return answers;
   }
 
+  /** By their range: for a long list of them a server reads all that waits. */
   async #at(outbox: string, positions: readonly number[]): Promise<readonly Row[]> {
     const { tables, ask } = this.#parts;
-    return (await ask(`select seq from ${tables.outbox} where name = ? and pos in (?)`, [bytes(outbox), positions]))
-      .rows;
+    const wanted = new Set(positions);
+    const sorted = positions.toSorted((a, b) => a - b);
+    const among = `select seq, pos from ${tables.outbox} force index (next) where name = ? and pos between ? and ?`;
+    const { rows } = await ask(among, [bytes(outbox), sorted[0] ?? 0, sorted.at(-1) ?? 0]);
+    return rows.filter(({ pos }) => wanted.has(Number(pos)));
   }
 
   async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {

@@ -1,7 +1,9 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { memory } from '../memory/index.ts';
+import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
+import { MemoryEngine, memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 
 function simulated<T>(run: (env: Env) => Promise<T>): Promise<T> {
@@ -65,4 +67,32 @@ test('a slow key with more messages than are read ahead holds up no other, and k
     );
     expect(bodies.indexOf(-1)).toBe(1);
     expect(bodies.filter((body) => body >= 0)).toEqual(slow.map(({ body }) => body));
+  }));
+
+test('a relay that may not remove what it has delivered rejects, and says why', () =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    engine.outboxes.remove = () => Promise.reject(new EngineError('refused', 'permission denied'));
+    const outbox = new Coordinator(engine, env).outbox();
+    await outbox.send(undefined, { key: 'a', body: 1 });
+    await expect(outbox.relay(() => {})).rejects.toThrow('permission denied');
+  }));
+
+test('of large messages a relay reads only some ahead', () =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    const read = engine.outboxes.read.bind(engine.outboxes);
+    let count = 0;
+    engine.outboxes.read = async (...asked) => {
+      const found = await read(...asked);
+      count += found.length;
+      return found;
+    };
+    const shared = new Coordinator(engine, env);
+    const body = 'x'.repeat(999_998);
+    for (let key = 0; key < 50; key++) await shared.outbox().send(undefined, { key: `${key}`, body });
+    void shared.outbox().relay(() => pause(env, 5000), { sendingMax: 1 });
+    await pause(env, 2000);
+    expect(count).toBe(32);
+    await shared.close();
   }));

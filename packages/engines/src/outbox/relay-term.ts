@@ -32,6 +32,8 @@ const DELIVER = new Operation('outbox.deliver');
 
 /** Read and not settled. */
 const AHEAD_MAX = 5000;
+/** The same in characters. */
+const AHEAD_SIZE = { max: 32_000_000, of: ({ body }: NumberedMessage): number => body.length };
 /** In one statement. */
 const READ_MAX = 1000;
 /** After something has been sent here, its transaction is soon committed. */
@@ -95,6 +97,7 @@ export class RelayTerm<Tx, M> {
       attemptsMax,
       delayMs: pauseOf(parts.outbox, delayMs),
       aheadMax: AHEAD_MAX,
+      aheadSize: AHEAD_SIZE,
       acknowledges: 'each',
     } as const;
     this.#kernel = new OutboxRelay({ ...rest, ...own });
@@ -257,8 +260,11 @@ export class RelayTerm<Tx, M> {
       const positions = this.#delivered.splice(0);
       try {
         await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => store.remove(outbox, positions));
-      } catch {
-        if (this.#isStopping) break;
+      } catch (error) {
+        // Else all would be delivered again by whoever takes over, and nobody would know why.
+        const passes = error instanceof EngineError && error.retryable;
+        if (!passes) this.#fail(error);
+        if (!passes || this.#isStopping) break;
         this.#delivered.push(...positions);
         await new Promise<void>((resolve) => {
           env.timers.at(Instant.add(env.clock.monotonic(), AGAIN_MS), resolve);

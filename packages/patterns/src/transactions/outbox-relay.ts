@@ -18,11 +18,13 @@ import { expectTime } from '../base/numbers.ts';
 import { DeadlineHeap, type Due } from '../leases/deadline-heap.ts';
 import type { OutboxEntry } from './outbox.ts';
 
-export interface OutboxRelayOptions {
+export interface OutboxRelayOptions<M = never> {
   /** Messages that are being sent at once. Default 64. */
   readonly sendingMax?: number;
   /** Messages that are read beyond what is acknowledged; with `each`, that are read and not settled. Default 1,024. */
   readonly aheadMax?: number;
+  /** The same for their size together. How many fit is judged by the largest of those that were read last, so one read may bring more. Default: no bound. */
+  readonly aheadSize?: { readonly max: number; of(message: M): number };
   /** An answer is waited for so long; then the message is sent again. So are those to `read` and `park`, which are asked for again. */
   readonly sendMs: number;
   /** How often a message is sent before it is parked. Default 10. */
@@ -100,12 +102,20 @@ interface Reading {
 /** Of one key at a time. */
 const KEY_READ_MAX = 100;
 
+/** While nothing is known of their size. */
+const FIRST_READ_MAX = 16;
+
 const defaultDelayMs = (attempt: number): number => Math.min(30_000, 100 * 2 ** (attempt - 1));
 
 export class OutboxRelay<M> {
   readonly #sendMs: number;
   readonly #sendingMax: number;
   readonly #aheadMax: number;
+  readonly #aheadSize: OutboxRelayOptions<M>['aheadSize'];
+  /** Of all items. */
+  #size = 0;
+  /** Of the last read that brought something. */
+  #largest: number | undefined;
   readonly #attemptsMax: number;
   readonly #holdsKey: boolean;
   readonly #isEach: boolean;
@@ -129,7 +139,8 @@ export class OutboxRelay<M> {
   #hasMore = false;
   #hasStarted = false;
 
-  constructor(options: OutboxRelayOptions) {
+  constructor(options: OutboxRelayOptions<M>) {
+    this.#aheadSize = options.aheadSize;
     this.#sendMs = options.sendMs;
     this.#sendingMax = options.sendingMax ?? 64;
     this.#aheadMax = options.aheadMax ?? 1024;
@@ -192,8 +203,8 @@ export class OutboxRelay<M> {
 
   #read(now: Instant, out: OutboxRelayEffect<M>[]): void {
     if (this.#reading !== undefined) return;
-    if (this.#isEach && this.#items.size >= this.#aheadMax) this.#makeRoom();
-    const room = this.#aheadMax - this.#items.size;
+    if (this.#isEach && this.#room <= 0) this.#makeRoom();
+    const room = this.#room;
     if (room <= 0) return;
     const [key] = this.#wanted;
     if (key === undefined && !this.#hasMore) return;
@@ -212,11 +223,28 @@ export class OutboxRelay<M> {
     }
   }
 
+  /** How many more may be read. */
+  get #room(): number {
+    const room = this.#aheadMax - this.#items.size;
+    if (this.#aheadSize === undefined) return room;
+    if (this.#largest === undefined) return Math.min(room, FIRST_READ_MAX);
+    return Math.min(room, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
+  }
+
+  #sizeOf({ message }: OutboxEntry<M>): number {
+    return this.#aheadSize?.of(message) ?? 0;
+  }
+
+  #drop({ entry }: Item<M>): void {
+    this.#items.delete(entry.position);
+    this.#size -= this.#sizeOf(entry);
+  }
+
   /** The messages of a few slow keys must not fill the room while more could be sent. Leaves at most half of it to those that wait behind others. */
   #makeRoom(): void {
     const behind = this.#items.size - this.#queues.size;
-    if (this.#sending >= this.#sendingMax || 2 * behind <= this.#aheadMax) return;
-    const keep = Math.max(1, Math.floor(this.#aheadMax / (2 * this.#sendingMax)));
+    if (this.#sending >= this.#sendingMax || 2 * behind <= this.#items.size) return;
+    const keep = Math.max(1, Math.floor(this.#items.size / (2 * this.#sendingMax)));
     for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 
@@ -225,6 +253,7 @@ export class OutboxRelay<M> {
     // To a question that was asked again meanwhile.
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
+    if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
     if (reading?.isStale === true) return this.#readAgain(reading);
     if (reading?.key !== undefined) return this.#takeRest(entries, reading.key, reading.limit);
     // There may be more behind; an empty answer is the end, until something is stored.
@@ -256,6 +285,7 @@ export class OutboxRelay<M> {
   #add(entry: OutboxEntry<M>): void {
     const item: Item<M> = { entry, phase: 'waiting', attempt: 0, why: '', timer: undefined };
     this.#items.set(entry.position, item);
+    this.#size += this.#sizeOf(entry);
     const queue = this.#queues.get(entry.key);
     if (queue === undefined) {
       this.#queues.set(entry.key, [item]);
@@ -326,7 +356,7 @@ export class OutboxRelay<M> {
     if (this.#holdsKey) {
       for (const each of this.#queues.get(item.entry.key)!) {
         each.phase = 'settled';
-        if (this.#isEach) this.#items.delete(each.entry.position);
+        if (this.#isEach) this.#drop(each);
       }
       this.#queues.delete(item.entry.key);
       this.#cut.delete(item.entry.key);
@@ -348,7 +378,7 @@ export class OutboxRelay<M> {
   /** What waits behind a message that fails, or is slow, must not take the room of others. */
   #cutOff(key: string, keep: number): void {
     const queue = this.#queues.get(key)!;
-    for (const each of queue.splice(keep)) this.#items.delete(each.entry.position);
+    for (const each of queue.splice(keep)) this.#drop(each);
     this.#cut.set(key, queue.at(-1)!.entry.position);
   }
 
@@ -371,9 +401,9 @@ export class OutboxRelay<M> {
 
   /** The item is first of its key. */
   #settle(item: Item<M>): void {
-    const { key, position } = item.entry;
+    const { key } = item.entry;
     item.phase = 'settled';
-    if (this.#isEach) this.#items.delete(position);
+    if (this.#isEach) this.#drop(item);
     const queue = this.#queues.get(key)!;
     assert(queue[0] === item, 'messages of a key are settled in order');
     queue.shift();
@@ -384,9 +414,9 @@ export class OutboxRelay<M> {
 
   #advance(out: OutboxRelayEffect<M>[]): void {
     const before = this.#acknowledgedTo;
-    for (const [position, { phase }] of this.#items) {
-      if (phase !== 'settled') break;
-      this.#items.delete(position);
+    for (const [position, item] of this.#items) {
+      if (item.phase !== 'settled') break;
+      this.#drop(item);
       this.#acknowledgedTo = position;
     }
     if (this.#acknowledgedTo > before) out.push({ kind: 'acknowledge', position: this.#acknowledgedTo });
