@@ -159,6 +159,11 @@ test('QUIT is answered before the connection ends, and what follows it is not do
   expect((await socket.toArray()).join('')).toBe('+OK\r\n');
 });
 
+test('each answer is in the protocol that held when it was asked for', async () => {
+  const client = await connected();
+  expect(await client.says('HELLO 3', 'GETDEL none', 'HELLO 2', 'GET none')).toMatch(/^%7.*\n_\r\n\*14.*\$-1\r\n$/s);
+});
+
 test('messages are heard by name and by pattern', async () => {
   const client = await connected();
   const other = new Client(port);

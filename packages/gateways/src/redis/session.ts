@@ -43,6 +43,8 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** The answer to one command; undefined until it is known. */
 interface Place {
+  /** Of the protocol when it was asked, for an answer that comes after a later `HELLO`. */
+  version?: 2 | 3;
   bytes: Uint8Array | undefined;
   isMuted?: boolean;
 }
@@ -275,11 +277,12 @@ export class Session implements ConnectionHandler, Caller, Client {
       }
       if (!(reply instanceof Promise)) return this.#answer(place, reply, true);
       this.#places.push(place);
-      if (command.isAwaited === true || isDecided) this.#await(reply);
+      if (name !== 'HELLO') place.version = this.version;
       reply.then(
         (late) => this.#answer(place, late ?? null, false),
         (error: unknown) => this.#answer(place, this.#refusalOf(error), false),
       );
+      if (command.isAwaited === true || isDecided) this.#await(reply);
     } catch (error) {
       this.#answer(place, this.#refusalOf(error), true);
     }
@@ -371,16 +374,16 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   #answer(place: Place, reply: Reply, isNew: boolean): void {
-    place.bytes = place.isMuted === true ? NOTHING : this.#encoded(reply);
+    place.bytes = place.isMuted === true ? NOTHING : this.#encoded(reply, place.version);
     if (isNew) this.#places.push(place);
     this.#flush();
   }
 
-  #encoded(reply: Reply): Uint8Array {
+  #encoded(reply: Reply, version: 2 | 3 = this.version): Uint8Array {
     try {
-      return encodeReply(reply, this.version);
+      return encodeReply(reply, version);
     } catch (error) {
-      return encodeReply(this.#refusalOf(error), this.version);
+      return encodeReply(this.#refusalOf(error), version);
     }
   }
 

@@ -143,7 +143,7 @@ export class Partitions implements Disposable {
       zone,
       epoch: () => members.epoch,
     });
-    this.#planner = new Planner({ env, ring, members, replicator, comeback, replaceMs });
+    this.#planner = new Planner({ env, ring, members, replicator, comeback, line, replaceMs });
     line.listen(
       (question) => (question.asked === Asked.edit ? this.#writes.answer(question) : holdings.answerDurably(question)),
       async (body, asked) => {

@@ -8,6 +8,7 @@ import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Comeback } from './comeback.ts';
+import type { Line } from './line.ts';
 import { majority } from './placement.ts';
 import { planStep } from './plan.ts';
 import type { Ring } from './ring.ts';
@@ -19,6 +20,8 @@ const FIRST_LOOK_MS = 100;
 const CALM_MS = 500;
 /** Until others take the place of one that said that it goes: it may be back at once. */
 const LEFT_MS = 5000;
+/** Longer than one lives that crashes again and again. Not for good: nothing moves without most owners. */
+const PASSED_OVER_MS = 10_000;
 /** So many times as long as until others take its place one is waited for that others cannot do without. */
 const GIVE_UP = 10;
 
@@ -28,6 +31,7 @@ export interface PlannerOptions {
   readonly members: Members;
   readonly replicator: Replicator;
   readonly comeback: Comeback;
+  readonly line: Pick<Line, 'isUp'>;
   /** How long a process must be away until others take its place. */
   readonly replaceMs?: number | undefined;
 }
@@ -37,6 +41,8 @@ export class Planner implements Disposable {
   readonly #used: Set<number> = new Set();
   /** Since when those have not been there. */
   readonly #away: Map<string, Instant> = new Map();
+  /** Owners that could not be reached while another one goes. Until then they count as gone, also when they are back. */
+  readonly #passedOver: Map<string, Instant> = new Map();
   #seen = '';
   /** What the last plan was made from. */
   #planned = '';
@@ -115,8 +121,10 @@ export class Planner implements Disposable {
     if (this.#isClosed) return;
     const present = new Set([self, ...members.others]);
     this.#watch(present);
+    this.#passOver();
     if (!this.#isLeaving) await comeback.look(this.#awaited, present);
     if (this.#isClosed) return;
+    for (const name of this.#passedOver.keys()) present.delete(name);
     const [first] = ring.keepers.flatMap(({ name }) => (present.has(name) ? [name] : [])).sort();
     if (this.#isInformed && this.#isCalm(present) && first === self) this.#plan(present);
     this.#later();
@@ -130,7 +138,7 @@ export class Planner implements Disposable {
 
   #plan(present: ReadonlySet<string>): void {
     const { ring } = this.#options;
-    const [gone, givenUp] = [this.#awayFor(1), this.#awayFor(GIVE_UP)];
+    const [gone, givenUp] = [new Set([...this.#awayFor(1), ...this.#passedOver.keys()]), this.#awayFor(GIVE_UP)];
     const awaited = this.#awaited;
     if (awaited.filter((name) => present.has(name)).length < majority(awaited.length)) return;
     const members = ring.keepers
@@ -161,7 +169,7 @@ export class Planner implements Disposable {
     }
     // Who is gone counts among those who take part for as long as it may have something.
     const earlier = new Set(ring.contested.flatMap((place) => ring.earlier(place)));
-    for (const name of gone)
+    for (const name of this.#awayFor(1))
       if (givenUp.has(name) || (ring.heldBy(name).length === 0 && !earlier.has(name))) ring.leave(name);
     this.#planned = ring.isProposing ? '' : from;
   }
@@ -182,10 +190,17 @@ export class Planner implements Disposable {
       if (present.has(name)) this.#away.delete(name);
       else if (!this.#away.has(name)) this.#away.set(name, now);
     for (const name of this.#away.keys()) if (!known.has(name)) this.#away.delete(name);
-    if (this.#away.size === 0 || !this.#isAnyGoing) return;
-    // No move ends while an owner is away, and who goes cannot wait: with him a second one would be missing.
-    const longAgo = Instant.add(now, -this.#replaceMs);
-    for (const [name, since] of this.#away) if (since > longAgo) this.#away.set(name, longAgo);
+  }
+
+  /** No move ends while an owner is away, and who goes cannot wait: with him a second one would be missing. */
+  #passOver(): void {
+    const { env, ring, line } = this.#options;
+    if (!this.#isAnyGoing) return this.#passedOver.clear();
+    const now = env.clock.monotonic();
+    for (const [name, until] of this.#passedOver) if (now >= until) this.#passedOver.delete(name);
+    for (const { name } of ring.keepers)
+      if (!line.isUp(name) && ring.heldBy(name).length > 0)
+        this.#passedOver.set(name, Instant.add(now, PASSED_OVER_MS));
   }
 
   #awayFor(times: number): Set<string> {

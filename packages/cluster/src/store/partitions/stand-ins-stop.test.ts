@@ -25,18 +25,28 @@ test.each(SEEDS)(
   },
 );
 
-test('one that is stopped just after another has crashed gives its share away all the same', async () => {
-  const apps = new SimApps('abc');
-  const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
-  await apps.untilAllMet();
-  for (const name of apps.names) await apps.within(name, async (node) => void orders(node));
-  const keys = Array.from({ length: 60 }, (_, at) => `order ${at}`);
-  await apps.within('a', (node) => orders(node).setMany(keys.map((key) => [key, 1])));
-  apps.world.node('c').kill();
-  for (const name of 'de') await apps.add(name);
-  for (const name of 'de') await apps.within(name, async (node) => void orders(node));
-  await apps.world.run({ forMs: 10_000 });
-  await apps.within('b', (node) => node.stop());
-  await apps.world.run({ forMs: 1000 });
-  expect(await apps.within('a', (node) => orders(node).getMany(keys))).toEqual(keys.map(() => 1));
-});
+test.each(['a while ago', 'just now', 'again and again'])(
+  'one that is stopped when another has crashed %s gives its share away all the same',
+  async (when) => {
+    const apps = new SimApps('abc');
+    const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
+    await apps.untilAllMet();
+    for (const name of apps.names) await apps.within(name, async (node) => void orders(node));
+    const keys = Array.from({ length: 60 }, (_, at) => `order ${at}`);
+    await apps.within('a', (node) => orders(node).setMany(keys.map((key) => [key, 1])));
+    const crashing = apps.world.node('c');
+    if (when === 'a while ago') crashing.kill();
+    for (const name of 'de') await apps.add(name);
+    for (const name of 'de') await apps.within(name, async (node) => void orders(node));
+    await apps.world.run({ forMs: 10_000 });
+    if (crashing.isRunning) crashing.kill();
+    apps.begin('b', (node) => node.stop());
+    for (let round = 0; round < 5; round++) {
+      await apps.world.run({ forMs: 1000 });
+      if (when === 'again and again') crashing.restart();
+      await apps.world.run({ forMs: 1000 });
+      if (crashing.isRunning) crashing.kill();
+    }
+    expect(await apps.within('a', (node) => orders(node).getMany(keys))).toEqual(keys.map(() => 1));
+  },
+);
