@@ -29,7 +29,8 @@ type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
 export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: string): Promise<readonly SagaStatus[]> {
   const [records, logs] = [inTime(env, engine.records), inTime(env, engine.logs)];
   // Names have no slash.
-  const keys = (await records.list(only === undefined ? 'saga/' : `saga/${only}/`)).map(({ key }) => key);
+  const prefixes = only === undefined ? ['saga/'] : [`saga/${only}/open/`, `saga/${only}/stuck/`];
+  const keys = (await Promise.all(prefixes.map((prefix) => records.list(prefix)))).flat().map(({ key }) => key);
   const ids = new Map<string, readonly [name: string, id: string]>();
   for (const key of keys) {
     const [, name, open, stuck] = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s.exec(key) ?? [];

@@ -17,6 +17,7 @@ test.each([
   ['a node of Galera without its cluster', 1047, '08S01', 'unavailable', true],
   ['a group that cannot commit at the moment', 3100, 'HY000', 'unavailable', true],
   ['a member of a group that is recovering', 3796, 'HY000', 'unavailable', true],
+  ['a table that was rebuilt meanwhile', 1412, 'HY000', 'unavailable', true],
   ['a commit that was cut off', 1180, 'HY000', 'unavailable', true],
   ['a proxy that reaches no server', 9001, 'HY000', 'unavailable', true],
   ['a table without a primary key in a group', 3098, 'HY000', 'refused', false],

@@ -118,6 +118,8 @@ const PASSING = new Set<unknown>([
   ...UNDONE,
   ...[1021, 1037, 1040, 1041, 1053, 1114, 1135, 1203, 1205, 1206, 1226, 1637],
   ...[1317, 1874, 1927, 1969, 3024, 3032, 4031],
+  // A table was rebuilt meanwhile, as by `optimize table`.
+  ...[159, 1412],
   // A member that has lost its cluster or is about to join it, in Galera and in group replication.
   ...[1047, 3100, 3796, 3797, 3798, 3799],
   // Of MySQL Router, ProxySQL and RDS Proxy: no server can be reached, or none is free.

@@ -96,3 +96,23 @@ test('of large messages a relay reads only some ahead', () =>
     expect(count).toBe(32);
     await shared.close();
   }));
+
+test('a slow key with large messages holds up no other, however many small ones fail beside it', () =>
+  simulated(async (env) => {
+    const shared = memory(env);
+    const outbox = shared.outbox<string>();
+    for (let key = 0; key < 100; key++) await outbox.send(undefined, { key: `${key}`, body: 'fails' });
+    const body = 'x'.repeat(1_000_000);
+    for (let count = 0; count < 50; count++) await outbox.send(undefined, { key: 'slow', body });
+    let hasCome = false;
+    void outbox.relay(async ({ key, body }) => {
+      if (body === 'fails') throw new Error('away');
+      if (key === 'slow') await pause(env, 5000);
+      else hasCome = true;
+    });
+    await pause(env, 1000);
+    await outbox.send(undefined, { key: 'well', body: 'tea' });
+    await pause(env, 1000);
+    expect(hasCome).toBe(true);
+    await shared.close();
+  }));

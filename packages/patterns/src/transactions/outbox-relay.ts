@@ -115,7 +115,9 @@ export class OutboxRelay<M> {
   /** Of all items. */
   #size = 0;
   /** Of the last read that brought something. */
-  #largest: number | undefined;
+  #largest = 1;
+  /** Grows step by step, for the next may be larger. */
+  #readMax = FIRST_READ_MAX;
   readonly #attemptsMax: number;
   readonly #holdsKey: boolean;
   readonly #isEach: boolean;
@@ -136,6 +138,7 @@ export class OutboxRelay<M> {
   readonly #wanted = new Set<string>();
   #reading: Reading | undefined;
   #reads = 0;
+  #hasReadKey = false;
   #hasMore = false;
   #hasStarted = false;
 
@@ -206,8 +209,10 @@ export class OutboxRelay<M> {
     if (this.#isEach && this.#room <= 0) this.#makeRoom();
     const room = this.#room;
     if (room <= 0) return;
-    const [key] = this.#wanted;
+    // In turn: many keys that catch up must not keep new ones waiting.
+    const [key] = this.#hasMore && this.#hasReadKey ? [] : this.#wanted;
     if (key === undefined && !this.#hasMore) return;
+    this.#hasReadKey = key !== undefined;
     this.#reads += 1;
     const id = this.#reads;
     const until = now + this.#sendMs;
@@ -227,8 +232,7 @@ export class OutboxRelay<M> {
   get #room(): number {
     const room = this.#aheadMax - this.#items.size;
     if (this.#aheadSize === undefined) return room;
-    if (this.#largest === undefined) return Math.min(room, FIRST_READ_MAX);
-    return Math.min(room, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
+    return Math.min(room, this.#readMax, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
   }
 
   #sizeOf({ message }: OutboxEntry<M>): number {
@@ -243,8 +247,10 @@ export class OutboxRelay<M> {
   /** The messages of a few slow keys must not fill the room while more could be sent. Leaves at most half of it to those that wait behind others. */
   #makeRoom(): void {
     const behind = this.#items.size - this.#queues.size;
-    if (this.#sending >= this.#sendingMax || 2 * behind <= this.#items.size) return;
-    const keep = Math.max(1, Math.floor(this.#items.size / (2 * this.#sendingMax)));
+    if (this.#sending >= this.#sendingMax || behind === 0) return;
+    const isFullBySize = this.#items.size < this.#aheadMax;
+    if (!isFullBySize && 2 * behind <= this.#aheadMax) return;
+    const keep = isFullBySize ? 1 : Math.max(1, Math.floor(this.#aheadMax / (2 * this.#sendingMax)));
     for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 
@@ -254,6 +260,7 @@ export class OutboxRelay<M> {
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
+    if (reading?.key === undefined) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
     if (reading?.isStale === true) return this.#readAgain(reading);
     if (reading?.key !== undefined) return this.#takeRest(entries, reading.key, reading.limit);
     // There may be more behind; an empty answer is the end, until something is stored.
