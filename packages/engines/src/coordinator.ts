@@ -23,6 +23,7 @@ import { checkOptions } from './options.ts';
 import { tellingOutages } from './outages.ts';
 import { Outbox } from './outbox/outbox.ts';
 import type { OutboxStatus } from './outbox/outbox-store.ts';
+import { Pace } from './pace.ts';
 import type { Engine, Guarantees } from './ports.ts';
 import { Instances, type InstancesOptions } from './registry/instances.ts';
 import { type RegisterOptions, Registration } from './registry/registration.ts';
@@ -50,6 +51,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #lines = new Lines();
   readonly #limitLines = new Lines();
+  readonly #jobsPace = new Pace();
   readonly #holdings: Holdings<Held<Tx>>;
   readonly #own: Disposable | undefined;
 
@@ -64,7 +66,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   get #place(): Place<Tx> {
-    return { engine: this.#followed, env: this.#env, lines: this.#lines, holdings: this.#holdings };
+    const [lines, jobsPace, holdings] = [this.#lines, this.#jobsPace, this.#holdings];
+    return { engine: this.#followed, env: this.#env, lines, jobsPace, holdings };
   }
 
   /** What holds on this engine. */

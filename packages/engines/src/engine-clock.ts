@@ -11,6 +11,7 @@ export class EngineClock {
   readonly #env: EngineEnv;
   readonly #engine: Pick<Engine<unknown>, 'now'>;
   #known: { readonly wall: number; readonly at: Instant } | undefined;
+  #asking: Promise<void> | undefined;
 
   constructor(env: EngineEnv, engine: Pick<Engine<unknown>, 'now'>) {
     this.#env = env;
@@ -25,10 +26,18 @@ export class EngineClock {
 
   /** Asks, if that was long ago. Never rejects: without an answer, what was known before goes on. */
   async look(): Promise<void> {
+    const isKnown = this.#known !== undefined && this.#env.clock.monotonic() - this.#known.at < AGAIN_MS;
+    if (this.#engine.now === undefined || isKnown) return;
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = undefined;
+    });
+    await this.#asking;
+  }
+
+  async #ask(): Promise<void> {
     const { clock } = this.#env;
     const engine = this.#engine;
     const asked = clock.monotonic();
-    if (engine.now === undefined || (this.#known !== undefined && asked - this.#known.at < AGAIN_MS)) return;
     try {
       const wall = await limited(this.#env, ANSWER_MS, 'asking for the time', () => engine.now!());
       // It was that late somewhere on the way.

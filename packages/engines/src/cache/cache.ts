@@ -13,6 +13,7 @@ import { checkResult } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
+import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
@@ -72,6 +73,11 @@ interface Known<V> {
   readonly revision: bigint;
 }
 
+interface Look {
+  readonly taken: Taken;
+  readonly stored: Stored | undefined;
+}
+
 const FILL = new Operation('cache.fill');
 
 const LOOK_MIN_MS = 20;
@@ -92,6 +98,7 @@ export class Cache<V> {
   readonly #onError: (key: string, error: unknown) => void;
   readonly #own: StaleWhileRevalidate<Known<V>>;
   readonly #time: EngineClock;
+  readonly #pace = new Pace();
 
   constructor(place: Place<never>, name: string, load: Load<V>, options: CacheOptions) {
     this.name = checkName(name);
@@ -188,9 +195,8 @@ export class Cache<V> {
       let taken: Taken;
       let stored: Stored | undefined;
       try {
-        ({ taken, stored } = await this.#look(name, attempt, known));
+        ({ taken, stored } = await this.#inTurn(name, attempt, known));
       } catch (error) {
-        leases.release(name, attempt).catch(() => {});
         // A cache must not be what a program fails for.
         this.#onError(key, error);
         return { value: await this.#ask(key), ageMs: 0, revision: 0n };
@@ -241,12 +247,28 @@ export class Cache<V> {
     }
   }
 
+  /** A look, once those before it have had theirs. Who has waited for as long as `load` may take is better off with that. */
+  #inTurn(name: string, attempt: string, known: bigint | undefined): Promise<Look> {
+    const { clock } = this.#place.env;
+    const { loadMs } = this.#options;
+    const since = clock.monotonic();
+    return this.#pace.run(async () => {
+      if (clock.monotonic() - since > Math.max(loadMs, ENGINE_MS))
+        throw new EngineError(
+          'unavailable',
+          `${name}: more keys are asked for at once than the engine answers in time`,
+        );
+      try {
+        return await this.#look(name, attempt, known);
+      } catch (error) {
+        this.#leases.release(name, attempt).catch(() => {});
+        throw error;
+      }
+    });
+  }
+
   /** Whether this one is to fetch, and what is there. `known`: the revision that is fresh here no more. */
-  async #look(
-    name: string,
-    attempt: string,
-    known: bigint | undefined,
-  ): Promise<{ taken: Taken; stored: Stored | undefined }> {
+  async #look(name: string, attempt: string, known: bigint | undefined): Promise<Look> {
     const isTooEarly = (stored: Stored | undefined): boolean => {
       if (stored === undefined || !this.#fetchers.goesByAge) return false;
       const { at, failedAt, isFailing, isForgotten } = decode<V>(stored);

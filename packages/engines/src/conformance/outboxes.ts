@@ -62,6 +62,23 @@ export const outboxCases: readonly EngineCase[] = [
     await relaying;
     expectEqual(seen, bodies, 'the bodies');
   }),
+  outboxCase('many keys that have failed catch up, each in its order', 1, async ({ subject, outbox }, first) => {
+    const keys = ['"', "'", '\\', '?', 'é', 'É', ...'abcdefghijklmnopqrstuvwxyz'];
+    const numbers = [0, 1, 2, 3];
+    await send(first!, outbox, ...numbers.flatMap((number) => keys.map((key) => `${key}${number}`)));
+    const seen: Delivery<number>[] = [];
+    const deliver = (each: Delivery<number>): void => {
+      if (each.body % 2 === 0 && each.attempt === 1) throw refusal(true);
+      seen.push(each);
+    };
+    const controller = new AbortController();
+    const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, delayMs: () => 20 });
+    const of = (key: string): number[] => [...new Set(seen.filter((each) => each.key === key).map(({ body }) => body))];
+    await until(subject, 'all of them', () => keys.every((key) => of(key).length === numbers.length));
+    controller.abort();
+    await relaying;
+    for (const key of keys) expectEqual(of(key), numbers, `the messages of ${key}`);
+  }),
   outboxCase(
     'messages are delivered when their transaction has committed, those of a key in order, and are gone then',
     2,

@@ -115,10 +115,11 @@ export class Job<Tx = never> implements AsyncDisposable {
   static async start<Tx>(place: Place<Tx>, name: string, options: JobOptions, work: JobWork<Tx>): Promise<Job<Tx>> {
     checkFunction('work', work);
     const job = new Job(place, checkName(name), await calendarOf(options), options, work);
-    await job.#insist(async () => {
+    const makeKnown = async (): Promise<void> => {
       const now = await job.#now();
       await job.#change((record) => register(record, job.#rules, now));
-    });
+    };
+    await job.#insist(() => place.jobsPace.run(makeKnown));
     job.#ended = outsideAll(() => job.#follow());
     return job;
   }
@@ -198,6 +199,19 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** Does what is due, and gives the time after which to look again. */
   async #look(): Promise<number> {
+    const held = await this.#place.jobsPace.run(() => this.#takeIfDue());
+    if (typeof held === 'number') return held;
+    try {
+      await this.#runUnder(held);
+    } finally {
+      await held[Symbol.asyncDispose]();
+    }
+    return 0;
+  }
+
+  /** The right to run it, or the time after which to look again. */
+  async #takeIfDue(): Promise<Held<Tx> | number> {
+    if (this.#isOver) return 0;
     const now = await this.#now();
     const { record } = await this.#read();
     if (record === undefined) {
@@ -208,14 +222,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#checkTime(record, now);
     const due = dueAt(record, this.#rules, now) ?? Number.POSITIVE_INFINITY;
     if (due > now) return Math.min(due - now, LOOK_MS);
-    const held = await this.#lock.tryTake();
-    if (held === undefined) return this.#othersTurnMs(now);
-    try {
-      await this.#runUnder(held);
-    } finally {
-      await held[Symbol.asyncDispose]();
-    }
-    return 0;
+    return (await this.#lock.tryTake()) ?? this.#othersTurnMs(now);
   }
 
   /** Should whoever runs it vanish, its lease ends within `ttlMs`. Should he have done it and stopped, the next time is for somebody else. */

@@ -36,8 +36,17 @@ export class MemoryOutboxes implements OutboxStore<never> {
     key: string | undefined,
   ): Promise<readonly NumberedMessage[]> {
     this.#leases.check(under);
+    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key]);
+  }
+
+  async readOf(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[] | undefined,
+  ): Promise<readonly NumberedMessage[]> {
     return this.#outbox(outbox)
-      .after(position, limit, key)
+      .after(position, limit, keys)
       .map((entry) => ({ ...entry.message, position: entry.position }));
   }
 

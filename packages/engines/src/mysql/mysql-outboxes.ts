@@ -55,9 +55,14 @@ const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
 
 export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
   readonly #parts: MysqlOutboxParts<Tx>;
+  /** The messages of an outbox whose keys are not held, in order. Left to itself a server reads and sorts all that waits, each time. */
+  readonly #free: string;
 
   constructor(parts: MysqlOutboxParts<Tx>) {
     this.#parts = parts;
+    const { outbox } = parts.tables;
+    this.#free = `${outbox} o force index (next) where name = ?
+and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.holds = 1 and h.word = o.word limit 1) is null`;
   }
 
   async append(tx: Tx, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
@@ -73,17 +78,24 @@ export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
     under: Fence,
     key: string | undefined,
   ): Promise<readonly NumberedMessage[]> {
-    const { tables, ask } = this.#parts;
-    // Left to itself a server reads and sorts all that waits, each time.
-    const inOrder = `${tables.outbox} o force index (next)`;
-    const isFree = `(select 1 from ${tables.outbox} h force index (held) where h.name = o.name and h.holds = 1 and h.word = o.word limit 1) is null`;
-    const fresh = `select seq from ${inOrder} where name = ? and pos is null and ${isFree} order by seq limit ?`;
+    const { ask } = this.#parts;
+    const fresh = `select seq from ${this.#free} and pos is null order by seq limit ?`;
     const { rows: found } = await ask(fresh, [bytes(outbox), limit]);
     if (found.length > 0) await this.#number(outbox, under, found);
-    const ofKey = key === undefined ? '' : 'and word = ?';
-    const next = `select pos, id, word, body from ${inOrder} where name = ? and pos > ? and why is null ${ofKey}
-and ${isFree} order by pos limit ?`;
-    const { rows } = await ask(next, [bytes(outbox), position, ...(key === undefined ? [] : [bytes(key)]), limit]);
+    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key]);
+  }
+
+  async readOf(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[] | undefined,
+  ): Promise<readonly NumberedMessage[]> {
+    // MariaDB would make a join of a long list.
+    const ofKeys = keys === undefined ? '' : 'and (word in (?)) is true';
+    const next = `select pos, id, word, body from ${this.#free} and pos > ? and why is null ${ofKeys} order by pos limit ?`;
+    const values = [bytes(outbox), position, ...(keys === undefined ? [] : [keys.map(bytes)]), limit];
+    const { rows } = await this.#parts.ask(next, values);
     return rows.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
   }
 

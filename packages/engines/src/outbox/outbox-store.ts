@@ -20,7 +20,6 @@ export interface AsideMessage extends OutboxMessage {
   readonly holdsKey: boolean;
 }
 
-/** What an engine has besides that keeps messages until they are delivered. `outbox`: which one; a name as any other. */
 /** What is in one outbox. */
 export interface OutboxStatus {
   readonly name: string;
@@ -31,6 +30,7 @@ export interface OutboxStatus {
   readonly since?: number | undefined;
 }
 
+/** What an engine has besides that keeps messages until they are delivered. `outbox`: which one; a name as any other. */
 export interface OutboxStore<Tx> {
   /** In this order, when the transaction commits, and not at all when it rolls back. On an engine without transactions at once. */
   append(tx: Tx, outbox: string, messages: readonly OutboxMessage[]): Promise<void>;
@@ -44,6 +44,13 @@ export interface OutboxStore<Tx> {
     limit: number,
     under: Fence,
     key: string | undefined,
+  ): Promise<readonly NumberedMessage[]>;
+  /** The same of several keys in one search, of what has been numbered. Without it, keys that have failed catch up one by one. */
+  readOf?(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[],
   ): Promise<readonly NumberedMessage[]>;
   /** These have been delivered. */
   remove(outbox: string, positions: readonly number[]): Promise<void>;

@@ -1,8 +1,9 @@
 import { World } from '@quorate/sim/world';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { memory } from '../memory/index.ts';
 import type { Engine } from '../ports.ts';
+import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import { judged } from './deliveries.fixture.ts';
 
@@ -61,6 +62,32 @@ describe('an outbox', () => {
     await world.settle(run, 600_000);
     expect(seen).toEqual([-1, ...Array.from({ length: 8000 }, (_, i) => i)]);
   });
+
+  test('after an outage thousands of keys catch up with few searches, and nothing comes twice', () =>
+    simulated(async (shared, env, { outboxes }) => {
+      const [keys, rounds] = [2000, 3];
+      const outbox = shared.outbox<number>();
+      const messages = Array.from({ length: keys * rounds }, (_, body) => ({ key: `k${body % keys}`, body }));
+      await outbox.send(undefined as never, ...messages);
+      const search = outboxes.readOf!.bind(outboxes);
+      const searches = vi
+        .spyOn(outboxes as Required<typeof outboxes>, 'readOf')
+        .mockImplementation(async (...parameters) => {
+          await pause(env, 5);
+          return search(...parameters);
+        });
+      const backAt = env.clock.monotonic() + 5000;
+      const seen = new Map<string, number[]>();
+      let count = 0;
+      const controller = new AbortController();
+      await outbox.relay(({ key, body }) => {
+        if (env.clock.monotonic() < backAt) throw new Error('nobody is there');
+        seen.set(key, [...(seen.get(key) ?? []), Math.floor(body / keys)]);
+        if (++count === messages.length) controller.abort();
+      }, controller);
+      expect([...seen.values()]).toEqual(Array.from({ length: keys }, () => [0, 1, 2]));
+      expect(searches.mock.calls.filter(([, , , of]) => of !== undefined).length).toBeLessThan(keys / 10);
+    }));
 
   test('a receiver that never answers is told to stop, and gets the message again', async () => {
     const world = new World({ seed: 1n });

@@ -36,6 +36,7 @@ const AHEAD_MAX = 5000;
 const AHEAD_SIZE = { max: 32_000_000, of: ({ body }: NumberedMessage): number => body.length };
 /** In one statement. */
 const READ_MAX = 1000;
+const KEYS_MAX = 1000;
 /** After something has been sent here, its transaction is soon committed. */
 const SOON_MS = 20;
 const STORE_TIMEOUT_MS = 10_000;
@@ -99,6 +100,7 @@ export class RelayTerm<Tx, M> {
       aheadMax: AHEAD_MAX,
       aheadSize: AHEAD_SIZE,
       acknowledges: 'each',
+      keysMax: parts.store.readOf === undefined ? 1 : KEYS_MAX,
     } as const;
     this.#kernel = new OutboxRelay({ ...rest, ...own });
   }
@@ -162,11 +164,13 @@ export class RelayTerm<Tx, M> {
     else void this.#park(effect);
   }
 
-  async #read({ after, limit, id, key }: Effect<'read'>): Promise<void> {
+  async #read({ after, limit, id, key, keys }: Effect<'read'>): Promise<void> {
     const { env, store, outbox, pollMs } = this.#parts;
     this.#readId = id;
     const read = (): Promise<readonly NumberedMessage[]> =>
-      store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key);
+      keys === undefined
+        ? store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key)
+        : store.readOf!(outbox, after, limit, keys);
     let found = await this.#ask('reading', read);
     // No answer is not an empty one. The kernel asks anew when it has waited for too long.
     while (found === undefined && !this.#isStopping && id === this.#readId) {
@@ -179,7 +183,7 @@ export class RelayTerm<Tx, M> {
       return { position, id: position, key: message.key, message };
     });
     if (entries.length > 0) this.#pauseMs = SOON_MS;
-    else if (key === undefined) this.#pollLater();
+    else if (key === undefined && keys === undefined) this.#pollLater();
     this.#step({ kind: 'entries', entries, id });
   }
 

@@ -20,11 +20,14 @@ const messageOf = (row: Row): OutboxMessage => ({
   body: row['body'] as string,
 });
 
+const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
+
 export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #query: Query;
   readonly #append: string;
   readonly #appendOne: string;
   readonly #read: string;
+  readonly #readOf: string;
   readonly #remove: string;
   readonly #park: string;
   readonly #parked: string;
@@ -62,6 +65,10 @@ from (select) one left join (
   select pos::text as pos, id, key, body::text as body, pos as n from found
   order by found.pos limit $3::int
 ) next on true order by n`;
+    // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each.
+    this.#readOf = `select pos::text as pos, id, key, body::text as body from ${outbox} m
+where name = $1 and m.pos > $2::bigint and why is null and ${isFree}
+  and (key in (select json_array_elements_text($4::text::json) collate "C")) is true order by m.pos limit $3::int`;
     this.#remove = `delete from ${outbox}
 where name = $1 and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))`;
     this.#park = `with held as materialized (${held(5, 'true')}), parked as (
@@ -106,8 +113,17 @@ select count(*)::int as count from aside`;
     const fence = [under.name, String(under.token)];
     const rows = await this.#query(this.#read, [outbox, String(position), limit, ...fence, key ?? null]);
     if (rows[0]?.['may'] !== true) throw leaseLost(under);
-    const found = rows.filter((row) => row['pos'] !== null);
-    return found.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
+    return rows.filter((row) => row['pos'] !== null).map(numberedOf);
+  }
+
+  async readOf(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[],
+  ): Promise<readonly NumberedMessage[]> {
+    const rows = await this.#query(this.#readOf, [outbox, String(position), limit, JSON.stringify(keys)]);
+    return rows.map(numberedOf);
   }
 
   async remove(outbox: string, positions: readonly number[]): Promise<void> {

@@ -39,6 +39,8 @@ export interface OutboxRelayOptions<M = never> {
    * that has been taken; likewise the first few of a key that fills `aheadMax`. What was parked is not acknowledged. Default `up-to`.
    */
   readonly acknowledges?: 'up-to' | 'each';
+  /** With `each`: how many keys are read again in one `read`, which names them as `keys`. For outboxes in which that is a search through all that waits. Default 1. */
+  readonly keysMax?: number;
 }
 
 export type OutboxRelayInput<M> =
@@ -65,13 +67,14 @@ export type OutboxRelayInput<M> =
   | { readonly kind: 'tick' };
 
 export type OutboxRelayEffect<M> =
-  /** Call `Outbox.after`. One at a time. `key`, with `each` only: messages of that key alone. */
+  /** Call `Outbox.after`. One at a time. `key`, with `each` only: messages of that key alone. `keys`, with `keysMax` only: of these. */
   | {
       readonly kind: 'read';
       readonly after: number;
       readonly limit: number;
       readonly id: number;
       readonly key?: string;
+      readonly keys?: readonly string[];
     }
   | { readonly kind: 'send'; readonly entry: OutboxEntry<M>; readonly attempt: number }
   /** Call `Outbox.acknowledge`; with `each`, `Outbox.remove`. Of several `up-to` the last is enough. None need be durable soon. */
@@ -94,13 +97,15 @@ interface Reading {
   readonly id: number;
   readonly until: number;
   readonly limit: number;
-  readonly key: string | undefined;
+  /** None: of all. */
+  readonly keys: readonly string[];
   /** What it brings may be out of date. */
   isStale: boolean;
 }
 
-/** Of one key at a time. */
+/** Of one key at a time, and of several. */
 const KEY_READ_MAX = 100;
+const KEYS_READ_MAX = 1000;
 
 /** While nothing is known of their size. */
 const FIRST_READ_MAX = 16;
@@ -121,6 +126,7 @@ export class OutboxRelay<M> {
   readonly #attemptsMax: number;
   readonly #holdsKey: boolean;
   readonly #isEach: boolean;
+  readonly #keysMax: number;
   readonly #delayMs: (attempt: number) => number;
   /** What was read and is not acknowledged, by position, ascending. At most `aheadMax`. */
   readonly #items = new Map<number, Item<M>>();
@@ -151,6 +157,8 @@ export class OutboxRelay<M> {
     this.#delayMs = options.delayMs ?? defaultDelayMs;
     this.#holdsKey = options.whenPoisoned !== 'skip';
     this.#isEach = options.acknowledges === 'each';
+    this.#keysMax = options.keysMax ?? 1;
+    assert(this.#keysMax >= 1, `keysMax must be >= 1, not ${this.#keysMax}`);
     assert(this.#sendMs > 0, `sendMs must be > 0, not ${this.#sendMs}`);
     assert(this.#sendingMax >= 1, `sendingMax must be >= 1, not ${this.#sendingMax}`);
     assert(this.#aheadMax >= 1, `aheadMax must be >= 1, not ${this.#aheadMax}`);
@@ -210,22 +218,31 @@ export class OutboxRelay<M> {
     const room = this.#room;
     if (room <= 0) return;
     // In turn: many keys that catch up must not keep new ones waiting.
-    const [key] = this.#hasMore && this.#hasReadKey ? [] : this.#wanted;
-    if (key === undefined && !this.#hasMore) return;
-    this.#hasReadKey = key !== undefined;
+    const keys = this.#hasMore && this.#hasReadKey ? [] : this.#takeWanted();
+    if (keys.length === 0 && !this.#hasMore) return;
+    this.#hasReadKey = keys.length > 0;
     this.#reads += 1;
     const id = this.#reads;
-    const until = now + this.#sendMs;
-    if (key === undefined) {
+    const limit = keys.length === 0 ? room : Math.min(room, KEY_READ_MAX * keys.length, KEYS_READ_MAX);
+    this.#reading = { id, until: now + this.#sendMs, limit, keys, isStale: false };
+    if (keys.length === 0) {
       this.#hasMore = false;
-      this.#reading = { id, until, limit: room, key, isStale: false };
-      out.push({ kind: 'read', after: this.#readTo, limit: room, id });
+      out.push({ kind: 'read', after: this.#readTo, limit, id });
     } else {
-      this.#wanted.delete(key);
-      const limit = Math.min(room, KEY_READ_MAX);
-      this.#reading = { id, until, limit, key, isStale: false };
-      out.push({ kind: 'read', after: this.#cut.get(key)!, limit, id, key });
+      const after = keys.reduce((least, key) => Math.min(least, this.#cut.get(key)!), this.#readTo);
+      out.push({ kind: 'read', after, limit, id, ...(keys.length === 1 ? { key: keys[0]! } : { keys }) });
     }
+  }
+
+  /** Those that have waited longest. */
+  #takeWanted(): string[] {
+    const keys: string[] = [];
+    for (const key of this.#wanted) {
+      if (keys.length + 1 > this.#keysMax) break;
+      this.#wanted.delete(key);
+      keys.push(key);
+    }
+    return keys;
   }
 
   /** How many more may be read. */
@@ -260,9 +277,10 @@ export class OutboxRelay<M> {
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
-    if (reading?.key === undefined) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
+    const isOfKeys = reading !== undefined && reading.keys.length > 0;
+    if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
     if (reading?.isStale === true) return this.#readAgain(reading);
-    if (reading?.key !== undefined) return this.#takeRest(entries, reading.key, reading.limit);
+    if (isOfKeys) return this.#takeRest(entries, reading);
     // There may be more behind; an empty answer is the end, until something is stored.
     if (entries.length > 0) this.#hasMore = true;
     let before = 0;
@@ -277,16 +295,20 @@ export class OutboxRelay<M> {
   }
 
   /** What comes after the present end of the others is left to their next read. */
-  #takeRest(entries: readonly OutboxEntry<M>[], key: string, limit: number): void {
+  #takeRest(entries: readonly OutboxEntry<M>[], { keys, limit }: Reading): void {
     const rest = entries.filter(({ position }) => position <= this.#readTo);
-    for (const entry of rest) this.#add(entry);
-    if (rest.length < limit) this.#cut.delete(key);
-    else this.#cut.set(key, rest.at(-1)!.position);
+    // What a key had before may still be stored.
+    for (const entry of rest) if (entry.position > this.#cut.get(entry.key)!) this.#add(entry);
+    for (const key of keys) {
+      if (rest.length < limit) this.#cut.delete(key);
+      else this.#cut.set(key, Math.max(this.#cut.get(key)!, rest.at(-1)!.position));
+      if (this.#cut.has(key) && !this.#queues.has(key)) this.#wanted.add(key);
+    }
   }
 
-  #readAgain({ key }: Reading): void {
-    if (key === undefined) this.#hasMore = true;
-    else if (this.#cut.has(key)) this.#wanted.add(key);
+  #readAgain({ keys }: Reading): void {
+    if (keys.length === 0) this.#hasMore = true;
+    for (const key of keys) if (this.#cut.has(key)) this.#wanted.add(key);
   }
 
   #add(entry: OutboxEntry<M>): void {

@@ -116,12 +116,13 @@ export class Outbox<M> {
     return entry;
   }
 
-  /** The next messages to send after `position`, of `key` or of all, at most `limit`, in order. O(limit + what is stored and passed over). */
-  after(position: number, limit: number, key?: string): OutboxEntry<M>[] {
+  /** The next messages to send after `position`, of `key`, of several, or of all, at most `limit`, in order. O(limit + what is stored and passed over). */
+  after(position: number, limit: number, key?: string | readonly string[]): OutboxEntry<M>[] {
+    const keys = key === undefined ? undefined : new Set([key].flat());
     const found: OutboxEntry<M>[] = [];
     for (const entry of this.#entries.values()) {
       if (!(found.length < limit)) break;
-      if (entry.position > position && (key === undefined || entry.key === key)) found.push(entry);
+      if (entry.position > position && keys?.has(entry.key) !== false) found.push(entry);
     }
     return found;
   }

@@ -1,0 +1,67 @@
+import type { Env } from '@quorate/env';
+import { World } from '@quorate/sim/world';
+import { expect, test } from 'vitest';
+import { Coordinator } from './coordinator.ts';
+import { MemoryEngine } from './memory/index.ts';
+import { LossyLink } from './memory/lossy-link.fixture.ts';
+import { pause } from './world.ts';
+
+const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
+
+/** Two instances, each with one connection, on which a question and an answer take `turnMs` each, one after the other. */
+async function behindOneConnection(
+  turnMs: number,
+  run: (env: Env, ...instances: Coordinator[]) => Promise<void>,
+): Promise<void> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const called = node.call((env) => {
+    const engine = new MemoryEngine(env);
+    const instance = (): Coordinator => {
+      let freeAt = 0;
+      const delayMs = (): number => {
+        const now = env.clock.monotonic();
+        freeAt = Math.max(freeAt, now) + turnMs;
+        return freeAt - now;
+      };
+      return new Coordinator(new LossyLink(env, node, () => false, delayMs).before(engine), env);
+    };
+    return run(env, instance(), instance());
+  });
+  await world.settle(called, 3_600_000);
+}
+
+test('a thousand jobs that are due together all run, once', () =>
+  behindOneConnection(2, async (env, shared) => {
+    const ran: string[] = [];
+    const options = { everyMs: 180_000, ttlMs: 3000 };
+    await Promise.all(KEYS.map((name) => shared.job(name, options, () => ran.push(name))));
+    while (ran.length === 0) await pause(env, 10_000);
+    await pause(env, 90_000);
+    expect(ran.toSorted()).toEqual(KEYS.toSorted());
+    await shared.close();
+  }));
+
+test('a thousand keys that two instances ask for at once are fetched once each', () =>
+  behindOneConnection(2, async (_env, ...instances) => {
+    const loaded: string[] = [];
+    const errors: unknown[] = [];
+    const options = { freshMs: 600_000, loadMs: 60_000, onError: (_: string, error: unknown) => errors.push(error) };
+    const caches = instances.map((shared) => shared.cache('c', (key) => loaded.push(key), options));
+    await Promise.all(caches.flatMap((cache) => KEYS.map((key) => cache.get(key))));
+    expect(errors).toEqual([]);
+    expect(loaded.toSorted()).toEqual(KEYS.toSorted());
+  }));
+
+test.each([
+  ['silent', 1e6, 2500],
+  ['slow', 5, 20_000],
+])('when the engine is %s, the last of a thousand keys does not wait for all before it', (_how, turnMs, withinMs) =>
+  behindOneConnection(turnMs, async (env, shared) => {
+    const cache = shared.cache('c', (key) => key, { freshMs: 600_000 });
+    const since = env.clock.monotonic();
+    expect(await Promise.all(KEYS.map((key) => cache.get(key)))).toEqual(KEYS);
+    expect(env.clock.monotonic() - since).toBeLessThan(withinMs);
+  }),
+);
