@@ -135,3 +135,25 @@ test.each([true, false])(
     expect(read).toMatchObject({ cookie: soon });
   },
 );
+
+test('all sessions are listed with their ids, counted and cleared, but none that was destroyed', async () => {
+  const held = new Map<string, unknown>();
+  const sessions = new Sessions({
+    ...asked().values,
+    get: async (key) => held.get(key),
+    set: async (key, value) => void held.set(key, value),
+    delete: async (key) => held.delete(key),
+    keys: async () => [...held.keys()],
+  });
+  const all = () => new Promise((resolve) => sessions.all((_error, found) => resolve(found)));
+  const length = () => new Promise((resolve) => sessions.length((_error, found) => resolve(found)));
+  const session = { cookie: { expires: null }, user: 'ann' };
+  for (const id of ['a', 'b', 'c']) await done((callback) => sessions.set(id, session, callback));
+  await done((callback) => sessions.destroy('b', callback));
+  // As another process may have done meanwhile.
+  held.set('b', session);
+  expect([await all(), await length()]).toEqual([['a', 'c'].map((id) => ({ ...session, id })), 2]);
+  await done((callback) => sessions.clear(callback));
+  await done((callback) => sessions.set('a', session, callback));
+  expect([await all(), await length()]).toEqual([[], 0]);
+});

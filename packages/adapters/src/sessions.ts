@@ -1,4 +1,5 @@
 /** Sessions as web servers ask for them: with callbacks, and with a cookie that says when they end. */
+import { deleteMany, getMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
 import type { ExpiringValues } from './expiring-values.ts';
@@ -31,6 +32,8 @@ const endOf = (id: string): string => `destroyed:${id}`;
 
 /** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. Nor does it count when that one has given the session another `maxAge`: `of` says with which data it was read. */
 const cookieOf = (id: string): string => `cookie:${id}`;
+
+const isSession = (key: string): boolean => !key.startsWith(endOf('')) && !key.startsWith(cookieOf(''));
 
 type Written = { readonly cookie?: Readonly<Record<string, Json>> };
 
@@ -82,14 +85,46 @@ export class Sessions {
   }
 
   destroy(id: string, callback?: (error?: unknown) => void): void {
-    const end = async (): Promise<void> => {
-      const { cookie } = ((await this.#values.get(id)) ?? {}) as WithCookie;
-      const ttlMs = Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
-      await this.#values.set(endOf(id), true, { ttlMs });
-      // It is over already, and what is left of it ends by itself.
-      await this.#values.delete(id).catch(() => {});
-    };
-    tell(end(), (error) => callback?.(error));
+    tell(this.#end(id), (error) => callback?.(error));
+  }
+
+  /** Each with its `id`. Reads the whole store. */
+  all<T>(callback: (error: unknown, sessions?: (T & { readonly id: string })[]) => void): void {
+    tell(this.#all() as Promise<(T & { readonly id: string })[]>, callback);
+  }
+
+  /** Reads the whole store. */
+  length(callback: (error: unknown, length?: number) => void): void {
+    tell(
+      this.#all().then(({ length }) => length),
+      callback,
+    );
+  }
+
+  /** Destroys each. */
+  clear(callback?: (error?: unknown) => void): void {
+    tell(
+      this.#ids().then((ids) => deleteMany(ids, (id) => this.#end(id))),
+      (error) => callback?.(error),
+    );
+  }
+
+  async #ids(): Promise<string[]> {
+    return (await this.#values.keys()).filter(isSession);
+  }
+
+  async #all(): Promise<object[]> {
+    const ids = await this.#ids();
+    const sessions = await getMany(ids, (id) => this.#read(id));
+    return sessions.flatMap((session, at) => (session === undefined ? [] : [{ ...session, id: ids[at] }]));
+  }
+
+  async #end(id: string): Promise<void> {
+    const { cookie } = ((await this.#values.get(id)) ?? {}) as WithCookie;
+    const ttlMs = Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
+    await this.#values.set(endOf(id), true, { ttlMs });
+    // It is over already, and what is left of it ends by itself.
+    await this.#values.delete(id).catch(() => {});
   }
 
   /** With its cookie: whoever saves it next goes by the end that this says. False when there is no such session. */

@@ -26,4 +26,17 @@ export class SessionStore extends session.Store {
   destroy(id: string, callback?: (error?: unknown) => void): void {
     this.#sessions.destroy(id, callback);
   }
+
+  /** Each with its `id`. Reads the whole store, as `length` does. */
+  override all(callback: (error: unknown, sessions?: (SessionData & { readonly id: string })[]) => void): void {
+    this.#sessions.all(callback);
+  }
+
+  override length(callback: (error: unknown, length?: number) => void): void {
+    this.#sessions.length(callback);
+  }
+
+  override clear(callback?: (error?: unknown) => void): void {
+    this.#sessions.clear(callback);
+  }
 }

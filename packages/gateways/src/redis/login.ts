@@ -93,9 +93,13 @@ export class Login {
     this.#name = 'default';
   }
 
-  async enter(name: string, password: string): Promise<void> {
+  /** `said`: undefined when he gives a password alone. */
+  async enter(said: string | undefined, password: string): Promise<void> {
     const users = this.#users;
+    const name = said ?? 'default';
     if (this.isLoading) throw new Refusal(BEHIND);
+    // As in Redis, whose default user takes any password until he has one.
+    if (users?.enabled !== true && said === 'default') return;
     if (users?.enabled !== true)
       throw new Refusal(
         'ERR AUTH called without any password configured for the default user: the cluster has no users',

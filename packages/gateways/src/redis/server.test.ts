@@ -292,3 +292,9 @@ test('fractions that are added and taken away again leave no dust', async () => 
   expect(await client.says('INCRBYFLOAT a 0.1', 'INCRBYFLOAT a 0.2', 'INCRBYFLOAT a -0.3')).toMatch(/\n0\r\n$/);
   expect(await client.says('HSET h f 100.1', 'HINCRBYFLOAT h f -100')).toBe(':1\r\n$3\r\n0.1\r\n');
 });
+
+test('without users, the default user takes any password when he is named, as in Redis', async () => {
+  const client = await connected();
+  const answers = await client.says('AUTH default any', 'AUTH any', 'AUTH ann any', 'HELLO 2 AUTH default any');
+  expect(answers).toMatch(/^\+OK\r\n(-ERR .*has no users\r\n){2}\*\d+\r\n/);
+});

@@ -19,7 +19,7 @@ export const connection: Commands = {
     isAwaited: true,
     run: async ([first, second, ...more], { login }) => {
       if (more.length > 0) throw syntaxError();
-      await login.enter(second === undefined ? 'default' : textOf(nameOf(first!)), textOf(nameOf(second ?? first!)));
+      await login.enter(second && textOf(nameOf(first!)), textOf(nameOf(second ?? first!)));
       return OK;
     },
   },
