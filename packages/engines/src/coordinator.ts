@@ -6,6 +6,7 @@ import { Holdings } from './holdings.ts';
 import { Ids, type IdsOptions } from './ids/ids.ts';
 import { type JobStatus, listJobs } from './jobs/history.ts';
 import { Job, type JobOptions, type JobWork } from './jobs/job.ts';
+import { Running } from './jobs/running.ts';
 import { Limit, type LimitOptions } from './limit/limit.ts';
 import { Semaphore, type SemaphoreOptions } from './limit/semaphore.ts';
 import { type HeldLock, heldLocks } from './lists/locks.ts';
@@ -23,7 +24,6 @@ import { checkOptions } from './options.ts';
 import { tellingOutages } from './outages.ts';
 import { Outbox } from './outbox/outbox.ts';
 import type { OutboxStatus } from './outbox/outbox-store.ts';
-import { Pace } from './pace.ts';
 import type { Engine, Guarantees } from './ports.ts';
 import { Instances, type InstancesOptions } from './registry/instances.ts';
 import { type RegisterOptions, Registration } from './registry/registration.ts';
@@ -51,7 +51,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #lines = new Lines();
   readonly #limitLines = new Lines();
-  readonly #jobsPace = new Pace();
+  readonly #running = new Running();
   readonly #holdings: Holdings<Held<Tx>>;
   readonly #own: Disposable | undefined;
 
@@ -66,8 +66,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   get #place(): Place<Tx> {
-    const [lines, jobsPace, holdings] = [this.#lines, this.#jobsPace, this.#holdings];
-    return { engine: this.#followed, env: this.#env, lines, jobsPace, holdings };
+    const [lines, running, holdings] = [this.#lines, this.#running, this.#holdings];
+    return { engine: this.#followed, env: this.#env, lines, running, holdings };
   }
 
   /** What holds on this engine. */
@@ -93,7 +93,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** What anybody holds now, on any machine, under names that begin so: also what is beneath semaphores, jobs, outboxes and sagas. */
   async locks(prefix: string = ''): Promise<readonly HeldLock[]> {
-    return heldLocks(this.#env, this.engine, prefix);
+    return heldLocks(this.#env, this.engine, checkName(prefix, 'prefix'));
   }
 
   /** One holder at a time of all these names, and of each. */
@@ -200,7 +200,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Sagas of all names, or of one, that have not ended: those that are under way, and those that are stuck. */
   async openSagas(name?: string): Promise<readonly SagaStatus[]> {
-    return listSagas(this.#env, this.engine, name);
+    return listSagas(this.#env, this.engine, name === undefined ? undefined : checkName(name));
   }
 
   /** The answer of before, or the right to find one: `once` for work that does not end in the function that began it. @internal */

@@ -1,6 +1,6 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
 import { MemoryEngine } from './memory/index.ts';
 import { LossyLink } from './memory/lossy-link.fixture.ts';
@@ -65,3 +65,49 @@ test.each([
     expect(env.clock.monotonic() - since).toBeLessThan(withinMs);
   }),
 );
+
+test('who waits behind other keys is not told that nobody could fetch his', () =>
+  behindOneConnection(1, async (env, ...instances) => {
+    const load = (key: string): Promise<string> => pause(env, 300).then(() => key);
+    const caches = instances.map((shared) => shared.cache('c', load, { freshMs: 600_000, loadMs: 400 }));
+    const all = await Promise.all(caches.map((cache) => Promise.all(KEYS.map((key) => cache.get(key)))));
+    expect(all).toEqual([KEYS, KEYS]);
+  }));
+
+test('after close a cache has no lease, and takes none, whatever was under way', () =>
+  behindOneConnection(1, async (env, leaving, staying) => {
+    const options = { freshMs: 600_000 };
+    const keys = KEYS.slice(0, 200);
+    const slow = leaving.cache('c', (key) => pause(env, 5000).then(() => key), options);
+    const asked = Promise.all(keys.map((key) => slow.get(key)));
+    await pause(env, 10);
+    await leaving.close();
+    const asks = vi.spyOn(leaving.engine.leases, 'take');
+    const releases = vi.spyOn(leaving.engine.leases, 'release');
+    const since = env.clock.monotonic();
+    const cache = staying.cache('c', (key) => key, options);
+    await Promise.all(keys.map((key) => cache.get(key)));
+    expect(env.clock.monotonic() - since).toBeLessThan(3000);
+    expect(await asked).toEqual(keys);
+    expect([asks.mock.calls, releases.mock.calls]).toEqual([[], []]);
+  }));
+
+test('jobs wait while runningMax run, miss nothing by that, and wait no longer after close', () =>
+  behindOneConnection(1, async (env, shared) => {
+    let [running, most, ran] = [0, 0, 0];
+    const work = async (): Promise<void> => {
+      most = Math.max(most, ++running);
+      await pause(env, 30_000);
+      running -= 1;
+      ran += 1;
+    };
+    const options = { everyMs: 600_000, missed: 'none', runningMax: 3 } as const;
+    const jobs = await Promise.all(KEYS.slice(0, 20).map((name) => shared.job(name, options, work)));
+    while (ran === 0) await pause(env, 1000);
+    await pause(env, 300_000);
+    expect([most, ran]).toEqual([3, 20]);
+    while (running === 0) await pause(env, 1000);
+    await shared.close({ timeoutMs: 40_000 });
+    await Promise.all(jobs.map((job) => job.stop()));
+    expect(ran).toBe(23);
+  }));

@@ -1,6 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Held } from './lock/held.ts';
 import { obstacleOf, warnOfOnly } from './pool.ts';
+import { simulated } from './simulated.fixture.ts';
+import { pause } from './world.ts';
 
 const pg = (idleCount: number, waitingCount: number, max = 2) => ({ idleCount, waitingCount, options: { max } });
 const mysql2 = (free: number, waiting: number, connectionLimit = 2) => ({
@@ -30,3 +32,17 @@ test('a transaction on the only connection is warned of once, when a lock is hel
   process.off('warning', warned);
   expect(warnings).toEqual(only.map(() => expect.stringContaining('while this process holds report')));
 });
+
+test('a job that loses its lease while the pool has no connection is one warning, and one that ends in order is none', () =>
+  simulated(async (shared, env, { leases }) => {
+    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    Object.assign(leases, { obstacle: 'no connection is free' });
+    await shared.job('report', { everyMs: 60_000 }, () => pause(env, 20_000));
+    await pause(env, 180_000);
+    expect(warnings).not.toHaveBeenCalled();
+    vi.spyOn(leases, 'renew').mockReturnValue(new Promise(() => {}));
+    await pause(env, 180_000);
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('runningMax'), { code: 'QUORATE_POOL' }]]);
+    await shared.close();
+    warnings.mockRestore();
+  }));

@@ -460,3 +460,12 @@ describe('a cache', () => {
     await expect(shared.cache('a', () => 1n, { freshMs: 1 }).get('x')).rejects.toThrow('what load gives for x must be');
   });
 });
+
+test('a key that does not say as text what it is, is refused', async () => {
+  const cache = memory().cache('c', (key) => `${key}`, { freshMs: 1000 });
+  for (const key of [{ user: 1 }, [{ user: 1 }], new Date(0), 'a\0b'] as unknown as string[]) {
+    await expect(cache.get(key)).rejects.toMatchObject({ code: 'invalid-argument' });
+    await expect(cache.forget(key)).rejects.toMatchObject({ code: 'invalid-argument' });
+  }
+  expect(await cache.get(7 as unknown as string)).toBe('7');
+});

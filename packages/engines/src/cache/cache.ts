@@ -98,7 +98,8 @@ export class Cache<V> {
   readonly #onError: (key: string, error: unknown) => void;
   readonly #own: StaleWhileRevalidate<Known<V>>;
   readonly #time: EngineClock;
-  readonly #pace = new Pace();
+  readonly #looks = new Pace();
+  readonly #keeps = new Pace();
 
   constructor(place: Place<never>, name: string, load: Load<V>, options: CacheOptions) {
     this.name = checkName(name);
@@ -139,12 +140,13 @@ export class Cache<V> {
   async get(key: string, options: CacheGetOptions = {}): Promise<V> {
     checkKnown('cache.get', options, GET);
     const { signal } = options;
-    checkName(`${this.name}/${key}`, 'the name of the cache with the key');
+    this.#check(key);
     return (await whileAwaited(() => this.#own.get(key, () => this.#fetch(key), signal))).value.value;
   }
 
   /** The next `get` fetches anew. Other processes keep theirs for as long as it is fresh. */
   async forget(key: string): Promise<void> {
+    this.#check(key);
     this.#own.forget(key);
     try {
       while (!(await this.#remove(this.#record(key)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
@@ -173,6 +175,13 @@ export class Cache<V> {
     }
   }
 
+  /** Numbers and addresses say what they are as text, too. Other objects would be taken for each other. */
+  #check(key: unknown): void {
+    const isVague = key instanceof Date || (typeof key === 'object' && /\[object \w+\]/.test(String(key)));
+    if (isVague) throw invalid(`the key must be text, not ${shown(key)}: JSON.stringify makes some`);
+    checkName(`${this.name}/${key}`, 'the name of the cache with the key');
+  }
+
   #record(key: string): string {
     return `cache/${this.name}/${key}`;
   }
@@ -186,22 +195,17 @@ export class Cache<V> {
     const attempt = drawId(env);
     const known = this.#own.peek(key)?.revision;
     const startedAt = env.clock.monotonic();
-    const looked = this.#time.look();
+    /** Behind other keys of this process. */
+    const waited = { ms: 0 };
     /** Who had failed before this one asked. */
     let failedBefore: string | undefined;
     /** Whose lease this one has ended. */
     let ended: string | undefined;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
-      let taken: Taken;
-      let stored: Stored | undefined;
-      try {
-        ({ taken, stored } = await this.#inTurn(name, attempt, known));
-      } catch (error) {
-        // A cache must not be what a program fails for.
-        this.#onError(key, error);
-        return { value: await this.#ask(key), ageMs: 0, revision: 0n };
-      }
-      await looked;
+      // A cache must not be what a program fails for.
+      const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
+      if (look === undefined) return { value: await this.#ask(key), ageMs: 0, revision: 0n };
+      const { taken, stored } = look;
       const present = stored && decode<V>(stored);
       const kept = present?.isForgotten === true ? undefined : present;
       const ageMs = kept === undefined ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
@@ -239,7 +243,7 @@ export class Cache<V> {
       if (present?.isForgotten === true && present.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
         return { value: await this.#ask(key), ageMs: freshMs, revision: 0n };
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + RETRY_MS;
-      if (env.clock.monotonic() - startedAt > waitMaxMs) {
+      if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         throw new EngineError('timed-out', message, { outcome: 'not-applied' });
       }
@@ -247,23 +251,31 @@ export class Cache<V> {
     }
   }
 
-  /** A look, once those before it have had theirs. Who has waited for as long as `load` may take is better off with that. */
-  #inTurn(name: string, attempt: string, known: bigint | undefined): Promise<Look> {
-    const { clock } = this.#place.env;
-    const { loadMs } = this.#options;
-    const since = clock.monotonic();
-    return this.#pace.run(async () => {
-      if (clock.monotonic() - since > Math.max(loadMs, ENGINE_MS))
+  /** A look, once those before it have had theirs. Who has `waited` for as long as `load` may take is better off with that. Undefined after `close`. */
+  #inTurn(name: string, attempt: string, known: bigint | undefined, waited: { ms: number }): Promise<Look | undefined> {
+    const { env, lines } = this.#place;
+    const since = env.clock.monotonic();
+    const look = async (): Promise<Look | undefined> => {
+      const release = () => this.#leases.release(name, attempt).catch(() => {});
+      try {
+        const [found] = await Promise.all([this.#look(name, attempt, known), this.#time.look()]);
+        if (!lines.closing.aborted) return found;
+        if (found.taken.kind === 'taken') await release();
+        return undefined;
+      } catch (error) {
+        void release();
+        throw error;
+      }
+    };
+    return this.#looks.run(async () => {
+      if (lines.closing.aborted) return undefined;
+      waited.ms += env.clock.monotonic() - since;
+      if (waited.ms > Math.max(this.#options.loadMs, ENGINE_MS))
         throw new EngineError(
           'unavailable',
           `${name}: more keys are asked for at once than the engine answers in time`,
         );
-      try {
-        return await this.#look(name, attempt, known);
-      } catch (error) {
-        this.#leases.release(name, attempt).catch(() => {});
-        throw error;
-      }
+      return lines.leaves(look());
     });
   }
 
@@ -295,9 +307,8 @@ export class Cache<V> {
     // Another instance fetches it then, rather than wait for this one or be told of its end.
     const giveUp = (): void => {
       isClosed = true;
-      lines.leaves(this.#leases.release(filler.name, filler.attempt).then(() => {}));
+      void lines.leaves(this.#leases.release(filler.name, filler.attempt));
     };
-    if (lines.closing.aborted) giveUp();
     try {
       const value = await this.#fetchers.during(filler, this.#ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };
@@ -346,34 +357,47 @@ export class Cache<V> {
     ifRevision: bigint,
     forMs: number,
   ): Promise<bigint | undefined> {
-    const { freshMs, staleMs, staleIfErrorMs } = this.#options;
-    const [records, leases] = [this.#records, this.#leases];
-    const { name, attempt } = filler;
+    const { lines } = this.#place;
     const bytes = encode(kept);
     try {
-      let answer = await records.put(name, bytes, ifRevision, filler);
-      while (!answer.stored) {
-        const stored = await records.get(name);
-        // An old value is not put back where there is none any more.
-        if (stored === undefined ? kept.isFailing === true : decode<V>(stored).isForgotten === true) {
-          if (stored !== undefined) await records.put(name, undefined, stored.revision, filler);
-          await leases.release(name, attempt);
-          return undefined;
-        }
-        // Its time was up, or it was written late, by who had the lease before.
-        answer = await records.put(name, bytes, stored?.revision ?? 0n, filler);
-      }
-      await this.#fetchers.end(filler, forMs);
-      await records.expire?.(name, freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS));
-      return answer.revision;
+      return await lines.leaves(
+        this.#keeps.run(() => this.#store(filler, bytes, kept.isFailing === true, ifRevision, forMs)),
+      );
     } catch (error) {
       this.#onError(key, error);
-      void this.#fetchers.leave(filler, this.#place.lines.closing);
+      void this.#fetchers.leave(filler, lines.closing);
       return 0n;
     }
   }
 
-  /** `onClose`: when everything is closed meanwhile. What is asked for after that is fetched as ever, for those who finish their work. */
+  async #store(
+    filler: Filler,
+    bytes: Uint8Array,
+    isFailing: boolean,
+    ifRevision: bigint,
+    forMs: number,
+  ): Promise<bigint | undefined> {
+    const { freshMs, staleMs, staleIfErrorMs } = this.#options;
+    const [records, leases] = [this.#records, this.#leases];
+    const { name, attempt } = filler;
+    let answer = await records.put(name, bytes, ifRevision, filler);
+    while (!answer.stored) {
+      const stored = await records.get(name);
+      // An old value is not put back where there is none any more.
+      if (stored === undefined ? isFailing : decode<V>(stored).isForgotten === true) {
+        if (stored !== undefined) await records.put(name, undefined, stored.revision, filler);
+        await leases.release(name, attempt);
+        return undefined;
+      }
+      // Its time was up, or it was written late, by who had the lease before.
+      answer = await records.put(name, bytes, stored?.revision ?? 0n, filler);
+    }
+    await this.#fetchers.end(filler, forMs);
+    await records.expire?.(name, freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS));
+    return answer.revision;
+  }
+
+  /** `onClose`: when everything is closed meanwhile. What is asked for after that is fetched without the engine, for those who finish their work. */
   #ask(key: string, onClose?: () => void): Promise<V> {
     const ask = (): Promise<V> => this.#askSource(key, onClose);
     return FILL.isObserved ? FILL.trace({ engine: this.#place.engine.name, name: this.name, key }, ask) : ask();

@@ -72,8 +72,8 @@ export interface Claim {
   readonly givenUp?: KeptRun;
 }
 
-/** What the holder of the lease has to run, if anything, and the record that says so. Asked again with the same token, it gives the same. */
-export function claim(record: JobRecord, rules: JobRules, now: number, token: string): Claim {
+/** What the holder of the lease has to run, if anything, and the record that says so. Asked again with the same token, it gives the same. `waitedMs`: so long he has been there. */
+export function claim(record: JobRecord, rules: JobRules, now: number, token: string, waitedMs: number = 0): Claim {
   const open = openRun(record);
   if (open?.token === token) return { record, run: open };
   const due = dueAt(record, rules, now);
@@ -92,7 +92,8 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
   }
   const scheduledAt = rules.missed === 'all' ? due : Math.max(due, rules.calendar.last(now) ?? due);
   const missedSince = scheduledAt > due ? due : undefined;
-  const isMissed = rules.missed === 'none' && (now - scheduledAt > LATE_MS || cameMeanwhile(record, scheduledAt));
+  const isMissed =
+    rules.missed === 'none' && (now - waitedMs - scheduledAt > LATE_MS || cameMeanwhile(record, scheduledAt));
   const run: KeptRun = isMissed
     ? { scheduledAt, missedSince, attempts: 0, outcome: 'missed' }
     : { scheduledAt, missedSince, startedAt: now, attempts: 1, outcome: 'running', token };

@@ -41,6 +41,8 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
    * has failed and is left to itself, and others may run the job beside it. Default: no end.
    */
   readonly runMaxMs?: number;
+  /** It waits while so many jobs run on this instance, of any name. For many that are due together and use the application's pool: fewer than that has connections. Default: no bound. */
+  readonly runningMax?: number;
   /** How many runs are kept to be looked at. Default 50. */
   readonly historyMax?: number;
   /** Told of each run that fails, and of errors of the engine that do not pass by themselves. Default: a warning of the process. */
@@ -59,6 +61,9 @@ export interface JobTurn<Tx> {
 }
 
 export type JobWork<Tx> = (turn: JobTurn<Tx>) => unknown;
+
+/** `now`: when it was claimed. */
+type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number };
 
 /** Clocks are set, and machines sleep: so nobody relies on a timer for longer. */
 const LOOK_MS = 60_000;
@@ -79,6 +84,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
   readonly #runMaxMs: number | undefined;
+  readonly #runningMax: number;
   readonly #onError: (error: unknown, run?: JobRun) => void;
   readonly #stop = new AbortController();
   /** Aborts when there may be something to do before the next look. */
@@ -86,6 +92,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   #ended: Promise<void> = Promise.resolve();
   /** Under which `work` runs at this moment. */
   #running: Held<Tx> | undefined;
+  /** How long looks have taken that have failed since the last that has not: who stands in line has missed nothing. */
+  #waitedMs = 0;
   #hasWarned = false;
 
   private constructor(place: Place<Tx>, name: string, calendar: Calendar, options: JobOptions, work: JobWork<Tx>) {
@@ -98,6 +106,10 @@ export class Job<Tx = never> implements AsyncDisposable {
         throw invalid(`${what} must be a whole number from 1 to 1000, not ${shown(value)}`);
     for (const [what, value] of Object.entries({ baseMs, capMs }))
       if (!(value >= 0)) throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
+    const { runningMax = Number.MAX_SAFE_INTEGER } = options;
+    if (!Number.isInteger(runningMax) || runningMax < 1)
+      throw invalid(`runningMax must be a whole number from 1 on, not ${shown(runningMax)}`);
+    this.#runningMax = runningMax;
     this.name = name;
     this.#place = place;
     this.#work = work;
@@ -119,7 +131,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       const now = await job.#now();
       await job.#change((record) => register(record, job.#rules, now));
     };
-    await job.#insist(() => place.jobsPace.run(makeKnown));
+    await job.#insist(() => place.running.pace.run(makeKnown));
     job.#ended = outsideAll(() => job.#follow());
     return job;
   }
@@ -199,30 +211,45 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** Does what is due, and gives the time after which to look again. */
   async #look(): Promise<number> {
-    const held = await this.#place.jobsPace.run(() => this.#takeIfDue());
-    if (typeof held === 'number') return held;
+    const { env, lines, running } = this.#place;
+    const since = env.clock.monotonic() - this.#waitedMs;
+    let room: Disposable | undefined;
+    let held: Held<Tx> | undefined;
     try {
-      await this.#runUnder(held);
+      const { dueInMs, othersMs } = await running.pace.run(() => this.#whenDue());
+      this.#waitedMs = 0;
+      if (dueInMs > 0) return Math.min(dueInMs, LOOK_MS);
+      const lookedAt = env.clock.monotonic();
+      room = await running.enter(this.#runningMax, this.#stop.signal, lines.closing);
+      const begun = await running.pace.run(async () => {
+        held = this.#isOver ? undefined : await this.#lock.tryTake();
+        return held && this.#claim(held, since);
+      });
+      if (begun === undefined) return Math.max(0, othersMs - (env.clock.monotonic() - lookedAt));
+      await this.#runClaimed(begun);
+      return 0;
+    } catch (error) {
+      this.#waitedMs = env.clock.monotonic() - since;
+      throw error;
     } finally {
-      await held[Symbol.asyncDispose]();
+      await held?.[Symbol.asyncDispose]();
+      room?.[Symbol.dispose]();
     }
-    return 0;
   }
 
-  /** The right to run it, or the time after which to look again. */
-  async #takeIfDue(): Promise<Held<Tx> | number> {
-    if (this.#isOver) return 0;
+  /** `othersMs`: after which to look again when another runs it. */
+  async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number }> {
+    if (this.#isOver) return { dueInMs: LOOK_MS, othersMs: 0 };
     const now = await this.#now();
     const { record } = await this.#read();
     if (record === undefined) {
       // Somebody has removed it.
       await this.#change((found) => register(found, this.#rules, now));
-      return 0;
+      return this.#whenDue();
     }
     this.#checkTime(record, now);
     const due = dueAt(record, this.#rules, now) ?? Number.POSITIVE_INFINITY;
-    if (due > now) return Math.min(due - now, LOOK_MS);
-    return (await this.#lock.tryTake()) ?? this.#othersTurnMs(now);
+    return { dueInMs: due - now, othersMs: due > now ? 0 : this.#othersTurnMs(now) };
   }
 
   /** Should whoever runs it vanish, its lease ends within `ttlMs`. Should he have done it and stopped, the next time is for somebody else. */
@@ -240,21 +267,28 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#report(new EngineError('refused', message));
   }
 
-  async #runUnder(held: Held<Tx>): Promise<void> {
+  /** `cameAt`: when this instance was there for it. */
+  async #claim(held: Held<Tx>, cameAt: number): Promise<Begun<Tx>> {
+    const { clock } = this.#place.env;
     const token = String(held.token);
     const now = await this.#now();
+    const waitedMs = clock.monotonic() - cameAt;
     let claimed!: Claim;
     // Whether the engine has it must be known: otherwise the run would count as one that vanished.
     await this.#insist(async () => {
       await this.#change((record) => {
-        claimed = claim(register(record, this.#rules, now), this.#rules, now, token);
+        claimed = claim(register(record, this.#rules, now), this.#rules, now, token, waitedMs);
         return claimed.record;
       }, held);
     }, held.signal);
-    const { run, givenUp } = claimed;
+    return { ...claimed, held, now };
+  }
+
+  async #runClaimed({ run, givenUp, held, now }: Begun<Tx>): Promise<void> {
+    const { clock } = this.#place.env;
+    const token = String(held.token);
     if (givenUp !== undefined) this.#report(new Error(givenUp.error), givenUp);
     if (run === undefined) return;
-    const { clock } = this.#place.env;
     const since = clock.monotonic();
     const end = await this.#end(run, held);
     if (end === undefined) return;
@@ -271,6 +305,16 @@ export class Job<Tx = never> implements AsyncDisposable {
     if (end.kind === 'failed') this.#report(end.error, ended);
   }
 
+  /** It would be begun again and again, and nobody would know why. */
+  #warnOfPool(reason: unknown): void {
+    const { engine, running } = this.#place;
+    const isLost = reason instanceof EngineError && reason.code === 'lease-lost';
+    if (!isLost || engine.leases.obstacle === undefined || running.hasWarned) return;
+    running.hasWarned = true;
+    const message = `the job ${this.name} has lost its lease, which could not be renewed while the pool had no connection free, and may be begun again: give jobs a runningMax below the size of the pool, or postgres() and mysql() a pool of their own`;
+    process.emitWarning(message, { code: 'QUORATE_POOL' });
+  }
+
   /** Undefined: the lease was lost, and somebody else runs it again. */
   async #end({ scheduledAt, attempts }: KeptRun, held: Held<Tx>): Promise<End | undefined> {
     const { signal } = held;
@@ -278,7 +322,9 @@ export class Job<Tx = never> implements AsyncDisposable {
     if (this.#isOver) return { kind: 'not-begun' };
     if (signal.aborted) return undefined;
     const interrupt = { handleEvent: () => held.interrupt(this.#stop.signal.reason) };
+    const lost = { handleEvent: () => this.#warnOfPool(signal.reason) };
     onAbort(this.#stop.signal, interrupt);
+    onAbort(signal, lost);
     this.#running = held;
     try {
       await this.#do({ scheduledAt: new Date(scheduledAt), attempt: attempts, signal, held });
@@ -293,6 +339,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     } finally {
       this.#running = undefined;
       offAbort(this.#stop.signal, interrupt);
+      offAbort(signal, lost);
     }
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { memory } from '../memory/index.ts';
 import { simulated } from '../operations/everything.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -53,4 +54,12 @@ describe('who looks at an engine from outside', () => {
       await shared.close({ timeoutMs: 1 });
       expect(await shared.locks()).toEqual([]);
     }));
+});
+
+test('a list is asked for by a name that is text, and not empty for anything else', async () => {
+  const shared = memory();
+  for (const name of [{}, 5, null, 'a\0b'] as unknown as string[]) {
+    await expect(shared.openSagas(name)).rejects.toMatchObject({ code: 'invalid-argument' });
+    await expect(shared.locks(name)).rejects.toMatchObject({ code: 'invalid-argument' });
+  }
 });

@@ -38,7 +38,7 @@ export class Lines {
   /** Names of which the first in line knows that others have them. */
   readonly #refused = new Set<string>();
   readonly #closing = new AbortController();
-  readonly #leaving = new Set<Promise<void>>();
+  readonly #leaving = new Set<Promise<unknown>>();
   /** When this process gave back what others want, too. */
   readonly #wanted = new LruMap<number>(WANTED_MAX);
 
@@ -52,12 +52,13 @@ export class Lines {
     this.#closing.abort(reason);
   }
 
-  /** Who has stopped waiting gives up what the engine keeps for him: a place in its queue, or a lease that was on its way. */
-  leaves(giving: Promise<void>): void {
+  /** Who has stopped waiting gives up what the engine keeps for him: a place in its queue, or a lease that was on its way. `close` waits a moment for that. */
+  leaves<T>(giving: Promise<T>): Promise<T> {
     // The engine may not answer; then what it has of us ends by itself.
     const over = (): void => void this.#leaving.delete(giving);
     this.#leaving.add(giving);
     giving.then(over, over);
+    return giving;
   }
 
   /** When all who are leaving now have left, or have failed to. */

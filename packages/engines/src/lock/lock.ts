@@ -139,7 +139,7 @@ export class Lock<Tx = never> {
         abort = {
           handleEvent() {
             reject(signal?.aborted === true ? signal.reason : lines.closing.reason);
-            lines.leaves(tenure.end());
+            void lines.leaves(tenure.end());
           },
         };
         onAbort(signal, abort);

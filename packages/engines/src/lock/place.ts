@@ -1,4 +1,4 @@
-import type { Pace } from '../pace.ts';
+import type { Running } from '../jobs/running.ts';
 import type { Engine } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import type { Held } from './held.ts';
@@ -8,8 +8,7 @@ export interface Place<Tx> {
   readonly engine: Engine<Tx>;
   readonly env: EngineEnv;
   readonly lines: Lines;
-  /** Of all jobs, since many are due together. */
-  readonly jobsPace: Pace;
+  readonly running: Running;
   /** Everything that is held. */
   readonly holdings: Set<Held<Tx>>;
 }
