@@ -298,3 +298,8 @@ test('without users, the default user takes any password when he is named, as in
   const answers = await client.says('AUTH default any', 'AUTH any', 'AUTH ann any', 'HELLO 2 AUTH default any');
   expect(answers).toMatch(/^\+OK\r\n(-ERR .*has no users\r\n){2}\*\d+\r\n/);
 });
+
+test('a transaction cannot change the protocol of its answer', async () => {
+  const client = await connected();
+  expect(await client.says('MULTI', 'GET a', 'HELLO 3', 'EXEC')).toMatch(/-ERR .*inside a transaction\r\n-EXECABORT/);
+});

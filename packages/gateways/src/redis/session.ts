@@ -36,8 +36,8 @@ const LOADING_LOOK_MS = 20;
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
-/** They answer once for each channel, which the one answer of `EXEC` has no place for. */
-const NOT_IN_TRANSACTION = /^P?(UN)?SUBSCRIBE$/;
+/** They answer once for each channel, or in another protocol, which the one answer of `EXEC` has no place for. */
+const NOT_IN_TRANSACTION = /^(P?(UN)?SUBSCRIBE|HELLO)$/;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 

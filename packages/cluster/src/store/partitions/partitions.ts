@@ -36,6 +36,8 @@ import { type WriteSettings, Writes } from './writes.ts';
 const LOOK_MS = 100;
 /** So long a process that drains waits while there is nobody to take its part. */
 const NOBODY_MS = 15_000;
+/** Without a partition less, until that is worth a warning. */
+const STALLED_MS = 30_000;
 const HAND_OVER_MS = 7000;
 /** In which a process that has just started says that it takes part. */
 const NEWCOMER_MS = 1500;
@@ -265,8 +267,20 @@ export class Partitions implements Disposable {
     this.#planner.leave();
     // Else they are asked only now and then whether they are back.
     this.#members.seek(this.#lost);
+    const { clock } = this.#env;
+    let [left, warnAt] = [Number.POSITIVE_INFINITY, clock.monotonic()];
     while (this.#exchange.isNeeded) {
       if (!isPossible()) return false;
+      const { partitions, partitionsLent } = this.figures;
+      if (partitions + partitionsLent !== left) warnAt = Instant.add(clock.monotonic(), STALLED_MS);
+      left = partitions + partitionsLent;
+      if (clock.monotonic() >= warnAt) {
+        warnAt = Instant.of(Number.POSITIVE_INFINITY);
+        this.#env.log.warn(
+          'no partition has been given away for half a minute: one moves only while most of its owners are there',
+          { left, away: this.#lost.join() },
+        );
+      }
       await pause(this.#env, LOOK_MS);
       this.#exchange.soon();
     }

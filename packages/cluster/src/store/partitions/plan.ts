@@ -14,6 +14,8 @@ export interface PlanRequest {
   readonly blank?: ReadonlySet<string>;
   /** Of those who are gone, who is waited for no longer, wherever it may be. */
   readonly givenUp: ReadonlySet<string>;
+  /** Most of those who take part cannot be reached, and may plan as well: only a partition of which most owners can is changed. */
+  readonly isMinority?: boolean;
   /** By partition; undefined for one that nobody keeps yet. */
   readonly current: readonly (Owners | undefined)[];
 }
@@ -26,6 +28,7 @@ export function planStep({
   present,
   blank,
   givenUp,
+  isMinority = false,
   current,
 }: PlanRequest): [partition: number, to: Owners][] {
   // So that one that is cut off from all others does not make a plan of its own.
@@ -38,6 +41,8 @@ export function planStep({
   }).replicas;
   return current.flatMap((placed, partition): [number, Owners][] => {
     const wanted = target[partition]!;
+    const owners = placed?.owners ?? [];
+    if (isMinority && owners.filter((owner) => present.has(owner)).length < majority(owners.length)) return [];
     if (placed === undefined) return [[partition, { owners: wanted, next: wanted }]];
     const awaited = placed.owners.filter((owner) => !givenUp.has(owner));
     if (awaited.length === 0) return [[partition, { owners: wanted, next: wanted }]];

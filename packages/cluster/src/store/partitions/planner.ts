@@ -1,6 +1,6 @@
 /**
- * Decides who keeps which partitions. Of those who take part one does it, that of the least name, and only while it sees more than half of those who keep something: so the two sides
- * of a cut do not each make a plan of their own. Should two plan all the same, the later placement counts, and no data is lost: who has what is not its own gives it to the owners.
+ * Decides who keeps which partitions. Of those who take part one does it, that of the least name. Unless it sees more than half of those who keep something, it changes only
+ * partitions of which it sees most owners: so the two sides of a cut do not each make a plan for the same. Should two plan all the same, the later placement counts, and no data is lost: who has what is not its own gives it to the owners.
  * Where there is a core, it lets only one of them have its way.
  */
 import type { Env } from '@quorate/env';
@@ -8,6 +8,7 @@ import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Comeback } from './comeback.ts';
+import { CrashLoops } from './crash-loops.ts';
 import type { Line } from './line.ts';
 import { majority } from './placement.ts';
 import { planStep } from './plan.ts';
@@ -43,6 +44,7 @@ export class Planner implements Disposable {
   readonly #away: Map<string, Instant> = new Map();
   /** Owners that could not be reached while another one goes. Until then they count as gone, also when they are back. */
   readonly #passedOver: Map<string, Instant> = new Map();
+  readonly #crashLoops: CrashLoops;
   #seen = '';
   /** What the last plan was made from. */
   #planned = '';
@@ -57,6 +59,7 @@ export class Planner implements Disposable {
     this.#options = options;
     const { env, members } = options;
     this.#calmSince = env.clock.monotonic();
+    this.#crashLoops = new CrashLoops(env, members);
     members.onChange(({ member, state }) => {
       if (state.rank !== 'left') return;
       this.#away.set(member, Instant.add(env.clock.monotonic(), Math.min(0, LEFT_MS - this.#replaceMs)));
@@ -115,34 +118,55 @@ export class Planner implements Disposable {
   }
 
   async #look(): Promise<void> {
-    const { ring, members, comeback, replicator } = this.#options;
+    const { members, comeback, replicator } = this.#options;
     const { self } = members;
     if (!this.#isInformed) this.#isInformed = await replicator.compareWithAll();
     if (this.#isClosed) return;
     const present = new Set([self, ...members.others]);
     this.#watch(present);
     this.#passOver();
-    if (!this.#isLeaving) await comeback.look(this.#awaited, present);
+    if (!this.#isLeaving) await comeback.look(this.#awaited(present), present);
     if (this.#isClosed) return;
     for (const name of this.#passedOver.keys()) present.delete(name);
-    const [first] = ring.keepers.flatMap(({ name }) => (present.has(name) ? [name] : [])).sort();
-    if (this.#isInformed && this.#isCalm(present) && first === self) this.#plan(present);
+    if (this.#isInformed && this.#isCalm(present) && this.#planning(present) === self) this.#plan(present);
     this.#later();
   }
 
-  /** Who takes part, and is not given up. */
-  get #awaited(): string[] {
-    const givenUp = this.#awayFor(GIVE_UP);
-    return this.#options.ring.keepers.flatMap(({ name }) => (givenUp.has(name) ? [] : [name]));
+  /** One that has crashed counts as there for some seconds, or for ever when it is started again and again. */
+  #planning(present: ReadonlySet<string>): string | undefined {
+    const { ring, line } = this.#options;
+    const isWaitedFor = (name: string): boolean => line.isUp(name) || !(this.#crashLoops.has(name) || this.#isAnyGoing);
+    const names = ring.keepers.map(({ name }) => name).sort();
+    return names.find((name) => present.has(name) && isWaitedFor(name));
+  }
+
+  /** Who has come when others kept all, and has not got anything yet. */
+  get #newcomers(): Set<string> {
+    const { ring } = this.#options;
+    const owners = ring.replicas.flatMap((replicas) => ring.all(replicas).flatMap((placed) => placed?.owners ?? []));
+    const having = new Set([...owners, ...ring.contested.flatMap((place) => ring.earlier(place))]);
+    return new Set(having.size === 0 ? [] : ring.keepers.flatMap(({ name }) => (having.has(name) ? [] : [name])));
+  }
+
+  /** Who takes part, and is not given up. Nobody waits for one that was gone again before it had anything. */
+  #awaited(present: ReadonlySet<string>): string[] {
+    const { ring, line } = this.#options;
+    const [givenUp, newcomers] = [this.#awayFor(GIVE_UP), this.#newcomers];
+    const isAwaited = (name: string): boolean =>
+      !givenUp.has(name) && (!newcomers.has(name) || (present.has(name) && line.isUp(name)));
+    return ring.keepers.map(({ name }) => name).filter(isAwaited);
   }
 
   #plan(present: ReadonlySet<string>): void {
-    const { ring } = this.#options;
+    const { ring, line } = this.#options;
     const [gone, givenUp] = [new Set([...this.#awayFor(1), ...this.#passedOver.keys()]), this.#awayFor(GIVE_UP)];
-    const awaited = this.#awaited;
-    if (awaited.filter((name) => present.has(name)).length < majority(awaited.length)) return;
+    const awaited = this.#awaited(present);
+    const isMinority = awaited.filter((name) => present.has(name)).length < majority(awaited.length);
+    if (isMinority && ring.replicas.length === 0) return;
+    const newcomers = this.#newcomers;
+    const isUnfit = (name: string): boolean => newcomers.has(name) && (!line.isUp(name) || this.#crashLoops.has(name));
     const members = ring.keepers
-      .filter(({ name }) => !gone.has(name))
+      .filter(({ name }) => !gone.has(name) && !isUnfit(name))
       .map(({ name, ...about }) => ({ id: name, ...about }));
     const blank = new Set(ring.keepers.flatMap(({ name }) => (this.#isWhole(name) ? [] : [name])));
     const asked = new Set([...this.#used, ...ring.replicas]);
@@ -153,6 +177,7 @@ export class Planner implements Disposable {
       [...givenUp],
       [...blank],
       [...present].sort(),
+      isMinority,
       ring.version,
       ring.hasCore,
       ring.contested.length,
@@ -161,10 +186,10 @@ export class Planner implements Disposable {
     for (const replicas of asked) {
       const current = ring.all(replicas);
       // What was decided before there was a core is committed as it is, unless it changes anyway.
-      if (ring.hasCore)
+      if (ring.hasCore && !isMinority)
         for (const [partition, placement] of current.entries())
           if (placement?.isCommitted === false) ring.change({ replicas, partition }, placement);
-      for (const [partition, to] of planStep({ replicas, members, gone, givenUp, present, blank, current }))
+      for (const [partition, to] of planStep({ replicas, members, gone, givenUp, present, blank, isMinority, current }))
         ring.change({ replicas, partition }, to);
     }
     // Who is gone counts among those who take part for as long as it may have something.

@@ -1,0 +1,97 @@
+import { expect, test } from 'vitest';
+import { SimApps } from '../apps.fixture.ts';
+import type { DataNode } from '../data-node.ts';
+
+const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
+const KEYS = Array.from({ length: 60 }, (_, at) => `order ${at}`);
+const ALL = KEYS.map(() => 1);
+
+const open = (apps: SimApps, name: string): Promise<void> => apps.within(name, async (node) => void orders(node));
+const read = (apps: SimApps, name: string) => apps.within(name, (node) => orders(node).getMany(KEYS));
+
+async function filled(names: string, options: { onDisk?: boolean; replaceMs?: number } = {}): Promise<SimApps> {
+  const apps = new SimApps(names, 1n, options);
+  await apps.untilAllMet();
+  for (const name of names) await open(apps, name);
+  await apps.within(names[0]!, (node) => orders(node).setMany(KEYS.map((key) => [key, 1])));
+  await apps.world.run({ forMs: 3000 });
+  return apps;
+}
+
+async function add(apps: SimApps, name: string, forMs: number): Promise<void> {
+  await apps.add(name);
+  await open(apps, name);
+  await apps.world.run({ forMs });
+}
+
+/** A second down, and a moment up. */
+async function crashLoop(apps: SimApps, name: string, rounds: number): Promise<void> {
+  const crashing = apps.world.node(name);
+  for (let round = 0; round < rounds; round++) {
+    crashing.kill();
+    apps.running.delete(name);
+    await apps.world.run({ forMs: 1000 });
+    crashing.restart();
+    await apps.world.run({ until: () => apps.running.has(name), forMs: 20_000 });
+    await open(apps, name);
+    await apps.world.run({ forMs: 300 });
+  }
+}
+
+const keptBy = (apps: SimApps, name: string): number =>
+  apps.node(name).ring.held.filter(({ isWhole }) => isWhole).length;
+
+test('a deployment loses nothing while the one that would plan keeps crashing', async () => {
+  const apps = await filled('bcd');
+  await add(apps, 'a', 300);
+  for (const [old, next] of ['be', 'cf', 'dg']) {
+    await add(apps, next!, 100);
+    apps.begin(old!, (node) => node.stop());
+    await crashLoop(apps, 'a', 6);
+  }
+  expect(await read(apps, 'e')).toEqual(ALL);
+});
+
+test('one that has died is replaced while the one that would plan keeps crashing', async () => {
+  const apps = await filled('bcde', { replaceMs: 5000 });
+  await add(apps, 'a', 300);
+  apps.world.node('e').kill();
+  await crashLoop(apps, 'a', 20);
+  expect([...'bcd'].map((name) => keptBy(apps, name))).toEqual([128, 128, 128]);
+});
+
+test('a deployment loses nothing after processes have crashed at their start, each at another address', async () => {
+  const apps = await filled('bcd');
+  for (const name of 'axyz') {
+    await add(apps, name, 300);
+    apps.world.node(name).kill();
+  }
+  for (const [old, next] of ['be', 'cf', 'dg']) {
+    await add(apps, next!, 500);
+    apps.begin(old!, (node) => node.stop());
+    await apps.world.run({ forMs: 8000 });
+  }
+  expect(await read(apps, 'e')).toEqual(ALL);
+});
+
+test('processes come back from their disks without waiting for those that have crashed at their start', async () => {
+  const apps = await filled('abc', { onDisk: true });
+  for (const name of 'wxyz') {
+    await add(apps, name, 300);
+    apps.world.node(name).kill();
+  }
+  for (const name of 'ab') await crashLoop(apps, name, 1);
+  await apps.world.run({ forMs: 3000 });
+  expect(await read(apps, 'c')).toEqual(ALL);
+});
+
+test('when half of all have died, partitions that have most of their owners get a copy back after a minute', async () => {
+  const apps = await filled('abcdef');
+  const alive = () => apps.node('a').ring.partitions.map(({ owners }) => owners.filter((owner) => owner < 'd').length);
+  const before = alive();
+  for (const name of 'def') apps.world.node(name).kill();
+  await apps.world.run({ forMs: 90_000 });
+  expect(new Set(before)).toContain(1);
+  expect(new Set(before)).toContain(2);
+  expect(alive()).toEqual(before.map((count) => (count === 2 ? 3 : count)));
+});
