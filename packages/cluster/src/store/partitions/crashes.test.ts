@@ -28,7 +28,7 @@ async function add(apps: SimApps, name: string, forMs: number): Promise<void> {
 async function crashLoop(apps: SimApps, name: string, rounds: number): Promise<void> {
   const crashing = apps.world.node(name);
   for (let round = 0; round < rounds; round++) {
-    crashing.kill();
+    if (crashing.isRunning) crashing.kill();
     apps.running.delete(name);
     await apps.world.run({ forMs: 1000 });
     crashing.restart();
@@ -94,4 +94,27 @@ test('when half of all have died, partitions that have most of their owners get 
   expect(new Set(before)).toContain(1);
   expect(new Set(before)).toContain(2);
   expect(alive()).toEqual(before.map((count) => (count === 2 ? 3 : count)));
+});
+
+test('a drain ends though others hear only then that an earlier run of that process took part', async () => {
+  const apps = await filled('abcde', { onDisk: true });
+  const { world } = apps;
+  const before = world.net.partition(['a', 'b', 'c'], ['d', 'e']);
+  await apps.within('d', (node) => Promise.allSettled(KEYS.map((key) => orders(node).set(key, 1))));
+  await world.run({ forMs: 6000 });
+  const after = world.net.partition(['a', 'b', 'c', 'd'], ['e']);
+  world.node('d').kill();
+  world.node('d').wipeDisk();
+  before[Symbol.dispose]();
+  await crashLoop(apps, 'd', 1);
+  await world.run({ forMs: 2000 });
+  let isDrained = false;
+  apps.begin('d', async (node) => {
+    after[Symbol.dispose]();
+    await node.drain();
+    isDrained = true;
+  });
+  await world.run({ forMs: 60_000 });
+  expect(isDrained).toBe(true);
+  expect(apps.node('a').ring.keepers.map(({ name }) => name)).not.toContain('d:7500');
 });

@@ -118,13 +118,15 @@ export class Planner implements Disposable {
   }
 
   async #look(): Promise<void> {
-    const { members, comeback, replicator } = this.#options;
+    const { ring, members, comeback, replicator } = this.#options;
     const { self } = members;
     if (!this.#isInformed) this.#isInformed = await replicator.compareWithAll();
     if (this.#isClosed) return;
     const present = new Set([self, ...members.others]);
     this.#watch(present);
     this.#passOver();
+    // What an earlier run of this process has said may arrive only now.
+    if (this.#isLeaving && ring.keepers.some(({ name }) => name === self)) ring.leave(self);
     if (!this.#isLeaving) await comeback.look(this.#awaited(present), present);
     if (this.#isClosed) return;
     for (const name of this.#passedOver.keys()) present.delete(name);
