@@ -111,3 +111,23 @@ test('jobs wait while runningMax run, miss nothing by that, and wait no longer a
     await Promise.all(jobs.map((job) => job.stop()));
     expect(ran).toBe(23);
   }));
+
+test('jobs that wait are not taken for missed by an instance that comes later, and keep no others waiting', () =>
+  behindOneConnection(1, async (env, first, later) => {
+    const ran: string[] = [];
+    const start = (shared: Coordinator, names: readonly string[], runningMax: number) => {
+      const options = { everyMs: 3_000_000, missed: 'none', runningMax } as const;
+      return Promise.all(names.map((name) => shared.job(name, options, () => pause(env, 60_000 + ran.push(name)))));
+    };
+    const names = KEYS.slice(0, 10);
+    await start(first, names, 2);
+    await start(first, ['other'], 1);
+    while (ran.length === 0) await pause(env, 5000);
+    await pause(env, 1000);
+    expect(ran).toContain('other');
+    await pause(env, 90_000);
+    await start(later, names, 2);
+    await pause(env, 300_000);
+    expect(ran.toSorted()).toEqual([...names, 'other']);
+    await Promise.all([first.close(), later.close()]);
+  }));

@@ -122,7 +122,8 @@ export class Cache<V> {
     const { closing } = place.lines;
     this.#onError = (key, error) => {
       // No news to who closes it.
-      if (!closing.aborted || error !== closing.reason) told(() => onError?.(key, error));
+      const isClosing = closing.aborted && [error, (error as Error | undefined)?.cause].includes(closing.reason);
+      if (!isClosing) told(() => onError?.(key, error));
     };
     const { env } = place;
     this.#own = new StaleWhileRevalidate(env, {

@@ -5,6 +5,7 @@ import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, send } from './responses.ts';
+import { Upload } from './uploads.ts';
 
 export type ExpressRequest = IncomingMessage & {
   readonly body?: unknown;
@@ -31,7 +32,10 @@ export async function answerExpress<Tx>(
     const preset = headersOf(response.getHeaders());
     const parsed = key === undefined ? undefined : await withFiles(body, request.file ?? request.files);
     const asked = { method, url: originalUrl ?? url, key, accepted, body: parsed, preset, exchange: response, request };
-    const verdict = await judge(shared, asked, options);
+    // Express 4 makes `{}` of what no parser has read: the route may do that.
+    const isUnread = parsed === '{}' && hasBody(request) && !request.readableDidRead;
+    const upload = isUnread ? new Upload(request, headers['content-type']) : undefined;
+    const verdict = await judge(shared, { ...asked, upload }, options);
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);
   } catch (error) {

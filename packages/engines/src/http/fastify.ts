@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
-import { comparable } from './parsed.ts';
+import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
-import { follow, send } from './responses.ts';
+import { follow, send, timedOut } from './responses.ts';
 import { Upload } from './uploads.ts';
 
 interface Request {
@@ -12,6 +12,13 @@ interface Request {
   readonly url: string;
   readonly headers: Readonly<Record<string, unknown>>;
   readonly body?: unknown;
+  readonly file?: unknown;
+  readonly files?: unknown;
+  readonly routeOptions?: Route;
+}
+interface Route {
+  config?: Readonly<Record<symbol, unknown>>;
+  preHandler?: unknown;
 }
 interface Reply {
   readonly raw: ServerResponse;
@@ -19,6 +26,8 @@ interface Reply {
   hijack(): unknown;
 }
 export interface FastifyLike {
+  addHook(name: 'onRoute', hook: (route: Route) => void): unknown;
+  addHook(name: 'onError', hook: (request: Request, reply: Reply, error: unknown) => Promise<void>): unknown;
   addHook(name: 'preHandler', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
   addHook(name: 'onSend', hook: (request: Request, reply: Reply, payload: unknown, done: () => void) => void): unknown;
 }
@@ -31,7 +40,10 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     if (isWebStream(payload)) followed.get(reply)?.();
     done();
   });
-  instance.addHook('preHandler', async (request, reply) => {
+  instance.addHook('onError', async (request, _reply, error) => {
+    if ((error as { code?: unknown } | undefined)?.code === 'FST_ERR_HANDLER_TIMEOUT') timedOut.add(request.raw);
+  });
+  const hook = async (request: Request, reply: Reply): Promise<unknown> => {
     const { method, url, headers } = request;
     const key = headers['idempotency-key'] as string | undefined;
     const accepted = headers['accept-encoding'] as string | undefined;
@@ -57,13 +69,29 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     send(reply.raw, verdict.answer);
     reply.hijack();
     return reply;
+  };
+  // Behind all other hooks, one of which may sign the sender in. Fastify tells only of routes that come from now on.
+  const hasHook = Symbol('idempotency');
+  instance.addHook('onRoute', (route) => {
+    if (route.config?.[hasHook] === true) return;
+    route.config = { ...route.config, [hasHook]: true };
+    route.preHandler = [route.preHandler ?? [], hook].flat();
   });
+  instance.addHook('preHandler', async (request, reply) =>
+    request.routeOptions?.config?.[hasHook] === true ? undefined : hook(request, reply),
+  );
 }
 
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */
-async function bodyOf({ body, raw, headers }: Request): Promise<{ readonly body: unknown; readonly upload?: Upload }> {
+async function bodyOf({
+  body,
+  raw,
+  headers,
+  file,
+  files,
+}: Request): Promise<{ readonly body: unknown; readonly upload?: Upload }> {
   const stream = (body === undefined ? raw : body) as Readable | null;
-  if (typeof stream?.pipe !== 'function') return { body: await comparable(body) };
+  if (typeof stream?.pipe !== 'function') return { body: await withFiles(body, file ?? files) };
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, headers['content-type'] as string | undefined) };
 }

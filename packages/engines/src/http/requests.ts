@@ -148,7 +148,7 @@ export async function keepAnswer({ key, preset, uploadRead }: Claimed, answer: A
 }
 
 /** Who comes again with the key, as the answer says, would get the same one for ever. All other errors are answers, as the draft has it: some of the work may have been done. */
-function invitesRepeat({ status, headers }: Answer): boolean {
+export function invitesRepeat({ status, headers }: Answer): boolean {
   return UNDONE.includes(status) || (status >= 400 && headers.some(([name]) => name.toLowerCase() === 'retry-after'));
 }
 

@@ -1,6 +1,14 @@
 /** Answers on Node.js's own response, which Express and Fastify write on as well. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type Answer, BROKEN_OFF, type Claimed, headerLists, headersOf, keepAnswer } from './requests.ts';
+import {
+  type Answer,
+  BROKEN_OFF,
+  type Claimed,
+  headerLists,
+  headersOf,
+  invitesRepeat,
+  keepAnswer,
+} from './requests.ts';
 
 export function send(response: ServerResponse, answer: Answer): void {
   for (const [name, value] of headerLists(answer)) response.setHeader(name, value);
@@ -15,6 +23,13 @@ type Method = (...parameters: unknown[]) => unknown;
 
 /** For a request that will never be answered. Some of its work may have been done, so nobody must begin it a second time. */
 const giveUp = (claim: Claimed): void => void keepAnswer(claim, BROKEN_OFF);
+
+/** Requests that the framework answers because their handler takes too long: its 503 does not mean that nothing was done. */
+export const timedOut: WeakSet<IncomingMessage> = new WeakSet();
+
+/** `timedout`: of Express's `connect-timeout`. */
+const goesOn = (request: IncomingMessage & { timedout?: unknown }): boolean =>
+  timedOut.has(request) || request.timedout === true;
 
 /** Told of responses that nobody has any more, so that nobody can end them. */
 const lost = new FinalizationRegistry<Claimed>(giveUp);
@@ -79,7 +94,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     const answer = { status: response.statusCode, headers: headersOf(response.getHeaders()), ...head, body };
     // Who adds nothing after its client has left in the middle has most likely stopped for that reason.
     const isCut = (all.length > 0 && all.length === chunksSeen && lengthOf(answer) === undefined) || isShort(answer);
-    void keepAnswer(claim, isCut ? BROKEN_OFF : answer)
+    void keepAnswer(claim, isCut || (goesOn(request) && invitesRepeat(answer)) ? BROKEN_OFF : answer)
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;
         own.write = write;

@@ -5,7 +5,7 @@
 import { reasonOf } from '@quorate/patterns/base';
 import type { Calendar } from './calendar.ts';
 
-/** `retrying`: it has failed or was interrupted, and is to run again. */
+/** `retrying`: it has failed or was interrupted, and is to run again; or it waits to begin. */
 export type JobOutcome = 'running' | 'retrying' | 'done' | 'failed' | 'missed';
 
 /** Times are milliseconds since 1970. */
@@ -99,6 +99,13 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
     : { scheduledAt, missedSince, startedAt: now, attempts: 1, outcome: 'running', token };
   const runs = [...record.runs, run].slice(-rules.historyMax);
   return { record: { ...record, doneUntil: scheduledAt, runs }, ...(!isMissed && { run }) };
+}
+
+/** With what is due as a run that is still to begin: so that another instance, which comes late, does not take it for missed. */
+export function reserve(record: JobRecord, rules: JobRules, now: number, waitedMs: number): JobRecord {
+  if (openRun(record) !== undefined) return record;
+  const { record: claimed, run } = claim(record, rules, now, '', waitedMs);
+  return run === undefined ? record : finish(claimed, '', { kind: 'not-begun' }, now, rules);
 }
 
 /** With a run besides the schedule; what is to be repeated is due at once instead. The same record while it runs. */

@@ -27,8 +27,10 @@ import {
   LATE_MS,
   type Missed,
   register,
+  reserve,
   textOf,
 } from './job-record.ts';
+import type { Room } from './running.ts';
 
 /** `baseMs` and `capMs`: the pause before a failed run is repeated, at first and at most. Default 10 seconds, then twice as long each time, up to 10 minutes. */
 export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOptions, 'baseMs' | 'capMs'> {
@@ -41,7 +43,7 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
    * has failed and is left to itself, and others may run the job beside it. Default: no end.
    */
   readonly runMaxMs?: number;
-  /** It waits while so many jobs run on this instance, of any name. For many that are due together and use the application's pool: fewer than that has connections. Default: no bound. */
+  /** It waits while so many jobs with the same `runningMax` run on this instance. For many that are due together and use the application's pool: fewer than that has connections. Default: no bound. */
   readonly runningMax?: number;
   /** How many runs are kept to be looked at. Default 50. */
   readonly historyMax?: number;
@@ -84,7 +86,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
   readonly #runMaxMs: number | undefined;
-  readonly #runningMax: number;
+  readonly #room: Room;
   readonly #onError: (error: unknown, run?: JobRun) => void;
   readonly #stop = new AbortController();
   /** Aborts when there may be something to do before the next look. */
@@ -106,10 +108,10 @@ export class Job<Tx = never> implements AsyncDisposable {
         throw invalid(`${what} must be a whole number from 1 to 1000, not ${shown(value)}`);
     for (const [what, value] of Object.entries({ baseMs, capMs }))
       if (!(value >= 0)) throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
-    const { runningMax = Number.MAX_SAFE_INTEGER } = options;
-    if (!Number.isInteger(runningMax) || runningMax < 1)
+    const { runningMax = Number.POSITIVE_INFINITY } = options;
+    if (Math.floor(runningMax) !== runningMax || runningMax < 1)
       throw invalid(`runningMax must be a whole number from 1 on, not ${shown(runningMax)}`);
-    this.#runningMax = runningMax;
+    this.#room = place.running.roomFor(runningMax);
     this.name = name;
     this.#place = place;
     this.#work = work;
@@ -220,7 +222,10 @@ export class Job<Tx = never> implements AsyncDisposable {
       this.#waitedMs = 0;
       if (dueInMs > 0) return Math.min(dueInMs, LOOK_MS);
       const lookedAt = env.clock.monotonic();
-      room = await running.enter(this.#runningMax, this.#stop.signal, lines.closing);
+      const [waits, entering] = [this.#room.isFull, this.#room.enter(this.#stop.signal, lines.closing)];
+      // Without it, it is only not safe from others.
+      if (waits && this.#rules.missed === 'none') await running.pace.run(() => this.#reserve(since)).catch(() => {});
+      room = await entering;
       const begun = await running.pace.run(async () => {
         held = this.#isOver ? undefined : await this.#lock.tryTake();
         return held && this.#claim(held, since);
@@ -235,6 +240,13 @@ export class Job<Tx = never> implements AsyncDisposable {
       await held?.[Symbol.asyncDispose]();
       room?.[Symbol.dispose]();
     }
+  }
+
+  async #reserve(cameAt: number): Promise<void> {
+    if (this.#isOver) return;
+    const now = await this.#now();
+    const waitedMs = this.#place.env.clock.monotonic() - cameAt;
+    await this.#change((record) => record && reserve(record, this.#rules, now, waitedMs));
   }
 
   /** `othersMs`: after which to look again when another runs it. */

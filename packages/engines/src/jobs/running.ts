@@ -1,9 +1,45 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { Pace } from '../pace.ts';
 
-interface Waiter {
-  readonly max: number;
-  enter(): void;
+/** Jobs with one `runningMax`. Were all counted together, those with a larger one could keep the others waiting for ever. */
+export class Room {
+  /** Each lets one in. */
+  readonly #waiting = new Set<() => void>();
+  #free: number;
+
+  constructor(size: number) {
+    this.#free = size;
+  }
+
+  get isFull(): boolean {
+    return this.#free === 0;
+  }
+
+  /** A place, in turn, until what it gives is disposed. Undefined when one of `signals` has aborted before. */
+  async enter(...signals: readonly AbortSignal[]): Promise<Disposable | undefined> {
+    if (!this.isFull) this.#free -= 1;
+    else if (signals.some(({ aborted }) => aborted) || !(await this.#wait(signals))) return undefined;
+    return { [Symbol.dispose]: () => this.#leave() };
+  }
+
+  #wait(signals: readonly AbortSignal[]): Promise<boolean> {
+    return new Promise((resolve) => {
+      const end = (hasEntered: boolean): void => {
+        this.#waiting.delete(enter);
+        for (const signal of signals) offAbort(signal, abort);
+        resolve(hasEntered);
+      };
+      const [enter, abort] = [() => end(true), { handleEvent: () => end(false) }];
+      this.#waiting.add(enter);
+      for (const signal of signals) onAbort(signal, abort);
+    });
+  }
+
+  #leave(): void {
+    const [next] = this.#waiting;
+    if (next === undefined) this.#free += 1;
+    else next();
+  }
 }
 
 /** What the jobs of one process have in common. */
@@ -12,31 +48,10 @@ export class Running {
   readonly pace: Pace = new Pace();
   /** That they have taken all connections of the pool. */
   hasWarned = false;
-  readonly #waiting = new Set<Waiter>();
-  #count = 0;
+  readonly #rooms = new Map<number, Room>();
 
-  /** Counts as running, once fewer than `max` do, until what it gives is disposed. Undefined when one of `signals` has aborted before. */
-  async enter(max: number, ...signals: readonly AbortSignal[]): Promise<Disposable | undefined> {
-    if (this.#count < max) this.#count += 1;
-    else if (signals.some(({ aborted }) => aborted) || !(await this.#wait(max, signals))) return undefined;
-    return { [Symbol.dispose]: () => this.#leave() };
-  }
-
-  #wait(max: number, signals: readonly AbortSignal[]): Promise<boolean> {
-    return new Promise((resolve) => {
-      const end = (hasEntered: boolean): void => {
-        this.#waiting.delete(waiter);
-        for (const signal of signals) offAbort(signal, abort);
-        resolve(hasEntered);
-      };
-      const [waiter, abort] = [{ max, enter: () => end(true) }, { handleEvent: () => end(false) }];
-      this.#waiting.add(waiter);
-      for (const signal of signals) onAbort(signal, abort);
-    });
-  }
-
-  #leave(): void {
-    for (const waiter of this.#waiting) if (this.#count <= waiter.max) return waiter.enter();
-    this.#count -= 1;
+  roomFor(runningMax: number): Room {
+    if (!this.#rooms.has(runningMax)) this.#rooms.set(runningMax, new Room(runningMax));
+    return this.#rooms.get(runningMax)!;
   }
 }

@@ -1,0 +1,81 @@
+/** Beside other middleware: what signs the sender in, what ends a request that takes too long, and what reads its body later. */
+import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import express, { type Express } from 'express';
+import fastify, { type FastifyReply, type FastifyRequest } from 'fastify';
+import { expect, onTestFinished, test } from 'vitest';
+
+const KEY = { 'idempotency-key': 'a' };
+
+async function served(app: Express): Promise<(body?: URLSearchParams) => Promise<number>> {
+  const server = app.listen(0, '127.0.0.1');
+  await new Promise((resolve) => server.once('listening', resolve));
+  onTestFinished(() => void server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const headers = { ...KEY, connection: 'close' };
+  return async (body) => (await fetch(url, { method: 'POST', headers, ...(body && { body }) })).status;
+}
+
+test.each(['a route', 'a plugin'])('Fastify signs the sender in first, by a preHandler of %s', async (where) => {
+  const app = fastify();
+  const users = new WeakMap<object, string>();
+  const signIn = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> =>
+    request.headers.authorization === 'good' ? void users.set(request, 'ann') : reply.code(401).send();
+  let paid = 0;
+  await app.register(idempotency(memory(), { sender: (request) => users.get(request)! }));
+  await app.register((part, _options, done) => {
+    if (where === 'a plugin') part.addHook('preHandler', signIn);
+    part.post('/', where === 'a route' ? { preHandler: signIn } : {}, async () => ++paid);
+    done();
+  });
+  const statuses: number[] = [];
+  for (const authorization of ['expired', 'good', 'none', 'good'])
+    statuses.push((await app.inject({ method: 'POST', url: '/', headers: { ...KEY, authorization } })).statusCode);
+  expect([statuses, paid]).toEqual([[401, 200, 401, 200], 1]);
+});
+
+test('in Fastify it is also before routes that were there first', async () => {
+  const app = fastify();
+  let paid = 0;
+  app.post('/', async () => ++paid);
+  await app.register(idempotency(memory()));
+  for (let i = 0; i < 2; i++) expect((await app.inject({ method: 'POST', url: '/', headers: KEY })).body).toBe('1');
+});
+
+test('what goes on after the handlerTimeout of Fastify is not begun again', async () => {
+  const app = fastify({ handlerTimeout: 200 });
+  let begun = 0;
+  await app.register(idempotency(memory()));
+  app.post('/', () => sleep(600, ++begun));
+  const post = async () => (await app.inject({ method: 'POST', url: '/', headers: KEY })).statusCode;
+  expect([await post(), await post(), begun]).toEqual([503, 500, 1]);
+});
+
+test('what goes on after connect-timeout has answered is not begun again', async () => {
+  const app = express();
+  let begun = 0;
+  app.use(idempotency(memory()));
+  app.post('/', (request, response) => {
+    begun += 1;
+    Object.assign(request, { timedout: true });
+    response.sendStatus(503);
+  });
+  const post = await served(app);
+  expect([await post(), await post(), begun]).toEqual([503, 500, 1]);
+});
+
+test('a body of which Express 4 has made {} is compared as its route reads it', async () => {
+  const app = express();
+  const paid: string[] = [];
+  app.use((request, _response, next) => {
+    request.body = {};
+    next();
+  });
+  app.use(idempotency(memory()));
+  app.post('/', express.urlencoded(), (request, response) => void response.json(paid.push(request.body.amount)));
+  const post = await served(app);
+  const pay = (amount: string) => post(new URLSearchParams({ amount }));
+  expect([await pay('20'), await pay('20'), await pay('999'), paid]).toEqual([200, 200, 422, ['20']]);
+});
