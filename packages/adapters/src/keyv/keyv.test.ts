@@ -14,3 +14,10 @@ test('many keys are cleared some at a time: all at once they would time out behi
   await new KeyvStore({ keys: async () => [...keys], delete: remove } as unknown as ExpiringValues).clear();
   expect([keys.size, most]).toEqual([0, 256]);
 });
+
+test('a ttl may be text, as from the environment', async () => {
+  const given: unknown[] = [];
+  const set = async (...parameters: unknown[]): Promise<void> => void given.push(parameters[2]);
+  await new KeyvStore({ set } as unknown as ExpiringValues).set('a', 'b', '5000' as unknown as number);
+  expect(given).toEqual([{ ttlMs: 5000 }]);
+});

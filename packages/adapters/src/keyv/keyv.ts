@@ -30,7 +30,7 @@ export class KeyvStore extends EventEmitter {
     // As in Keyv's own store. A refusal would leave the old value, and Keyv does not reject.
     if (ttlMs !== undefined && ttlMs < 0) return void (await this.delete(key));
     const ends = ttlMs !== undefined && ttlMs > 0 && ttlMs < FOR_EVER_MS;
-    await this.#values.set(this.#stored(key), value as Json, { ttlMs: ends ? ttlMs : undefined });
+    await this.#values.set(this.#stored(key), value as Json, { ttlMs: ends ? Number(ttlMs) : undefined });
   }
 
   async has(key: string): Promise<boolean> {

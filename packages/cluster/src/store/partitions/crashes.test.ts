@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
 
@@ -117,4 +117,16 @@ test('a drain ends though others hear only then that an earlier run of that proc
   await world.run({ forMs: 60_000 });
   expect(isDrained).toBe(true);
   expect(apps.node('a').ring.keepers.map(({ name }) => name)).not.toContain('d:7500');
+});
+
+test('who gives up most owners of a partition warns, and not before', async () => {
+  const apps = await filled('abcde', { replaceMs: 5000 });
+  const logged = vi.spyOn(apps.world.node('a'), 'logged');
+  const warnings = () => logged.mock.calls.filter(([, message]) => message.includes('without most of their owners'));
+  for (const name of 'cde') apps.world.node(name).kill();
+  await apps.world.run({ forMs: 45_000 });
+  expect(warnings()).toEqual([]);
+  await apps.world.run({ forMs: 60_000 });
+  expect(warnings().at(-1)).toMatchObject(['warn', expect.any(String), { away: 'c:7500,d:7500,e:7500' }]);
+  expect(warnings().length).toBeLessThanOrEqual(2);
 });

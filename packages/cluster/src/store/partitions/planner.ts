@@ -46,6 +46,7 @@ export class Planner implements Disposable {
   readonly #passedOver: Map<string, Instant> = new Map();
   readonly #crashLoops: CrashLoops;
   #seen = '';
+  #warnedOf = '';
   /** What the last plan was made from. */
   #planned = '';
   #calmSince: Instant;
@@ -191,14 +192,31 @@ export class Planner implements Disposable {
       if (ring.hasCore && !isMinority)
         for (const [partition, placement] of current.entries())
           if (placement?.isCommitted === false) ring.change({ replicas, partition }, placement);
-      for (const [partition, to] of planStep({ replicas, members, gone, givenUp, present, blank, isMinority, current }))
-        ring.change({ replicas, partition }, to);
+      const steps = planStep({ replicas, members, gone, givenUp, present, blank, isMinority, current });
+      for (const [partition, to] of steps) ring.change({ replicas, partition }, to);
+      this.#warnOfLoss(
+        steps.map(([partition]) => current[partition]?.owners ?? []),
+        givenUp,
+      );
     }
     // Who is gone counts among those who take part for as long as it may have something.
     const earlier = new Set(ring.contested.flatMap((place) => ring.earlier(place)));
     for (const name of this.#awayFor(1))
       if (givenUp.has(name) || (ring.heldBy(name).length === 0 && !earlier.has(name))) ring.leave(name);
     this.#planned = ring.isProposing ? '' : from;
+  }
+
+  /** `changed`: the owners so far of each partition that gets others. */
+  #warnOfLoss(changed: readonly (readonly string[])[], givenUp: ReadonlySet<string>): void {
+    const missing = changed.map((owners) => owners.filter((owner) => givenUp.has(owner)));
+    const lost = missing.filter(({ length }, at) => length >= majority(changed[at]!.length));
+    const away = [...new Set(lost.flat())].sort().join();
+    if (away === '' || away === this.#warnedOf) return;
+    this.#warnedOf = away;
+    this.#options.env.log.warn(
+      'partitions go on without most of their owners, which have been away for too long: until those are back, reads may miss what they have, and deletions do not reach it',
+      { partitions: lost.length, away },
+    );
   }
 
   #isWhole(name: string): boolean {
