@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { HandOver } from './hand-over.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key ${10 + at}`);
 const keysOf = (side: string): string[] => KEYS.map((key) => `${side} ${key}`);
@@ -54,4 +55,31 @@ test('an earlier owner that is cut off holds up no read', async () => {
   const apps = await justJoined('register');
   apps.world.net.partition(['b'], ['a', 'c', 'd', 'e', 'f']);
   expect(await apps.within('a', (node) => opened(node, 'register').getMany(ALL))).toEqual(ALL);
+});
+
+test('what was read from one that was replaced while it was cut off can be removed, before it has handed over', async () => {
+  const apps = new SimApps('abcde');
+  const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3 });
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
+  await apps.world.run({ forMs: 3000 });
+  const cut = apps.world.net.partition(['e'], [...'abcd']);
+  await apps.world.run({ forMs: 15_000 });
+  await apps.within('e', (node) => Promise.allSettled(ALL.map((key) => carts(node).add(key, 'tea', { copies: 1 }))));
+  await apps.world.run({ forMs: 70_000 });
+  const handingOver = vi.spyOn(HandOver.prototype, 'look').mockImplementation(() => {});
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 60_000 });
+  const removed = await apps.within('e', async (node) => {
+    const remove = async (key: string): Promise<string[]> => {
+      if ((await carts(node).get(key)).length === 0) return [];
+      await carts(node).remove(key, 'tea');
+      return [key];
+    };
+    return (await Promise.all(ALL.map(remove))).flat();
+  });
+  handingOver.mockRestore();
+  await apps.world.run({ forMs: 10_000 });
+  expect(removed.length).toBeGreaterThan(0);
+  expect(await apps.within('a', (node) => carts(node).getMany(removed))).toEqual(removed.map(() => []));
 });

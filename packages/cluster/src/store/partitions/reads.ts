@@ -11,7 +11,7 @@ import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
 import { expectSameType } from '../other-type.ts';
 import { BEHIND, type Sight, seenOf } from '../seen.ts';
-import { pause } from '../within.ts';
+import { pause, within } from '../within.ts';
 import { Attempts } from './attempts.ts';
 import type { EarlierOwners } from './earlier-owners.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
@@ -115,10 +115,19 @@ export class Reads {
     const answers = await this.#earlier.ask(target.place, ...questionOf(target, 0), settings);
     if (answers === undefined) return { why: CONTESTED, isLasting: false };
     const states = answers.map((bytes) => decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
-    return this.#once(target, this.#options.ring.at(target.place)!, settings, states);
+    const { env, ring, line } = this.#options;
+    const placement = ring.at(target.place)!;
+    const read = await this.#once(target, placement, settings, states);
+    if (states.length === 0 || !('state' in read)) return read;
+    // They may not reach the owners, which remove only what they have: what has been read must be there.
+    const timeoutMs = Math.max(1, settings.until - env.clock.monotonic());
+    const owners = placement.writers.filter((member) => line.isUp(member) && !line.isSilent(member));
+    const mended = Promise.all(owners.map((member) => this.#mend(member, target, placement, read.state, timeoutMs)));
+    await within(env, Math.min(timeoutMs, HEDGE_MS), mended);
+    return read;
   }
 
-  /** `earlier`: what earlier owners have. It counts for the result, and they see to it themselves that the owners get it. */
+  /** `earlier`: what earlier owners have. It counts for the result. */
   #once<K extends KindName>(
     target: Target<K>,
     placement: Placement,
