@@ -33,7 +33,7 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
   using target = flags.dryRun ? undefined : await RedisConnection.open(flags.toRedis, { signal, login, tls });
   using progress = new Progress();
   const copied = await copyRedis({
-    ...{ source, target, prefix: flags.prefix },
+    ...{ source, target, signal, prefix: flags.prefix },
     progress: ({ keys, bytes }, total) =>
       progress.show(() => `${keys} of ${counted(total, 'key')}, ${formatBytes(bytes)}`),
   });

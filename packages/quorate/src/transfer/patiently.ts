@@ -5,16 +5,22 @@ import { EngineError } from '@quorate/engines';
 const PATIENCE_MS = 60_000;
 const PAUSE_MS = 500;
 
+const isUnanswered = (error: unknown): boolean =>
+  error instanceof EngineError && error.retryable && !/space exceeded/.test(error.message);
+
 /** Repeats a call that does the same when it is asked twice, while nobody answers. Rejects with the signal's reason when it aborts. */
-export async function patiently<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+export async function patiently<T>(
+  signal: AbortSignal,
+  call: () => Promise<T>,
+  isPassing: (error: unknown) => boolean = isUnanswered,
+): Promise<T> {
   const giveUpAt = performance.now() + PATIENCE_MS;
   for (;;) {
     signal.throwIfAborted();
     try {
       return await call();
     } catch (error) {
-      const isPassing = error instanceof EngineError && error.retryable && !/space exceeded/.test(error.message);
-      if (!isPassing || performance.now() >= giveUpAt) throw error;
+      if (!isPassing(error) || performance.now() >= giveUpAt) throw error;
     }
     await pause(PAUSE_MS, undefined, { signal });
   }

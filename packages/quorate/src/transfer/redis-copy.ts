@@ -1,5 +1,6 @@
 /** Copies the keys of a Redis to another, or to the Redis port of a node, with the time that they have left. */
 import { reasonOf } from '@quorate/patterns/base';
+import { patiently } from './patiently.ts';
 import type { Argument, RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
 
@@ -8,6 +9,8 @@ const KEYS_AT_ONCE = 100;
 const ELEMENTS_AT_ONCE = 1000;
 /** Of a command or a transaction, with so much for each argument: a node takes 64 MB. */
 const PART_BYTES = 32 * 1024 * 1024;
+/** Of a transaction, during which a node does nothing else. */
+const TRANSACTION_ELEMENTS = 10_000;
 const ARGUMENT_BYTES = 100;
 /** With its key. No command could carry a larger one. */
 const ELEMENT_BYTES_MAX = 64 * 1024 * 1024 - 1024;
@@ -34,6 +37,7 @@ export interface RedisCopyOptions {
   readonly target: RedisConnection | undefined;
   /** Only keys that begin with it. */
   readonly prefix: string;
+  readonly signal: AbortSignal;
   readonly progress: (counts: RedisCopied, total: number) => void;
 }
 
@@ -51,7 +55,7 @@ export interface RedisCopied {
 }
 
 /** What is written to the source meanwhile may be missing. A key that is there already is replaced. */
-export async function copyRedis({ source, target, prefix, progress }: RedisCopyOptions): Promise<RedisCopied> {
+export async function copyRedis({ source, target, prefix, signal, progress }: RedisCopyOptions): Promise<RedisCopied> {
   const copied: RedisCopied = { keys: 0, bytes: 0, left: new Map(), tooLarge: [], ...(await unseenOf(source)) };
   const total = Number(await source.ask('DBSIZE'));
   const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&');
@@ -62,14 +66,14 @@ export async function copyRedis({ source, target, prefix, progress }: RedisCopyO
       Buffer,
       Buffer[],
     ];
-    await Promise.all(keys.map((key) => copyKey(key, { source, target, copied, consistent })));
+    await Promise.all(keys.map((key) => copyKey(key, { source, target, signal, copied, consistent })));
     progress(copied, total);
     cursor = next.toString();
   } while (cursor !== '0');
   return copied;
 }
 
-interface Copying extends Pick<RedisCopyOptions, 'source' | 'target'> {
+interface Copying extends Pick<RedisCopyOptions, 'source' | 'target' | 'signal'> {
   readonly copied: RedisCopied;
   /** Beginnings of keys that can only be texts there. */
   readonly consistent: readonly string[];
@@ -80,11 +84,11 @@ async function consistentOf(target: RedisConnection | undefined): Promise<string
   return Array.isArray(found) ? (String(found[1] ?? '').match(/\S+/g) ?? []) : [];
 }
 
-async function copyKey(key: Buffer, { source, target, copied, consistent }: Copying): Promise<void> {
+async function copyKey(key: Buffer, { source, target, signal, copied, consistent }: Copying): Promise<void> {
   const [named, left] = await Promise.all([source.ask('TYPE', key), source.ask('PTTL', key)]);
-  const type = String(named);
-  // It has expired or was removed since it was listed.
-  if (type === 'none' || left === -2) return;
+  const [type, endsAt] = [String(named), performance.now() + Number(left)];
+  // It has expired or was removed since it was listed, or expires in this millisecond.
+  if (type === 'none' || left === -2 || left === 0) return;
   const reading = TYPES[type];
   const prefix = type === 'string' ? undefined : consistent.find((each) => String(key).startsWith(each));
   if (reading === undefined || prefix !== undefined) {
@@ -100,24 +104,31 @@ async function copyKey(key: Buffer, { source, target, copied, consistent }: Copy
   copied.bytes += bytesOf(elements) + key.length;
   if (target === undefined) return;
   const commands = partsOf(type, elements).map((part) => [reading.write, key, ...part]);
-  const expiry = Number(left) > 0 ? [['PEXPIRE', key, Math.min(Number(left), LEFT_MS_MAX)]] : [];
+  const expiry = (): Argument[][] =>
+    left === -1 ? [] : [['PEXPIRE', key, Math.min(Math.ceil(endsAt - performance.now()), LEFT_MS_MAX)]];
   // What no transaction can hold is seen in parts for a moment.
-  const fits = bytesOf(elements) + (elements.length + commands.length * 2) * ARGUMENT_BYTES <= PART_BYTES;
-  await write(target, [['DEL', key], ...commands, ...expiry], fits ? 'at-once' : 'in-parts').catch((error: unknown) => {
+  const bytes = bytesOf(elements) + (elements.length + commands.length * 2) * ARGUMENT_BYTES;
+  const fits = bytes <= PART_BYTES && elements.length <= TRANSACTION_ELEMENTS;
+  const replace = (): Promise<void> => (fits ? writeAtOnce : writeInParts)(target, [['DEL', key], ...commands], expiry);
+  await patiently(signal, replace, isPassing).catch((error: unknown) => {
     throw new Error(`key "${key}" cannot be written: ${reasonOf(error)}`);
   });
 }
 
-async function write(
-  target: RedisConnection,
-  commands: readonly (readonly Argument[])[],
-  how: 'at-once' | 'in-parts',
-): Promise<void> {
-  if (how === 'in-parts') {
-    for (const command of commands) await target.ask(...command);
-    return;
-  }
-  const answers = await Promise.all([['MULTI'], ...commands, ['EXEC']].map((command) => target.ask(...command)));
+/** Another node was late, or this one has just started. */
+const isPassing = (error: unknown): boolean => /processes have it|: LOADING /.test(reasonOf(error));
+
+type Commands = readonly (readonly Argument[])[];
+
+async function writeInParts(target: RedisConnection, commands: Commands, expiry: () => Commands): Promise<void> {
+  for (const command of commands) await target.ask(...command);
+  for (const command of expiry()) await target.ask(...command);
+}
+
+async function writeAtOnce(target: RedisConnection, commands: Commands, expiry: () => Commands): Promise<void> {
+  const answers = await Promise.all(
+    [['MULTI'], ...commands, ...expiry(), ['EXEC']].map((command) => target.ask(...command)),
+  );
   const refused = (answers.at(-1) as readonly RedisReply[]).find((answer) => answer instanceof Error);
   if (refused !== undefined) throw refused;
 }

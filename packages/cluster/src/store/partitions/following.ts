@@ -4,12 +4,22 @@ import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import { Asked, type Line } from './line.ts';
 import { type Changed, type Followed, type Heard, type News, type Told, toldIn, writeFollowed } from './news.ts';
+import { majority } from './placement.ts';
 import type { Ring } from './ring.ts';
 
 const ASK_MS = 10_000;
 const AGAIN_MS = 500;
 /** Changes that are told by several are heard once, as long as they come within so many. */
 const KNOWN_MAX = 10_000;
+/** A change that so few have that a read may miss it is named after that all the same, and again once enough have it. */
+const SPREAD_MS = 200;
+
+interface Spreading {
+  readonly key: string;
+  /** Who has told of it. */
+  readonly having: Set<string>;
+  isReadable: boolean;
+}
 
 export interface FollowingOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
@@ -30,7 +40,10 @@ export class Following implements Disposable {
   readonly #follower: Follower;
   readonly #heard: Map<string, Heard> = new Map();
   readonly #asked: Set<string> = new Set();
-  readonly #known: Set<string> = new Set();
+  readonly #known: Map<string, Spreading> = new Map();
+  /** Not named yet, each with the time at which it will be; the earliest first. */
+  readonly #unnamed: Map<Spreading, Instant> = new Map();
+  #naming: Disposable | undefined;
   #timer: Disposable | undefined;
   #isClosed = false;
 
@@ -44,6 +57,7 @@ export class Following implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
+    this.#naming?.[Symbol.dispose]();
   }
 
   /** Asks everybody who is not being asked. */
@@ -61,7 +75,7 @@ export class Following implements Disposable {
       if (this.#isClosed) break;
       this.#heard.set(name, told);
       if (told.isMissing) this.#fail();
-      else for (const changed of told.changed) this.#tell(changed);
+      else this.#hear(name, told.changed);
     }
     this.#asked.delete(name);
   }
@@ -81,12 +95,43 @@ export class Following implements Disposable {
     return answer instanceof Uint8Array ? toldIn(answer) : undefined;
   }
 
-  #tell({ key, mark }: Changed): void {
-    const name = `${mark} ${key}`;
-    if (this.#isClosed || this.#known.has(name)) return;
-    this.#known.add(name);
-    if (this.#known.size > KNOWN_MAX) this.#known.delete(this.#known.values().next().value!);
-    this.#follower.changed(key);
+  /** Whoever follows reads what is named, and must find it: so each is named once every read hears one who has it. */
+  #hear(from: string, changes: readonly Changed[]): void {
+    const { env, ring } = this.#options;
+    const { replicas } = this.#followed;
+    // Reads do not hear one that is still to become an owner.
+    const enough = majority(replicas) + (ring.all(replicas).some((placement) => placement?.isMoving) ? 1 : 0);
+    for (const { key, mark } of changes) {
+      const name = `${mark} ${key}`;
+      const change = this.#known.get(name) ?? { key, having: new Set(), isReadable: false };
+      if (change.having.size === 0) {
+        this.#known.set(name, change);
+        if (this.#known.size > KNOWN_MAX) this.#known.delete(this.#known.keys().next().value!);
+        this.#unnamed.set(change, Instant.add(env.clock.monotonic(), SPREAD_MS));
+      }
+      if (change.isReadable || change.having.add(from).size < enough) continue;
+      change.isReadable = true;
+      this.#name(change);
+    }
+    if (this.#naming === undefined) this.#nameLate();
+  }
+
+  #nameLate(): void {
+    const { clock, timers } = this.#options.env;
+    this.#naming = undefined;
+    for (const [change, at] of this.#unnamed) {
+      if (this.#isClosed) return;
+      if (at <= clock.monotonic()) this.#name(change);
+      else {
+        this.#naming = timers.at(at, () => this.#nameLate());
+        return;
+      }
+    }
+  }
+
+  #name(change: Spreading): void {
+    this.#unnamed.delete(change);
+    if (!this.#isClosed) this.#follower.changed(change.key);
   }
 
   #fail(): void {

@@ -223,3 +223,24 @@ test.each(['counter', 'expiring'] as const)('who takes a store for a %s is refus
     expect(await names(node).keys()).toHaveLength(keys.length);
   });
 });
+
+test('a change is named when a read finds it, also when its first copy was alone for a while', async () => {
+  const apps = new SimApps('abcd');
+  const prices = (node: DataNode) => node.store('prices', { replicas: 3 });
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void prices(node));
+  await apps.world.run({ forMs: 2000 });
+  const cached = new Map<string, unknown>();
+  apps.begin('a', async (node) => {
+    for await (const { key } of prices(node).changes()) cached.set(key, await prices(node).get(key));
+  });
+  await apps.world.run({ forMs: 2000 });
+  const keys = Array.from({ length: 40 }, (_, i) => `article ${i}`);
+  const cut = apps.world.net.partition(['b'], ['c', 'd']);
+  apps.begin('b', (node) => Promise.allSettled(keys.map((key) => prices(node).set(key, 1, { copies: 1 }))));
+  await apps.world.run({ forMs: 1000 });
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 20_000 });
+  expect(keys.map((key) => cached.get(key))).toEqual(await apps.within('a', (node) => prices(node).getMany(keys)));
+  expect(cached.size).toBeGreaterThan(20);
+});

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import type { Argument, RedisConnection } from './redis-connection.ts';
+import { copyRedis } from './redis-copy.ts';
+
+const connection = (ask: (...words: readonly Argument[]) => unknown): RedisConnection =>
+  ({ ask: async (...words: readonly Argument[]) => ask(...words) }) as unknown as RedisConnection;
+
+/** The commands with which one set is written, of which so many transactions end with a node that is late. */
+async function written(size: number, leftMs: number, late: number = 0): Promise<string[]> {
+  const answers: Readonly<Record<string, unknown>> = {
+    SCAN: ['0', [Buffer.from('key')]],
+    TYPE: 'set',
+    PTTL: leftMs,
+    SMEMBERS: Array.from({ length: size }, (_, at) => Buffer.from(String(at))),
+  };
+  const commands: string[] = [];
+  let failures = 0;
+  const target = connection((name) => {
+    if (name !== 'CONFIG') commands.push(String(name));
+    if (name === 'EXEC' && failures++ < late) throw new Error('ERR 1 of 2 processes have it');
+    return [];
+  });
+  const source = connection((name) => answers[String(name)]);
+  await copyRedis({ source, target, prefix: '', signal: new AbortController().signal, progress() {} });
+  return commands;
+}
+
+test('only a key without an end is copied without one', async () => {
+  expect(await written(1, -1)).toEqual(['MULTI', 'DEL', 'SADD', 'EXEC']);
+  expect(await written(1, 1)).toEqual(['MULTI', 'DEL', 'SADD', 'PEXPIRE', 'EXEC']);
+  expect(await written(1, 0)).toEqual([]);
+});
+
+test('a key of very many elements is written in parts', async () => {
+  expect(new Set(await written(20_000, 1000))).toEqual(new Set(['DEL', 'SADD', 'PEXPIRE']));
+});
+
+test('a key is written anew when another node was late', async () => {
+  expect((await written(1, -1, 1)).join(' ')).toBe('MULTI DEL SADD EXEC MULTI DEL SADD EXEC');
+});
