@@ -79,3 +79,25 @@ test('a body of which Express 4 has made {} is compared as its route reads it', 
   const pay = (amount: string) => post(new URLSearchParams({ amount }));
   expect([await pay('20'), await pay('20'), await pay('999'), paid]).toEqual([200, 200, 422, ['20']]);
 });
+
+test('Fastify compares a body as it came, whatever a preHandler makes of it', async () => {
+  const app = fastify();
+  let count = 0;
+  await app.register(idempotency(memory()));
+  const preHandler = async ({ body }: FastifyRequest) => void Object.assign(body as object, { to: ++count });
+  app.post('/', { preHandler }, async () => 'paid');
+  const post = async (to: string) =>
+    (await app.inject({ method: 'POST', url: '/', headers: KEY, payload: { to } })).statusCode;
+  expect([await post('ann'), await post('ann'), await post('ben')]).toEqual([200, 200, 422]);
+});
+
+test('a request that times out before its handler has begun leaves its key free', async () => {
+  const app = fastify({ handlerTimeout: 300 });
+  const [slow, begun] = [[500], [] as number[]];
+  await app.register(idempotency(memory(), { sender: () => sleep(slow.pop() ?? 0, 'ann') }));
+  app.post('/', async () => begun.push(1));
+  const post = async () => (await app.inject({ method: 'POST', url: '/', headers: KEY })).statusCode;
+  expect(await post()).toBe(503);
+  await sleep(400);
+  expect([await post(), begun]).toEqual([200, [1]]);
+});

@@ -4,7 +4,7 @@ import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
-import { follow, send } from './responses.ts';
+import { follow, isTooLate, send } from './responses.ts';
 import { Upload } from './uploads.ts';
 
 export type ExpressRequest = IncomingMessage & {
@@ -36,6 +36,7 @@ export async function answerExpress<Tx>(
     const isUnread = parsed === '{}' && hasBody(request) && !request.readableDidRead;
     const upload = isUnread ? new Upload(request, headers['content-type']) : undefined;
     const verdict = await judge(shared, { ...asked, upload }, options);
+    if (verdict !== undefined && (await isTooLate(response, verdict))) return;
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);
   } catch (error) {

@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
 import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
-import { follow, send, timedOut } from './responses.ts';
+import { follow, isTooLate, send, timedOut } from './responses.ts';
 import { Upload } from './uploads.ts';
 
 interface Request {
@@ -35,6 +35,8 @@ export interface FastifyLike {
 /** For all routes of the instance: the body is there from `preHandler` on, and what is not valid has been refused. */
 export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions, instance: FastifyLike): void {
   const followed = new WeakMap<Reply, () => void>();
+  /** Before `preHandler`s, which may change them. */
+  const bodies = new WeakMap<Request, { readonly body: unknown }>();
   // Fastify cancels such a stream when its client leaves, and then ends the response as if that had been all.
   instance.addHook('onSend', (_request, reply, payload, done) => {
     if (isWebStream(payload)) followed.get(reply)?.();
@@ -53,13 +55,14 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       url,
       key,
       accepted,
-      ...(key === undefined ? { body: undefined } : await bodyOf(request)),
+      ...(key === undefined ? { body: undefined } : (bodies.get(request) ?? (await bodyOf(request)))),
       preset,
       exchange: reply.raw,
       request,
     };
     const verdict = await judge(shared, asked, options);
     if (verdict === undefined) return undefined;
+    if (await isTooLate(reply.raw, verdict)) return reply;
     if ('claim' in verdict) {
       // What is written there is the answer as it was sent, after all hooks, and also that of handlers which write it themselves.
       followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
@@ -77,9 +80,13 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     route.config = { ...route.config, [hasHook]: true };
     route.preHandler = [route.preHandler ?? [], hook].flat();
   });
-  instance.addHook('preHandler', async (request, reply) =>
-    request.routeOptions?.config?.[hasHook] === true ? undefined : hook(request, reply),
-  );
+  instance.addHook('preHandler', async (request, reply) => {
+    if (request.routeOptions?.config?.[hasHook] !== true) return hook(request, reply);
+    if (request.headers['idempotency-key'] === undefined) return undefined;
+    const { body } = await bodyOf(request);
+    if (body !== undefined) bodies.set(request, { body });
+    return undefined;
+  });
 }
 
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */

@@ -8,6 +8,7 @@ import {
   headersOf,
   invitesRepeat,
   keepAnswer,
+  type Verdict,
 } from './requests.ts';
 
 export function send(response: ServerResponse, answer: Answer): void {
@@ -16,6 +17,13 @@ export function send(response: ServerResponse, answer: Answer): void {
   // Before the end: together with it, Node.js garbles file names that are not ASCII.
   response.writeHead(answer.status);
   response.end(answer.body);
+}
+
+/** A time limit has answered while the engine was asked. Nothing has been done, so the key is given back. */
+export async function isTooLate(response: ServerResponse, verdict: NonNullable<Verdict>): Promise<boolean> {
+  if (!response.writableEnded) return false;
+  if ('claim' in verdict) await verdict.claim.key.drop().catch(() => {});
+  return true;
 }
 
 type Head = Pick<Answer, 'status' | 'headers'>;

@@ -131,3 +131,15 @@ test('whatever stands still, breaks, dies or has the wrong time: no id is made t
   for (let seed = 1n; seed <= 20n; seed++) count += await idsInTrouble(seed);
   expect(count).toBeGreaterThan(20 * 500);
 });
+
+test('ids go on after the clock was put forward, before the engine is asked again', async () => {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const made = node.call(async (env) => {
+    const ids = await memory(env).ids('orders');
+    node.clock.jump(60_000);
+    return new Set(Array.from({ length: 20_000 }, () => ids.next())).size;
+  });
+  expect(await world.settle(made, 60_000)).toBe(20_000);
+});

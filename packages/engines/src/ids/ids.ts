@@ -99,9 +99,9 @@ export class Ids implements AsyncDisposable {
         outcome: 'not-applied',
         cause: this.#problem,
       });
-    // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it.
+    // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it, and leave room for more.
     const { notAfter } = this.#lease.grant(clock.monotonic())!;
-    const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, notAfter)));
+    const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, notAfter - AHEAD_MS / 2)));
     if (id.kind === 'id') return id.toString();
     const message = `${this.name}: all ids are used up that were set aside until the engine is asked again: more than four million a second`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied', retryAfterMs: id.ms });

@@ -1,4 +1,5 @@
 import { checkKnown, type Names } from '../arguments.ts';
+import { asGiven } from './as-given.ts';
 import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
 import { signalOf } from './limit-fetch.ts';
 
@@ -9,11 +10,16 @@ interface ErrorHandler {
   onError?(error: Error): unknown;
 }
 
+/** A body that is a stream of Node.js. */
+interface Failing {
+  on?(event: 'error', listener: (error: unknown) => void): unknown;
+}
+
 type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolean;
 
 /**
  * An interceptor for undici: `new Agent().compose(limitDispatch(limit))`. Each request waits for its turn under `limit`, whoever makes it; so does each that is repeated or
- * redirected by interceptors before this one.
+ * redirected by interceptors that come later in `compose`. A `fetch` does not hand its signal on to here, and spends its turn though it was given up: for calls with a time limit, take `limitFetch`.
  */
 export function limitDispatch(
   limit: Limit,
@@ -23,8 +29,14 @@ export function limitDispatch(
   checkKnown('limitDispatch', options, OPTIONS);
   return (dispatch) => (request, handler) => {
     const send = async (): Promise<void> => {
+      const given = asGiven(request);
+      const { body } = request as { readonly body?: Failing | null };
+      const failures: unknown[] = [];
+      // Nobody else listens yet, and the process would end.
+      body?.on?.('error', (error) => failures.push(error));
       await limit.take({ ...options, signal: signalOf(request) });
-      dispatch(request, handler);
+      if (failures.length > 0) throw failures[0];
+      dispatch(given, handler);
     };
     send().catch((error: Error) => {
       const told = handler as ErrorHandler;

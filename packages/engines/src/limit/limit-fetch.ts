@@ -1,4 +1,5 @@
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
+import { asGiven } from './as-given.ts';
 import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
@@ -8,7 +9,7 @@ export type Fetch<Input, Init, Answer> = (input: Input, init?: Init) => Promise<
 
 /**
  * The given `fetch`, each call of which waits for its turn under `limit`: for everything that calls one service, and for packages that take a `fetch`. The signal of a
- * request ends its waiting, too. A refusal rejects with `rate-limited`, and nothing was sent.
+ * request ends its waiting, too. A refusal rejects with `rate-limited`, and nothing was sent. Bytes and forms are not copied: leave them as they are until the call has ended.
  */
 export function limitFetch<Input, Init extends object, Answer>(
   fetch: Fetch<Input, Init, Answer>,
@@ -21,8 +22,9 @@ export function limitFetch<Input, Init extends object, Answer>(
   return async (input, init) => {
     // A `Request` has one of its own.
     const signal = signalOf(init) ?? signalOf(input);
+    const given = [asGiven(input), asGiven(init)] as const;
     await limit.take({ ...options, signal });
-    return fetch(input, init);
+    return fetch(...given);
   };
 }
 
