@@ -130,3 +130,18 @@ test('who gives up most owners of a partition warns, and not before', async () =
   expect(warnings().at(-1)).toMatchObject(['warn', expect.any(String), { away: 'c:7500,d:7500,e:7500' }]);
   expect(warnings().length).toBeLessThanOrEqual(2);
 });
+
+test('a drain that has passed over one that was cut off ends when all copies are there again', async () => {
+  const apps = await filled('abcd');
+  const cut = apps.world.net.partition(['c'], ['a', 'b', 'd']);
+  await apps.world.run({ forMs: 3000 });
+  let owners: number[] | undefined;
+  apps.begin('a', async (node) => {
+    await node.drain();
+    owners = node.ring.partitions.map((partition) => partition.owners.length);
+  });
+  await apps.world.run({ forMs: 2000 });
+  cut[Symbol.dispose]();
+  await apps.world.run({ until: () => owners !== undefined, forMs: 30_000 });
+  expect(new Set(owners)).toEqual(new Set([3]));
+});

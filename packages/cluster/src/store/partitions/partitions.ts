@@ -222,7 +222,7 @@ export class Partitions implements Disposable {
       return !this.#isClosed && clock.monotonic() - possibleAt < NOBODY_MS;
     };
     await this.#awaitNewcomers();
-    if (await this.#giveAway(isPossible)) return;
+    if (await this.#giveAway(isPossible)) return this.#awaitCopies();
     if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it keeps');
     this.#planner.stay();
     const message = `it takes ${this.#takersNeeded} processes that stay to keep what this one has, and there are ${this.#takers.length}`;
@@ -260,6 +260,17 @@ export class Partitions implements Disposable {
     const newcomers = [...this.#members.others].filter((name) => !known.has(name));
     const isAwaited = (name: string): boolean => this.#members.others.has(name) && !this.#takers.includes(name);
     while (copies > 0 && newcomers.some(isAwaited) && clock.monotonic() < until) await pause(this.#env, LOOK_MS);
+  }
+
+  /** Owners that were passed over leave partitions a copy short, which whoever is stopped next would take away altogether. Not for long: they may have crashed. */
+  async #awaitCopies(): Promise<void> {
+    const { clock } = this.#env;
+    const until = Instant.add(clock.monotonic(), NOBODY_MS);
+    const isShort = (): boolean => {
+      const { length } = this.#takers;
+      return this.view.partitions.some(({ owners, replicas }) => owners.length < Math.min(replicas, length));
+    };
+    while (!this.#isClosed && clock.monotonic() < until && isShort()) await pause(this.#env, LOOK_MS);
   }
 
   /** Whether all is given. */
