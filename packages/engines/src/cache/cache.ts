@@ -310,6 +310,7 @@ export class Cache<V> {
       isClosed = true;
       void lines.leaves(this.#leases.release(filler.name, filler.attempt));
     };
+    if (lines.closing.aborted) giveUp();
     try {
       const value = await this.#fetchers.during(filler, this.#ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };

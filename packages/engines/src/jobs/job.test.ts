@@ -471,6 +471,7 @@ describe('a job', () => {
   test.each<[Partial<JobOptions>, string]>([
     [{ missed: 'some' as never }, "missed must be 'last', 'all' or 'none', not 'some'"],
     [{ attemptsMax: 0 }, 'attemptsMax must be a whole number from 1 to 1000, not 0'],
+    [{ runningMax: 0 }, 'runningMax must be a whole number from 1 on, not 0'],
     [{ historyMax: 1.5 }, 'historyMax must be a whole number from 1 to 1000, not 1.5'],
   ])('with %o is refused with the reason', (options, message) =>
     simulated(async (shared) => {

@@ -302,4 +302,5 @@ test('without users, the default user takes any password when he is named, as in
 test('a transaction cannot change the protocol of its answer', async () => {
   const client = await connected();
   expect(await client.says('MULTI', 'GET a', 'HELLO 3', 'EXEC')).toMatch(/-ERR .*inside a transaction\r\n-EXECABORT/);
+  expect(await client.says('MULTI', 'HELLO', 'HELLO 2', 'EXEC')).toMatch(/^\+OK\r\n(\+QUEUED\r\n){2}\*2\r\n/);
 });

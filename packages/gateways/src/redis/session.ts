@@ -36,8 +36,8 @@ const LOADING_LOOK_MS = 20;
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
-/** They answer once for each channel, or in another protocol, which the one answer of `EXEC` has no place for. */
-const NOT_IN_TRANSACTION = /^(P?(UN)?SUBSCRIBE|HELLO)$/;
+/** They answer once for each channel, which the one answer of `EXEC` has no place for. */
+const NOT_IN_TRANSACTION = /^P?(UN)?SUBSCRIBE$/;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -347,7 +347,9 @@ export class Session implements ConnectionHandler, Caller, Client {
         throw new Refusal(
           `ERR Can't execute '${given.toLowerCase()}' while you listen to channels: use RESP3, or another connection`,
         );
-      if (this.transaction.isOpen && NOT_IN_TRANSACTION.test(name))
+      // The answer of `EXEC` is written in one protocol.
+      const isSwitch = name === 'HELLO' && args.length > 0 && nameOf(args[0]!) !== String(this.version);
+      if (this.transaction.isOpen && (isSwitch || NOT_IN_TRANSACTION.test(name)))
         throw new Refusal('ERR Command not allowed inside a transaction');
       return command;
     } catch (error) {

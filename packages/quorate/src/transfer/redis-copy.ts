@@ -1,4 +1,5 @@
 /** Copies the keys of a Redis to another, or to the Redis port of a node, with the time that they have left. */
+import { setMaxListeners } from 'node:events';
 import { reasonOf } from '@quorate/patterns/base';
 import { patiently } from './patiently.ts';
 import type { Argument, RedisConnection } from './redis-connection.ts';
@@ -60,6 +61,8 @@ export async function copyRedis({ source, target, prefix, signal, progress }: Re
   const total = Number(await source.ask('DBSIZE'));
   const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&');
   const consistent = await consistentOf(target);
+  // All keys of one round may wait for a late node.
+  setMaxListeners(0, signal);
   let cursor = '0';
   do {
     const [next, keys] = (await source.ask('SCAN', cursor, 'MATCH', `${pattern}*`, 'COUNT', KEYS_AT_ONCE)) as [

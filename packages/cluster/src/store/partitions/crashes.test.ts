@@ -145,3 +145,13 @@ test('a drain that has passed over one that was cut off ends when all copies are
   await apps.world.run({ until: () => owners !== undefined, forMs: 30_000 });
   expect(new Set(owners)).toEqual(new Set([3]));
 });
+
+test('a drain that cannot go on says so once, and names who is away', async () => {
+  const apps = await filled('abcde');
+  const logged = vi.spyOn(apps.world.node('a'), 'logged');
+  for (const name of 'de') apps.world.node(name).kill();
+  apps.begin('a', (node) => node.drain());
+  await apps.world.run({ forMs: 80_000 });
+  const warnings = logged.mock.calls.filter(([, message]) => message.includes('no partition has been given away'));
+  expect(warnings).toMatchObject([['warn', expect.any(String), { away: expect.stringContaining('d:7500') }]]);
+});

@@ -46,6 +46,7 @@ export class Planner implements Disposable {
   readonly #passedOver: Map<string, Instant> = new Map();
   readonly #crashLoops: CrashLoops;
   #seen = '';
+  /** Who was named in the last warning, while anybody is given up. */
   #warnedOf = '';
   /** What the last plan was made from. */
   #planned = '';
@@ -211,6 +212,7 @@ export class Planner implements Disposable {
     const missing = changed.map((owners) => owners.filter((owner) => givenUp.has(owner)));
     const lost = missing.filter(({ length }, at) => length >= majority(changed[at]!.length));
     const away = [...new Set(lost.flat())].sort().join();
+    if (givenUp.size === 0) this.#warnedOf = '';
     if (away === '' || away === this.#warnedOf) return;
     this.#warnedOf = away;
     this.#options.env.log.warn(
