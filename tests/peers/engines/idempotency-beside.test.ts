@@ -36,6 +36,32 @@ test.each(['a route', 'a plugin'])('Fastify signs the sender in first, by a preH
   expect([statuses, paid]).toEqual([[401, 200, 401, 200], 1]);
 });
 
+test.each(['after the route', 'without await', 'before a plugin that hooks routes'])(
+  'Fastify signs the sender in first when it is registered %s',
+  async (how) => {
+    const app = fastify();
+    const signIn = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> =>
+      request.headers.authorization === 'good' ? undefined : reply.code(401).send();
+    let paid = 0;
+    const route = (options: object) => void app.post('/', options, async () => ++paid);
+    if (how === 'after the route') route({ preHandler: signIn });
+    const registered = app.register(idempotency(memory()));
+    if (how === 'without await') route({ preHandler: signIn });
+    await registered;
+    if (how === 'before a plugin that hooks routes') {
+      app.addHook(
+        'onRoute',
+        (each) => void Object.assign(each, { preHandler: [each.preHandler ?? [], signIn].flat() }),
+      );
+      route({});
+    }
+    const statuses: number[] = [];
+    for (const authorization of ['expired', 'good', 'none', 'good'])
+      statuses.push((await app.inject({ method: 'POST', url: '/', headers: { ...KEY, authorization } })).statusCode);
+    expect([statuses, paid]).toEqual([[401, 200, 401, 200], 1]);
+  },
+);
+
 test('in Fastify it is also before routes that were there first', async () => {
   const app = fastify();
   let paid = 0;

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
+import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
 import { follow, isTooLate, send, timedOut } from './responses.ts';
@@ -14,11 +15,6 @@ interface Request {
   readonly body?: unknown;
   readonly file?: unknown;
   readonly files?: unknown;
-  readonly routeOptions?: Route;
-}
-interface Route {
-  config?: Readonly<Record<symbol, unknown>>;
-  preHandler?: unknown;
 }
 interface Reply {
   readonly raw: ServerResponse;
@@ -26,7 +22,6 @@ interface Reply {
   hijack(): unknown;
 }
 export interface FastifyLike {
-  addHook(name: 'onRoute', hook: (route: Route) => void): unknown;
   addHook(name: 'onError', hook: (request: Request, reply: Reply, error: unknown) => Promise<void>): unknown;
   addHook(name: 'preHandler', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
   addHook(name: 'onSend', hook: (request: Request, reply: Reply, payload: unknown, done: () => void) => void): unknown;
@@ -73,20 +68,28 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     reply.hijack();
     return reply;
   };
-  // Behind all other hooks, one of which may sign the sender in. Fastify tells only of routes that come from now on.
-  const hasHook = Symbol('idempotency');
-  instance.addHook('onRoute', (route) => {
-    if (route.config?.[hasHook] === true) return;
-    route.config = { ...route.config, [hasHook]: true };
-    route.preHandler = [route.preHandler ?? [], hook].flat();
-  });
-  instance.addHook('preHandler', async (request, reply) => {
-    if (request.routeOptions?.config?.[hasHook] !== true) return hook(request, reply);
+  instance.addHook('preHandler', async (request) => {
+    const hooks = preHandlersOf(request);
+    // Behind all other hooks of the route, one of which may sign the sender in.
+    if (!hooks.includes(hook)) hooks.push(hook);
     if (request.headers['idempotency-key'] === undefined) return undefined;
     const { body } = await bodyOf(request);
     if (body !== undefined) bodies.set(request, { body });
     return undefined;
   });
+}
+
+/**
+ * The list that Fastify is going through. What it offers openly would depend on the order in which the application is put together: `onRoute` tells only of
+ * routes that come later, and later plugins add hooks behind ours.
+ */
+function preHandlersOf(request: Request): unknown[] {
+  const symbol = Object.getOwnPropertySymbols(request).find(({ description }) => description === 'fastify.context');
+  const route: { readonly preHandler?: unknown } | undefined = symbol
+    ? Reflect.get(request, symbol)
+    : Reflect.get(request, 'context');
+  if (Array.isArray(route?.preHandler)) return route.preHandler;
+  throw invalid('idempotency(shared) does not know this version of Fastify: it works with 3 to 5');
 }
 
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */

@@ -35,3 +35,10 @@ test('where no client for an engine is installed, one is told which', async () =
     rmSync(folder, { recursive: true });
   }
 });
+
+test('an address of Valkey is one of Redis, and keeps its TLS', () => {
+  expect(['valkey://host/2', 'valkeys://host'].map((each) => parseEngineUrl(each).href)).toEqual([
+    'redis://host/2',
+    'rediss://host',
+  ]);
+});

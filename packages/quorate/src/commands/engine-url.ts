@@ -146,7 +146,8 @@ const OPENERS: Readonly<Record<string, (access: EngineAccess) => Promise<OpenEng
 };
 
 /** Nothing of the text is repeated in what is thrown: there may be a password in it. */
-export function parseEngineUrl(text: string): URL {
+export function parseEngineUrl(given: string): URL {
+  const text = given.replace(/^valkey(s?):/, 'redis$1:');
   const known = 'postgres, redis, mysql, etcd, consul, zookeeper or quorate';
   const scheme = /^([a-z]+):\/\//.exec(text)?.[1];
   if (scheme === undefined || OPENERS[scheme] === undefined)

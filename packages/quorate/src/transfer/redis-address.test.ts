@@ -18,3 +18,10 @@ test.each(['redis://:sec#ret@host', 'redis://:sec%ret@host', 'redis://:12/secret
     expect(() => readRedisAddress(address)).toThrow(/^"redis:\/\/…@host" is no address of a Redis: .* as %23/);
   },
 );
+
+test('an address of Valkey is one of Redis, and keeps its TLS', () => {
+  expect(['valkey://host', 'valkeys://host'].map((each) => readRedisAddress(each).url.protocol)).toEqual([
+    'redis:',
+    'rediss:',
+  ]);
+});

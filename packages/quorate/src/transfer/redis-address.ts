@@ -12,8 +12,8 @@ export function readRedisAddress(address: string): RedisAddress {
   const shown = address.replace(/\/\/.*@/s, '//…@').replace(/\?.*/s, '?…');
   const advice = address.includes('@') ? '; in a password write # / ? % as %23 %2F %3F %25' : '';
   const refusal = new SettingsError(`"${shown}" is no address of a Redis: redis://host:6379${advice}`);
-  if (!/^rediss?:\/\//.test(address) || !URL.canParse(address)) throw refusal;
-  const url = new URL(address);
+  if (!/^(redis|valkey)s?:\/\//.test(address) || !URL.canParse(address)) throw refusal;
+  const url = new URL(address.replace(/^valkey/, 'redis'));
   const query = (name: string): string => url.searchParams.get(name) ?? '';
   const database = url.pathname.slice(1) || query('db') || '0';
   if (!/^\d+$/.test(database) || url.hash !== '') throw refusal;
