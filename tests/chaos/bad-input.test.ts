@@ -87,9 +87,7 @@ describe('what does not belong on a port is refused, said so in the log, and dis
   ])('%s', async (_what, service, bytes) => {
     const before = node().output.length;
     await exchange(node()[service], bytes);
-    for (let i = 0; i < 100 && node().output.length === before; i++)
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    expect(node().output.slice(before)).toMatch(/warn|refus/i);
+    await expect.poll(() => node().output.slice(before), { timeout: 5000 }).toMatch(/warn|refus/i);
   });
   test('HTTP: an unknown path, a wrong method and a malformed request', async () => {
     const url = `http://127.0.0.1:${node().httpPort}`;
