@@ -159,7 +159,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return this.#begin('settings', options, () => Settings.open(this.#place, name, defaults, options));
   }
 
-  /** Makes ids of 64 bits that no other process makes: each has a number of its own in them, for as long as it lives. */
+  /** Makes ids of 64 bits that no other process makes under this name: each has a number of its own in them, for as long as it lives. */
   ids(name: string, options?: IdsOptions): Promise<Ids> {
     return this.#begin('ids', options, () => Ids.open(this.#place, name, options));
   }

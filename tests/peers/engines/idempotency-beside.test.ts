@@ -62,6 +62,24 @@ test.each(['after the route', 'without await', 'before a plugin that hooks route
   },
 );
 
+test('in Fastify the options may also be given to register', async () => {
+  const app = fastify();
+  await app.register(idempotency(memory()), {
+    required: true,
+    sender: ({ headers }: FastifyRequest) => headers['user'],
+  });
+  app.post('/', async ({ headers }) => headers['user']);
+  const post = (headers: Record<string, string>) => app.inject({ method: 'POST', url: '/', headers });
+  await post({ ...KEY, user: 'ann' });
+  expect([(await post({ ...KEY, user: 'ben' })).body, (await post({ user: 'ben' })).statusCode]).toEqual(['ben', 400]);
+});
+
+test('in Fastify a route that there is not is none of its business', async () => {
+  const app = fastify();
+  await app.register(idempotency(memory(), { sender: (request) => request.user.id }));
+  expect((await app.inject({ method: 'POST', url: '/', headers: KEY })).statusCode).toBe(404);
+});
+
 test('in Fastify it is also before routes that were there first', async () => {
   const app = fastify();
   let paid = 0;

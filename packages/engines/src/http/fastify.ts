@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
-import { headersOf, type IdempotencyOptions, judge } from './requests.ts';
+import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, isTooLate, send, timedOut } from './responses.ts';
 import { Upload } from './uploads.ts';
 
@@ -15,6 +15,7 @@ interface Request {
   readonly body?: unknown;
   readonly file?: unknown;
   readonly files?: unknown;
+  readonly is404?: boolean;
 }
 interface Reply {
   readonly raw: ServerResponse;
@@ -69,6 +70,8 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     return reply;
   };
   instance.addHook('preHandler', async (request) => {
+    // Nobody has signed in for a route that there is not, and the next release may have it.
+    if (request.is404 === true || !isConcerned(request.method)) return undefined;
     const hooks = preHandlersOf(request);
     // Behind all other hooks of the route, one of which may sign the sender in.
     if (!hooks.includes(hook)) hooks.push(hook);

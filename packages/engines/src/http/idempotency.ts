@@ -27,7 +27,7 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   checkKeep(shared.engine, options.keepMs);
   const middleware: IdempotencyMiddleware = async (...[first, second, third]: readonly unknown[]) => {
     if (typeof (first as Partial<FastifyLike> | undefined)?.addHook === 'function')
-      return hookInto(shared, options, first as FastifyLike);
+      return hookInto(shared, withRegistered(shared, options, second), first as FastifyLike);
     // A hook of Fastify gets a reply, which is no response: it could not keep the answer.
     if (typeof (second as { hijack?: unknown } | undefined)?.hijack === 'function')
       throw invalid(
@@ -41,4 +41,17 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   };
   // Otherwise Fastify applies it to nothing but what is registered within.
   return Object.assign(middleware, { [Symbol.for('skip-override')]: true });
+}
+
+/** Those of `register(plugin, options)` count too. Others than ours may be among them: a loader gives the same to all plugins. */
+function withRegistered<Tx>(
+  shared: Coordinator<Tx>,
+  options: IdempotencyOptions,
+  registered: unknown,
+): IdempotencyOptions {
+  const ours = Object.entries(registered ?? {}).filter(([name]) => Object.hasOwn(OPTIONS, name));
+  const all: IdempotencyOptions = { ...Object.fromEntries(ours), ...options };
+  checkIdempotency(all);
+  checkKeep(shared.engine, all.keepMs);
+  return all;
 }

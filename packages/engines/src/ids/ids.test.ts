@@ -102,6 +102,20 @@ describe('ids', () => {
       expect(codeOf(() => ids.next())).toBe('none');
     }));
 
+  test.each([0, Date.UTC(2100, 0)])(
+    'are made under a clock that shows %d, and by whoever has the number next',
+    (wall) =>
+      simulated(async (env, open) => {
+        const { shared } = open();
+        const clock = { monotonic: () => env.clock.monotonic(), wall: () => WallTime.of(wall) };
+        const first = await new Coordinator(shared.engine, { ...env, clock }).ids('x', { processesMax: 1 });
+        const before = BigInt(first.next());
+        await first.end();
+        const next = await shared.ids('x', { processesMax: 1 });
+        expect(BigInt(next.next())).toBeGreaterThan(before);
+      }),
+  );
+
   test('can be made to the end of the lease while everything is being closed', () =>
     simulated(async (env, open) => {
       const { shared } = open();

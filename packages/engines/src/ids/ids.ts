@@ -20,6 +20,9 @@ export interface IdsOptions {
 }
 
 const PROCESSES_MAX = 2 ** TWITTER_LAYOUT.workerBits;
+/** A clock that shows another time than ids can hold is wrong, and would spoil the number for whoever has it next. */
+const EPOCH_MS = TWITTER_LAYOUT.epochMs;
+const END_MS = EPOCH_MS + 2 ** TWITTER_LAYOUT.timeBits;
 /** So much time more than the lease lasts is set aside for ids: of each millisecond there are 4,096. */
 const AHEAD_MS = 1000;
 /** Between two questions to an engine that does not answer. */
@@ -110,8 +113,11 @@ export class Ids implements AsyncDisposable {
   /** By the clock, unless ids are ahead of it: those of this process, as it was set back, or those of whoever had the number before. Nobody waits for a clock. */
   get #time(): WallTime {
     const { clock } = this.#env;
+    const wall = clock.wall();
     const before = this.#lease.grant(clock.monotonic())?.notBefore ?? 0;
-    return WallTime.of(Math.max(clock.wall(), before, this.#generator?.snowflake.usedUntil ?? 0));
+    return WallTime.of(
+      Math.max(wall < EPOCH_MS || wall >= END_MS ? EPOCH_MS : wall, before, this.#generator?.snowflake.usedUntil ?? 0),
+    );
   }
 
   /** Gives the number back. Idempotent. */

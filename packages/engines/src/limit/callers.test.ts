@@ -46,3 +46,52 @@ test('a request whose body fails while it waits is not sent, and fails with that
     await pause(env, 2000);
     expect(told).toEqual([failure]);
   }));
+
+test.each([
+  ['want amounts that differ', (i: number) => 100 + ((i * 137) % 301), 40, 1003],
+  ['wait for less than a turn takes', () => 250, 100, 110],
+])(
+  'a rate is served to callers who give up, each with an object of its own, and %s',
+  (_what, amountOf, everyMs, patienceMs) =>
+    simulated(async (shared, env) => {
+      let served = 0;
+      for (let i = 0; i < 20_000 / everyMs; i++) {
+        const [patience, amount] = [new AbortController(), amountOf(i)];
+        void pause(env, patienceMs).then(() => patience.abort());
+        const taken = shared.limit('model', { perSecond: 1000, burst: 400 }).take({ amount, signal: patience.signal });
+        taken.then(
+          () => (served += amount),
+          () => {},
+        );
+        await pause(env, everyMs);
+      }
+      expect(served).toBeGreaterThan(18_000);
+      expect(served).toBeLessThanOrEqual(20_400);
+    }),
+);
+
+test('a call of fetch whose body fails while it waits is not made, and fails with that', () =>
+  simulated(async (shared) => {
+    const body = new PassThrough();
+    const call = limitFetch(async (_url: string, _init?: object) => 'sent', shared.limit('bank', { perSecond: 1 }))(
+      '/',
+      { body },
+    );
+    body.emit('error', new Error('no such file'));
+    await expect(call).rejects.toThrow('no such file');
+  }));
+
+test('a Request, a Map and a list of headers are sent as they were given', () =>
+  simulated(async (shared) => {
+    const own = async (input: Request | string, init?: object) => new Request(input, init).headers.get('user');
+    const fetch = limitFetch(own, shared.limit('bank', { perSecond: 1 }));
+    const [url, map, list] = ['http://bank.example', new Map<string, string>(), ['']];
+    const request = new Request(url);
+    const calls = ['ann', 'ben'].flatMap((user) => {
+      request.headers.set('user', user);
+      map.set('user', user);
+      list[0] = user;
+      return [fetch(request), fetch(url, { headers: map }), fetch(url, { headers: { user: list } })];
+    });
+    expect((await Promise.all(calls)).join()).toBe('ann,ann,ann,ben,ben,ben');
+  }));

@@ -1,5 +1,5 @@
 import { checkKnown, type Names } from '../arguments.ts';
-import { asGiven } from './as-given.ts';
+import { asGiven, watchBody } from './as-given.ts';
 import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
 import { signalOf } from './limit-fetch.ts';
 
@@ -8,11 +8,6 @@ const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: tr
 interface ErrorHandler {
   onResponseError?(controller: never, error: Error): unknown;
   onError?(error: Error): unknown;
-}
-
-/** A body that is a stream of Node.js. */
-interface Failing {
-  on?(event: 'error', listener: (error: unknown) => void): unknown;
 }
 
 type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolean;
@@ -30,12 +25,9 @@ export function limitDispatch(
   return (dispatch) => (request, handler) => {
     const send = async (): Promise<void> => {
       const given = asGiven(request);
-      const { body } = request as { readonly body?: Failing | null };
-      const failures: unknown[] = [];
-      // Nobody else listens yet, and the process would end.
-      body?.on?.('error', (error) => failures.push(error));
+      const expectBody = watchBody(request);
       await limit.take({ ...options, signal: signalOf(request) });
-      if (failures.length > 0) throw failures[0];
+      expectBody();
       dispatch(given, handler);
     };
     send().catch((error: Error) => {

@@ -1,5 +1,5 @@
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
-import { asGiven } from './as-given.ts';
+import { asGiven, headersNow, watchBody } from './as-given.ts';
 import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
@@ -20,11 +20,15 @@ export function limitFetch<Input, Init extends object, Answer>(
   checkLimit(limit);
   checkKnown('limitFetch', options, OPTIONS);
   return async (input, init) => {
-    // A `Request` has one of its own.
-    const signal = signalOf(init) ?? signalOf(input);
-    const given = [asGiven(input), asGiven(init)] as const;
+    // A `Request` has one of its own, which `signal: null` takes away.
+    const signal =
+      (init as { signal?: unknown } | undefined)?.signal === null ? undefined : (signalOf(init) ?? signalOf(input));
+    const [address, given] = [asGiven(input), asGiven(init)];
+    const [formerHeaders, expectBody] = [headersNow(input), watchBody(init)];
     await limit.take({ ...options, signal });
-    return fetch(...given);
+    expectBody();
+    const headers = (given as { headers?: unknown } | undefined)?.headers === undefined ? formerHeaders() : undefined;
+    return fetch(address, headers === undefined ? given : ({ ...given, headers } as Init));
   };
 }
 

@@ -6,6 +6,7 @@ import { Operation } from '../operations/operation.ts';
 import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { type EngineEnv, limited, orAborted, wait } from '../world.ts';
 import { Crowd } from './crowd.ts';
+import { isImpatient, noteImpatience } from './impatience.ts';
 
 const WAIT: Names<WaitOptions> = { amount: true, signal: true, priority: true, waitMaxMs: true };
 const SPEND: Names<SpendOptions> = { amount: true };
@@ -31,7 +32,7 @@ export interface SpendOptions {
 }
 
 export interface WaitOptions extends SpendOptions {
-  /** Gives up waiting. Who was next in this process may have spent its amount already: that goes to the next who wants as much. */
+  /** Gives up waiting. With `perSecond`, who was next in this process may have spent its amount already; then, for as long as callers keep giving up, those with a signal spend nothing ahead, and cheaper calls of other processes may overtake them. */
   readonly signal?: AbortSignal | undefined;
   /** Who has more goes before others who wait in this process; with `perSecond`, the first of them stays first when it waits for another amount. Default 0. */
   readonly priority?: number | undefined;
@@ -64,6 +65,9 @@ const NOTHING_KNOWN = {
   from: 0,
 };
 
+/** So many times as long as a burst takes to come back, or seconds, it is remembered that a caller has given up: no more than a tenth of a rate is lost to him. */
+const IMPATIENT_TURNS = 10;
+
 /** A question that comes at the very moment may find a debt that is nothing but rounding. */
 const ROUNDING_MS = 0.01;
 
@@ -84,8 +88,6 @@ export class Limit {
   readonly #crowd: Crowd;
   /** As the engine has said last: until then, there is less than that. */
   #empty = NOTHING_KNOWN;
-  /** Spent ahead by one who has given up since. Under overload each gives up soon after he is first: were it lost, nobody would pass. */
-  #spare: { readonly amount: number; readonly turnAt: number } | undefined;
 
   /** `lines`: those of limits alone. */
   constructor(engine: Engine<never>, env: EngineEnv, lines: Lines, name: string, options: LimitOptions) {
@@ -175,16 +177,14 @@ export class Limit {
     if (reset === undefined) throw unsupported(`${this.#engine} resets no limits`);
     await limited(this.#env, this.#timeoutMs, `resetting ${this.name}`, () => reset.call(this.#meters, this.name));
     this.#empty = NOTHING_KNOWN;
-    this.#spare = undefined;
   }
 
   /** `signal`: the caller's. `stop`: also when the time is up; but an answer that is on its way then is waited for, since it may have spent something. */
   async #wait(amount: number, priority: number, { signal, stop }: Ends, giveUpAt: number): Promise<void> {
     const want: Want = { amount, isPaid: false, hasYielded: false };
-    let leave = await this.#lines.enter(this.name, stop, priority, want);
-    /** When what it has spent ahead may be used. */
-    let paidAt: number | undefined;
+    let leave: (() => void) | undefined;
     try {
+      leave = await this.#lines.enter(this.name, stop, priority, want);
       while (!want.isPaid) {
         if (this.#lines.moreUrgent(this.name, priority) !== undefined) {
           want.hasYielded = true;
@@ -194,12 +194,12 @@ export class Limit {
           continue;
         }
         // What is spent ahead is gone; so who may soon give up does not.
-        const ahead = giveUpAt === Number.POSITIVE_INFINITY;
         const askedAt = this.#env.clock.monotonic();
-        const { waitMs, isAhead } = this.#takeSpare(amount) ?? (await orAborted(this.#ask(amount, ahead), signal));
+        const mayGiveUp = signal !== undefined && isImpatient(this.#lines, this.name, askedAt);
+        const ahead = giveUpAt === Number.POSITIVE_INFINITY && !mayGiveUp;
+        const { waitMs, isAhead } = await orAborted(this.#ask(amount, ahead), signal);
         if (waitMs === 0) return;
         const turnAt = this.#env.clock.monotonic() + waitMs;
-        paidAt = isAhead === true ? turnAt : undefined;
         if (turnAt > giveUpAt) throw this.#refusal(waitMs);
         this.#lines.expect(this.name, turnAt);
         // Another has spent ahead, and may again as soon as that is paid: so the next question must be there at that moment, or it is refused for ever.
@@ -210,22 +210,16 @@ export class Limit {
         // What was spent ahead is a debt, which a reset forgives.
         const enough = isAhead === true ? 0 : amount;
         const isReset = await this.#isResetBefore(nextAt, enough, stop, passed);
-        paidAt = undefined;
         if (isReset) this.#empty = NOTHING_KNOWN;
         else if (isAhead === true && !this.#handOn(amount, priority)) return;
       }
     } finally {
-      if (paidAt !== undefined) this.#spare = { amount, turnAt: paidAt };
-      leave();
+      if (signal?.aborted === true && 'perSecond' in this.#rule) {
+        const forMs = IMPATIENT_TURNS * Math.max(1000, (this.#most / this.#rule.perSecond) * 1000);
+        noteImpatience(this.#lines, this.name, this.#env.clock.monotonic(), forMs);
+      }
+      leave?.();
     }
-  }
-
-  /** Not after its time: that would be more than the rate allows then. */
-  #takeSpare(amount: number): Spent | undefined {
-    const waitMs = (this.#spare?.turnAt ?? Number.NEGATIVE_INFINITY) - this.#env.clock.monotonic();
-    if (this.#spare?.amount !== amount || waitMs < 0) return undefined;
-    this.#spare = undefined;
-    return { waitMs, isAhead: true };
   }
 
   /** The part of `waitMs` that is not for `amount` itself to come. */

@@ -74,6 +74,10 @@ async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
       client.once('ready', resolve);
       client.once('error', (error: Error) => reject(new Error(`Redis: ${error.message}`)));
       client.once('end', () => reject(new Error('Redis: the connection was closed')));
+    }).catch((error: unknown) => {
+      // After a refused SELECT it is still open, and would keep the process from ending.
+      client.disconnect();
+      throw error;
     });
     return { shared: redis(client, options), close: () => client.disconnect() };
   }

@@ -164,7 +164,7 @@ export function engineCommands(): Command[] {
   return [locks, jobs, outbox, sagas].map((listing) => {
     const { name, description, argument, examples } = listing;
     const engine =
-      'postgres:, redis:, mysql:, etcd:, consul:, zookeeper: or quorate://user:password@host:port/database';
+      'postgres:, redis:, valkey:, mysql:, etcd:, consul:, zookeeper: or quorate://user:password@host:port/database';
     return withExamples(new Command(name), examples)
       .description(description)
       .argument(`[${argument[0]}]`, argument[1])
