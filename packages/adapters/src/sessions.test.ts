@@ -157,3 +157,11 @@ test('all sessions are listed with their ids, counted and cleared, but none that
   await done((callback) => sessions.set('a', session, callback));
   expect([await all(), await length()]).toEqual([[], 0]);
 });
+
+test.each(['length', 'clear'] as const)('the process does other things during %s of many sessions', async (name) => {
+  const keys = async (): Promise<string[]> => Array.from({ length: 600 }, (_, at) => `session ${at}`);
+  const turns: boolean[] = [];
+  setImmediate(() => turns.push(true));
+  await done((callback) => new Sessions({ ...asked().values, keys })[name](callback));
+  expect(turns).toEqual([true]);
+});

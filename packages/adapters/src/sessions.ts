@@ -1,4 +1,5 @@
 /** Sessions as web servers ask for them: with callbacks, and with a cookie that says when they end. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deleteMany, getMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
@@ -104,7 +105,7 @@ export class Sessions {
   /** Destroys each. */
   clear(callback?: (error?: unknown) => void): void {
     tell(
-      this.#ids().then((ids) => deleteMany(ids, (id) => this.#end(id))),
+      this.#ids().then((ids) => deleteMany(ids, (id) => this.#end(id), nextTurn)),
       (error) => callback?.(error),
     );
   }
@@ -115,7 +116,7 @@ export class Sessions {
 
   async #all(): Promise<object[]> {
     const ids = await this.#ids();
-    const sessions = await getMany(ids, (id) => this.#read(id));
+    const sessions = await getMany(ids, (id) => this.#read(id), nextTurn);
     return sessions.flatMap((session, at) => (session === undefined ? [] : [{ ...session, id: ids[at] }]));
   }
 

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deleteMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import type { ExpiringValues } from '../expiring-values.ts';
@@ -43,7 +44,7 @@ export class KeyvStore extends EventEmitter {
 
   /** Of its namespace only. */
   async clear(): Promise<void> {
-    await deleteMany(await this.#keysOf(this.namespace), (key) => this.#values.delete(key));
+    await deleteMany(await this.#keysOf(this.namespace), (key) => this.#values.delete(key), nextTurn);
   }
 
   async *iterator<T>(namespace?: string): AsyncGenerator<[key: string, value: T], void> {

@@ -92,7 +92,11 @@ export class ExpiringStore<T = Json> {
 
   /** In the order of the keys. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<(T | undefined)[]> {
-    return getMany(keys, (key) => this.get(key, options));
+    return getMany(
+      keys,
+      (key) => this.get(key, options),
+      () => this.#host.nextTurn(),
+    );
   }
 
   /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
@@ -100,17 +104,26 @@ export class ExpiringStore<T = Json> {
     return scan(
       () => this.keys(prefix, listOptionsOf(options)),
       (key) => this.get(key, options) as Promise<Exclude<T, undefined> | undefined>,
+      () => this.#host.nextTurn(),
     );
   }
 
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiringOptions): Promise<void> {
-    return setMany(entries, (key, value) => this.set(key, value, options));
+    return setMany(
+      entries,
+      (key, value) => this.set(key, value, options),
+      () => this.#host.nextTurn(),
+    );
   }
 
   /** The same. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
-    return deleteMany(keys, (key) => this.delete(key, options));
+    return deleteMany(
+      keys,
+      (key) => this.delete(key, options),
+      () => this.#host.nextTurn(),
+    );
   }
 
   #endMs(ttlMs: number | undefined): number {

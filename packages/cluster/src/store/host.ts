@@ -12,6 +12,7 @@ import { Feed } from './feed.ts';
 import { Writers } from './gone.ts';
 import { Heat } from './inspection/heat.ts';
 import { CoreLine, type OwnCore } from './partitions/core-line.ts';
+import { whenCountedOn } from './partitions/inheritance.ts';
 import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
@@ -96,6 +97,12 @@ export class Host implements StoreHost {
       new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });
     // Others may need what is on the disk, whether or not this process ever asks for it.
     if (this.shares.run !== undefined) void this.partitions;
+    whenCountedOn(this, members.self, () => {
+      // Not while records are being merged.
+      env.tasks.defer(() => {
+        if (!this.#isClosed) this.partitions.takePart();
+      });
+    });
   }
 
   /** Whoever never uses them keeps none. */
@@ -129,6 +136,10 @@ export class Host implements StoreHost {
 
   get timers(): Timers {
     return this.#env.timers;
+  }
+
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#env.tasks.defer(resolve));
   }
 
   whileThere(store: string, begin: () => Disposable): void {

@@ -11,6 +11,8 @@ export interface StoreHost extends DataHost {
   readonly contact: Contact;
   /** What not all processes have. */
   readonly partitions: Partitions;
+  /** Resolves when what has arrived meanwhile has been handled. */
+  nextTurn(): Promise<void>;
   /** Throws when the process has left. */
   expectOpen(): void;
   /** Throws when the disk has failed. */

@@ -131,6 +131,10 @@ export abstract class Store<K extends KindName> {
   }
 
   /** Counts what is done with a key: see `quorate store hot`. */
+  protected nextTurn(): Promise<void> {
+    return this.#host.nextTurn();
+  }
+
   protected note(kind: 'read' | 'write', key: string): void {
     this.#host.heat.note(kind, this.name, key);
   }

@@ -31,7 +31,11 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
 
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: WriteOptions): Promise<void> {
-    return setMany(entries, (key, value) => this.set(key, value, options));
+    return setMany(
+      entries,
+      (key, value) => this.set(key, value, options),
+      () => this.nextTurn(),
+    );
   }
 }
 

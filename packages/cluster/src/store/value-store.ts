@@ -9,7 +9,11 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
 
   /** In the order of the keys. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<V[]> {
-    return getMany(keys, (key) => this.get(key, options));
+    return getMany(
+      keys,
+      (key) => this.get(key, options),
+      () => this.nextTurn(),
+    );
   }
 
   /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
@@ -17,11 +21,16 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
     return scan(
       () => this.keys(prefix, listOptionsOf(options)),
       (key) => this.get(key, options) as Promise<Exclude<V, undefined>>,
+      () => this.nextTurn(),
     );
   }
 
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
-    return deleteMany(keys, (key) => this.delete(key, options));
+    return deleteMany(
+      keys,
+      (key) => this.delete(key, options),
+      () => this.nextTurn(),
+    );
   }
 }

@@ -5,11 +5,16 @@ import { frozenJson } from '../crdt/index.ts';
 const AT_ONCE = 256;
 
 type Get<V> = (key: string) => Promise<V>;
+/** Awaited between two parts. Where keys are in memory, it is the only moment at which the process does anything else. */
+type Between = () => Promise<unknown>;
 
 /** In the order of the keys. */
-export async function getMany<V>(keys: Iterable<string>, get: Get<V>): Promise<V[]> {
+export async function getMany<V>(keys: Iterable<string>, get: Get<V>, between?: Between): Promise<V[]> {
   const values: V[] = [];
-  for (const part of partsOf(listOf(keys))) values.push(...(await Promise.all(part.map((key) => get(key)))));
+  for (const part of partsOf(listOf(keys))) {
+    if (values.length > 0) await between?.();
+    values.push(...(await Promise.all(part.map((key) => get(key)))));
+  }
   return values;
 }
 
@@ -17,8 +22,10 @@ export async function getMany<V>(keys: Iterable<string>, get: Get<V>): Promise<V
 export async function* scan<V>(
   keys: () => Promise<readonly string[]>,
   get: Get<V | undefined>,
+  between?: Between,
 ): AsyncGenerator<[string, V]> {
-  for (const part of partsOf(await keys())) {
+  for (const [number, part] of partsOf(await keys()).entries()) {
+    if (number > 0) await between?.();
     const values = await getMany(part, get);
     for (const [at, value] of values.entries()) if (value !== undefined) yield [part[at]!, value];
   }
@@ -28,6 +35,7 @@ export async function* scan<V>(
 export async function setMany<V>(
   entries: Iterable<readonly [string, V]>,
   set: (key: string, value: V) => Promise<unknown>,
+  between?: Between,
 ): Promise<void> {
   const values = new Map<string, V>();
   for (const entry of entries) {
@@ -35,17 +43,26 @@ export async function setMany<V>(
     const [key, value] = entry;
     values.set(wellFormedKey(key, 'a key'), frozenJson(value, `the value of "${key}"`) as V);
   }
-  await writeMany([...values.keys()], (key) => set(key, values.get(key)!));
+  await writeMany([...values.keys()], (key) => set(key, values.get(key)!), between);
 }
 
-export async function deleteMany(keys: Iterable<string>, remove: (key: string) => Promise<unknown>): Promise<void> {
-  await writeMany(listOf(keys), remove);
+export async function deleteMany(
+  keys: Iterable<string>,
+  remove: (key: string) => Promise<unknown>,
+  between?: Between,
+): Promise<void> {
+  await writeMany(listOf(keys), remove, between);
 }
 
 /** Ends with the first part in which one fails, when all of that part have ended. */
-async function writeMany(keys: readonly string[], write: (key: string) => Promise<unknown>): Promise<void> {
+async function writeMany(
+  keys: readonly string[],
+  write: (key: string) => Promise<unknown>,
+  between?: Between,
+): Promise<void> {
   let mayBeBegun = false;
-  for (const part of partsOf(keys)) {
+  for (const [number, part] of partsOf(keys).entries()) {
+    if (number > 0) await between?.();
     const ends = await Promise.allSettled(part.map((key) => write(key)));
     mayBeBegun ||= ends.some((end) => end.status === 'fulfilled' || end.reason?.outcome === 'unknown');
     const failed = ends.find((end) => end.status === 'rejected');
@@ -62,6 +79,8 @@ function listOf(keys: Iterable<string>): string[] {
   return Array.from(keys, (key) => wellFormedKey(key, 'a key'));
 }
 
-function* partsOf<T>(items: readonly T[]): Generator<T[]> {
-  for (let at = 0; at < items.length; at += AT_ONCE) yield items.slice(at, at + AT_ONCE);
+function partsOf<T>(items: readonly T[]): T[][] {
+  return Array.from({ length: Math.ceil(items.length / AT_ONCE) }, (_, at) =>
+    items.slice(at * AT_ONCE, (at + 1) * AT_ONCE),
+  );
 }

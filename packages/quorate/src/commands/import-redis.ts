@@ -18,6 +18,8 @@ interface ImportRedisFlags extends ClientTlsFlags {
   readonly follow: boolean;
   readonly users: boolean;
   readonly json: boolean;
+  /** In seconds. */
+  readonly timeout: number;
   readonly user?: string | undefined;
   readonly passwordFile?: string | undefined;
 }
@@ -27,10 +29,13 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
   const other = (['continue', 'follow', 'users'] as const).find((name) => flags[name]);
   if (other !== undefined)
     throw new SettingsError(`--${other} is for an etcd: from a Redis all keys are copied, as often as you say it`);
-  using source = await RedisConnection.open(flags.fromRedis, { signal });
+  const timeoutMs = flags.timeout * 1000;
+  using source = await RedisConnection.open(flags.fromRedis, { signal, timeoutMs });
   const login = loginOf(flags, process.env);
   const tls = await ownTls(flags);
-  using target = flags.dryRun ? undefined : await RedisConnection.open(flags.toRedis, { signal, login, tls });
+  using target = flags.dryRun
+    ? undefined
+    : await RedisConnection.open(flags.toRedis, { signal, timeoutMs, login, tls });
   using progress = new Progress();
   const copied = await copyRedis({
     ...{ source, target, signal, prefix: flags.prefix },

@@ -12,6 +12,8 @@ interface Login {
 
 interface Opening {
   readonly signal: AbortSignal;
+  /** Until the first answer. Default 10,000. */
+  readonly timeoutMs?: number | undefined;
   readonly login?: Login | undefined;
   /** With it TLS is spoken, whatever the address says. */
   readonly tls?: ConnectionOptions | undefined;
@@ -52,7 +54,7 @@ export class RedisConnection implements Disposable {
   }
 
   /** `redis://user:password@host:port/database`, or `rediss://` for TLS. */
-  static async open(address: string, { signal, login, tls }: Opening): Promise<RedisConnection> {
+  static async open(address: string, { signal, login, tls, timeoutMs = 10_000 }: Opening): Promise<RedisConnection> {
     const { url, database, words } = readRedisAddress(address);
     const { hostname, port } = url;
     const at = { host: hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1', port: Number(port || 6379) };
@@ -61,6 +63,8 @@ export class RedisConnection implements Disposable {
     const socket = isSecure ? connectSecurely({ ...at, ...named, ...tls }) : connect(at);
     const connection = new RedisConnection(`${url.protocol}//${url.host}`, database, socket);
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
+    const silence = `no answer within ${timeoutMs} ms${isSecure ? ': does it speak TLS?' : ''}`;
+    const timer = setTimeout(() => socket.destroy(new Error(silence)), timeoutMs);
     try {
       await connection.#begin(words, login);
       return connection;
@@ -68,6 +72,8 @@ export class RedisConnection implements Disposable {
       // It would keep the process from ending.
       socket.destroy();
       throw error;
+    } finally {
+      clearTimeout(timer);
     }
   }
 
@@ -75,7 +81,11 @@ export class RedisConnection implements Disposable {
     if (login !== undefined) await this.ask('AUTH', login.user, login.password);
     else if (words.length > 0) await this.ask('AUTH', ...words);
     if (this.database !== '0') await this.ask('SELECT', this.database);
-    else await this.ask('PING');
+    // A user that may only read may not ping.
+    else
+      await this.ask('PING').catch((error: Error) =>
+        error.message.includes('NOPERM') ? undefined : Promise.reject(error),
+      );
   }
 
   /** Rejects with what the server says against it. */

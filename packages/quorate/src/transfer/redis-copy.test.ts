@@ -35,6 +35,36 @@ test('a key of very many elements is written in parts', async () => {
   expect(new Set(await written(20_000, 1000))).toEqual(new Set(['DEL', 'SADD', 'PEXPIRE']));
 });
 
+test('what an interruption leaves of a large key has an end', async () => {
+  expect((await written(20_000, 1000)).join(' ')).not.toMatch(/SADD(?! PEXPIRE)/);
+});
+
+test.each([
+  [[-1, 5000], 0, [['hash with fields that expire', 1]]],
+  [[-1, -1], 1, []],
+  [new Error("ERR unknown command 'HPTTL'"), 1, []],
+])('a hash of whose fields HPTTL says %o', async (HPTTL, keys, left) => {
+  const HGETALL = ['name', 'ann', 'code', '1234'].map((each) => Buffer.from(each));
+  const answers: Readonly<Record<string, unknown>> = {
+    SCAN: ['0', [Buffer.from('key')]],
+    TYPE: 'hash',
+    PTTL: -1,
+    HGETALL,
+    HPTTL,
+  };
+  const source = connection((name) =>
+    answers[name as string] instanceof Error ? Promise.reject(HPTTL) : answers[name as string],
+  );
+  const copied = await copyRedis({
+    source,
+    target: undefined,
+    prefix: '',
+    signal: new AbortController().signal,
+    progress() {},
+  });
+  expect([copied.keys, [...copied.left]]).toEqual([keys, left]);
+});
+
 test('a key is written anew when another node was late', async () => {
   expect((await written(1, -1, 1)).join(' ')).toBe('MULTI DEL SADD EXEC MULTI DEL SADD EXEC');
 });

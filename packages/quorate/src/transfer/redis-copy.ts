@@ -94,13 +94,13 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   if (type === 'none' || left === -2 || left === 0) return;
   const reading = TYPES[type];
   const prefix = type === 'string' ? undefined : consistent.find((each) => String(key).startsWith(each));
-  if (reading === undefined || prefix !== undefined) {
-    const kind = prefix === undefined ? type : `${type} under "${prefix}"`;
-    return void copied.left.set(kind, (copied.left.get(kind) ?? 0) + 1);
-  }
+  const leave = (kind: string): void => void copied.left.set(kind, (copied.left.get(kind) ?? 0) + 1);
+  if (prefix !== undefined) return leave(`${type} under "${prefix}"`);
+  if (reading === undefined) return leave(type);
   const found = await source.ask(...reading.read(key));
   const elements = (Array.isArray(found) ? found : found === null ? [] : [found]) as Buffer[];
   if (elements.length === 0) return;
+  if (type === 'hash' && (await hasExpiringField(source, key, elements))) return leave('hash with fields that expire');
   if (elements.some(({ length }) => key.length + length > ELEMENT_BYTES_MAX))
     return void copied.tooLarge.push(String(key));
   copied.keys += 1;
@@ -118,14 +118,25 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   });
 }
 
+/** Since Redis 7.4 and Valkey 9; those before do not know the question. Here such a field would stay for ever. */
+async function hasExpiringField(source: RedisConnection, key: Buffer, elements: readonly Buffer[]): Promise<boolean> {
+  for (const part of partsOf('hash', elements)) {
+    const fields = part.filter((_, at) => at % 2 === 0);
+    const left = await source.ask('HPTTL', key, 'FIELDS', fields.length, ...fields).catch(() => undefined);
+    if (!Array.isArray(left)) return false;
+    if (left.some((ms) => Number(ms) >= 0)) return true;
+  }
+  return false;
+}
+
 /** Another node was late, or this one has just started. */
 const isPassing = (error: unknown): boolean => /processes have it|: LOADING /.test(reasonOf(error));
 
 type Commands = readonly (readonly Argument[])[];
 
 async function writeInParts(target: RedisConnection, commands: Commands, expiry: () => Commands): Promise<void> {
-  for (const command of commands) await target.ask(...command);
-  for (const command of expiry()) await target.ask(...command);
+  // With each part: what an interruption leaves is not there for ever.
+  for (const command of commands) await Promise.all([command, ...expiry()].map((each) => target.ask(...each)));
 }
 
 async function writeAtOnce(target: RedisConnection, commands: Commands, expiry: () => Commands): Promise<void> {

@@ -163,6 +163,11 @@ export class Partitions implements Disposable {
     this.#planner.use(replicas);
   }
 
+  /** Others count on this process, whether or not it uses such stores. */
+  takePart(): void {
+    this.#planner.begin();
+  }
+
   read<K extends KindName>(target: Target<K>, call: QuorumCall): Promise<States[K]> {
     const { answers, isSloppy, timeoutMs, sight } = call;
     const read = (): Promise<States[K]> =>

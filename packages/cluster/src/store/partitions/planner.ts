@@ -79,6 +79,11 @@ export class Planner implements Disposable {
     this.#later();
   }
 
+  /** Takes part, though no store is in use here. */
+  begin(): void {
+    if (this.#timer === undefined) this.#later();
+  }
+
   /** Takes no part any more: others get what this process keeps. */
   leave(): void {
     const { ring, members } = this.#options;
@@ -97,13 +102,16 @@ export class Planner implements Disposable {
   }
 
   #later(): void {
-    const { env, ring, comeback } = this.#options;
+    const { env, comeback } = this.#options;
     if (this.#isClosed) return;
-    const isPlaced = [...this.#used].every((replicas) => ring.at({ replicas, partition: 0 }) !== undefined);
-    const isWell = isPlaced && !comeback.isReturning && !this.#isAwaited;
+    const isWell = this.#unplaced.length === 0 && !comeback.isReturning && !this.#isAwaited;
     const at = Instant.add(env.clock.monotonic(), isWell ? LOOK_MS : FIRST_LOOK_MS);
     this.#timer?.[Symbol.dispose]();
     this.#timer = env.timers.at(at, () => void this.#look());
+  }
+
+  get #unplaced(): number[] {
+    return [...this.#used].filter((replicas) => this.#options.ring.at({ replicas, partition: 0 }) === undefined);
   }
 
   /** Somebody who is there waits for the next step: he keeps something and takes no part, or this process takes none yet. */
@@ -132,7 +140,10 @@ export class Planner implements Disposable {
     if (!this.#isLeaving) await comeback.look(this.#awaited(present), present);
     if (this.#isClosed) return;
     for (const name of this.#passedOver.keys()) present.delete(name);
-    if (this.#isInformed && this.#isCalm(present) && this.#planning(present) === self) this.#plan(present);
+    if (this.#isInformed && this.#isCalm(present)) {
+      if (this.#planning(present) === self) this.#plan(present);
+      else ring.want(this.#unplaced);
+    }
     this.#later();
   }
 
@@ -173,7 +184,8 @@ export class Planner implements Disposable {
       .filter(({ name }) => !gone.has(name) && !isUnfit(name))
       .map(({ name, ...about }) => ({ id: name, ...about }));
     const blank = new Set(ring.keepers.flatMap(({ name }) => (this.#isWhole(name) ? [] : [name])));
-    const asked = new Set([...this.#used, ...ring.replicas]);
+    const wanted = ring.keepers.flatMap(({ name }) => ring.runOf(name).wants ?? []);
+    const asked = new Set([...this.#used, ...ring.replicas, ...wanted]);
     const from = JSON.stringify([
       [...asked],
       members,

@@ -32,6 +32,8 @@ export interface KeeperRun {
   readonly was?: string | undefined;
   /** The number of its run as a member, once that has all of what it keeps. */
   readonly whole?: number | undefined;
+  /** Numbers of copies that it uses, and for which it found no partitions: who plans may use none of them. */
+  readonly wants?: readonly number[] | undefined;
 }
 
 interface Stored extends Owners {
@@ -174,6 +176,14 @@ export class Ring {
   join({ name, ...about }: KeeperRun & { readonly name: string; readonly zone: string | undefined }): void {
     const known = Object.entries(about).filter(([, value]) => value !== undefined);
     this.#keepers.set(name, Object.fromEntries(known) as Json);
+  }
+
+  /** Of this process, while it takes part. */
+  want(wants: readonly number[]): void {
+    const keeper = this.keepers.find(({ name }) => name === this.#self);
+    const run = this.runOf(this.#self);
+    if (keeper === undefined || wants.every((replicas) => run.wants?.includes(replicas))) return;
+    this.join({ ...run, name: keeper.name, zone: keeper.zone, wants });
   }
 
   leave(name: string): void {

@@ -1,0 +1,27 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { RedisConnection } from './redis-connection.ts';
+
+const { signal } = new AbortController();
+
+async function listening(attend: (socket: Socket) => void): Promise<string> {
+  const server = createServer((socket) => attend(socket.on('error', () => {}))).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('a server that stays silent, as one without TLS does to a greeting of TLS, is given up', async () => {
+  const address = await listening((socket) => socket.resume());
+  await expect(RedisConnection.open(`rediss://${address}`, { signal, timeoutMs: 50 })).rejects.toThrow(
+    'no answer within 50 ms: does it speak TLS?',
+  );
+});
+
+test('a user need not be permitted to ping', async () => {
+  const answers = [':3\r\n', "-NOPERM this user has no permissions to run the 'ping' command\r\n"];
+  const address = await listening((socket) => socket.on('data', () => socket.write(answers.pop()!)));
+  using connection = await RedisConnection.open(`redis://${address}`, { signal });
+  expect(await connection.ask('DBSIZE')).toBe(3);
+});
