@@ -1,6 +1,6 @@
 /** The parts of a process that its stores, presences and channels have in common. */
 import type { Env, Timers } from '@quorate/env';
-import type { Instant } from '@quorate/patterns/base';
+import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { type Members, Suspicions } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
@@ -36,6 +36,8 @@ export interface HostConfig {
 
 /** How long a process that stops waits for others to take what they lack. */
 const FLUSH_MS = 2000;
+/** In which an application opens its stores itself, or crashes again. */
+const OPENING_MS = 2000;
 
 export class Host implements StoreHost {
   readonly records: Records;
@@ -98,10 +100,12 @@ export class Host implements StoreHost {
     // Others may need what is on the disk, whether or not this process ever asks for it.
     if (this.shares.run !== undefined) void this.partitions;
     whenCountedOn(this, members.self, () => {
-      // Not while records are being merged.
-      env.tasks.defer(() => {
-        if (!this.#isClosed) this.partitions.takePart();
-      });
+      const at = Instant.add(env.clock.monotonic(), OPENING_MS);
+      this.whileThere('\0partitions', () =>
+        env.timers.at(at, () => {
+          if (!this.#isClosed) this.partitions.takePart();
+        }),
+      );
     });
   }
 

@@ -19,6 +19,8 @@ const LOOK_MS = 1000;
 const FIRST_LOOK_MS = 100;
 /** Nothing is placed while processes come and go. */
 const CALM_MS = 500;
+/** Until then nobody need be asked for the first partitions: most often all use the same. */
+const FIRST_PLAN_MS = 3000;
 /** Until others take the place of one that said that it goes: it may be back at once. */
 const LEFT_MS = 5000;
 /** Longer than one lives that crashes again and again. Not for good: nothing moves without most owners. */
@@ -142,7 +144,7 @@ export class Planner implements Disposable {
     for (const name of this.#passedOver.keys()) present.delete(name);
     if (this.#isInformed && this.#isCalm(present)) {
       if (this.#planning(present) === self) this.#plan(present);
-      else ring.want(this.#unplaced);
+      else if (ring.replicas.length > 0 || this.#isCalm(present, FIRST_PLAN_MS)) ring.want(this.#unplaced);
     }
     this.#later();
   }
@@ -269,7 +271,7 @@ export class Planner implements Disposable {
     );
   }
 
-  #isCalm(present: ReadonlySet<string>): boolean {
+  #isCalm(present: ReadonlySet<string>, forMs: number = CALM_MS): boolean {
     const { env } = this.#options;
     const now = env.clock.monotonic();
     const seen = [...present].sort().join();
@@ -277,6 +279,6 @@ export class Planner implements Disposable {
       this.#seen = seen;
       this.#calmSince = now;
     }
-    return now >= Instant.add(this.#calmSince, CALM_MS);
+    return now >= Instant.add(this.#calmSince, forMs);
   }
 }

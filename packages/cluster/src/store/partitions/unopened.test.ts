@@ -37,3 +37,11 @@ test.each(['a', 'e'])(
     expect(await apps.within('b', (node) => orders(node).getMany(KEYS))).toEqual(KEYS.map(() => 1));
   },
 );
+
+test('a number of replicas gets its partitions while the one that plans waits for more processes than there are', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  await apps.within('a', async (node) => void node.store('orders', { replicas: 5 }));
+  await apps.within('b', (node) => cache(node).set('rate', 7));
+  expect(await apps.within('a', (node) => cache(node).get('rate'))).toBe(7);
+});
