@@ -56,7 +56,10 @@ export async function answerHono<Tx>(
     if (verdict !== undefined) await keepAnswer(verdict.claim, BROKEN_OFF);
     throw error;
   }
-  if (verdict !== undefined) await keepAnswer(verdict.claim, await answerOf(context));
+  if (verdict === undefined) return undefined;
+  const kept = answerOf(context).then((answer) => keepAnswer(verdict.claim, answer));
+  if (context.finalized && isStreamed(context.res)) context.res = endingAfter(kept, context.res);
+  else await kept;
   return undefined;
 }
 
@@ -82,14 +85,39 @@ async function fingerprintOfForm(form: FormData): Promise<string> {
   return fingerprintOf(parts);
 }
 
-/** Something was done also for an answer that is missing or breaks off. */
-async function answerOf({ finalized, res }: HonoContext): Promise<Answer> {
-  if (!finalized) return BROKEN_OFF;
-  const { status, headers } = res;
+/** As `streamSSE` and `streamText` say. Other bodies cannot be told from those that are there at once. */
+const isStreamed = (response: Response): boolean =>
+  (response.headers.has('transfer-encoding') ||
+    response.headers.get('content-type')?.startsWith('text/event-stream') === true) &&
+  response.body !== null &&
+  !response.body.locked;
+
+/** It leaves as it comes, and ends when it is kept. */
+const endingAfter = (kept: Promise<void>, { body, status, headers }: Response): Response =>
+  new Response(body!.pipeThrough(new TransformStream({ flush: () => kept })), { status, headers });
+
+/** Something was done also for an answer that is missing, breaks off, or was written past Hono. */
+async function answerOf({ finalized, res, req }: HonoContext): Promise<Answer> {
+  if (!finalized || res.headers.has('x-hono-already-sent')) return BROKEN_OFF;
+  const [status, headers] = [res.status, [...res.headers]];
+  const { signal } = req.raw;
+  const chunks: Uint8Array[] = [];
+  /** How many there were when the client left. */
+  let chunksSeen = signal.aborted ? 0 : undefined;
+  const noteLeaving = (): void => {
+    chunksSeen = chunks.length;
+  };
+  signal.addEventListener('abort', noteLeaving);
   try {
-    return { status, headers: [...headers], body: new Uint8Array(await res.clone().arrayBuffer()) };
+    const { body } = res.clone();
+    for await (const chunk of body ?? []) chunks.push(chunk);
+    // Who adds nothing after its client has left has most likely stopped for that reason.
+    const isCut = body !== null && chunks.length === chunksSeen;
+    return isCut ? BROKEN_OFF : { status, headers, body: Buffer.concat(chunks) };
   } catch {
     return BROKEN_OFF;
+  } finally {
+    signal.removeEventListener('abort', noteLeaving);
   }
 }
 

@@ -3,6 +3,7 @@ import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { MemoryEngine } from '../memory/index.ts';
+import { observe } from '../operations/observe.ts';
 import { pause } from '../world.ts';
 import type { Job, JobOptions, JobWork } from './job.ts';
 import { EVERY_MS, nightShift } from './night-shift.fixture.ts';
@@ -376,9 +377,12 @@ describe('a job', () => {
         token: '7',
       };
       const changed = new TextEncoder().encode(JSON.stringify({ ...record, runs: [run] }));
+      const counted: string[] = [];
+      using _ = observe((kind) => (outcome) => void counted.push(`${kind} ${outcome}`));
       await engine.records.put('job/x', changed, kept!.revision);
       await pause(env, 2 * MINUTE_MS);
       expect(told).toEqual(['Error: the process that ran it is gone']);
+      expect(counted).toContain('job.run failed');
       expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
     }));
 

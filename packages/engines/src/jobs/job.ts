@@ -299,7 +299,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #runClaimed({ run, givenUp, held, now }: Begun<Tx>): Promise<void> {
     const { clock } = this.#place.env;
     const token = String(held.token);
-    if (givenUp !== undefined) this.#report(new Error(givenUp.error), givenUp);
+    if (givenUp !== undefined) this.#giveUp(givenUp);
     if (run === undefined) return;
     const since = clock.monotonic();
     const end = await this.#end(run, held);
@@ -315,6 +315,19 @@ export class Job<Tx = never> implements AsyncDisposable {
       }),
     );
     if (end.kind === 'failed') this.#report(end.error, ended);
+  }
+
+  /** Its process has vanished, and could not count the failure. */
+  #giveUp(run: KeptRun): void {
+    const error = new Error(run.error);
+    const call = {
+      engine: this.#place.engine.name,
+      name: this.name,
+      scheduledAt: new Date(run.scheduledAt),
+      attempt: run.attempts,
+    };
+    if (RUN.isObserved) RUN.begin(call)(error);
+    this.#report(error, run);
   }
 
   /** It would be begun again and again, and nobody would know why. */

@@ -9,7 +9,8 @@ export type Fetch<Input, Init, Answer> = (input: Input, init?: Init) => Promise<
 
 /**
  * The given `fetch`, each call of which waits for its turn under `limit`: for everything that calls one service, and for packages that take a `fetch`. The signal of a
- * request ends its waiting, too. A refusal rejects with `rate-limited`, and nothing was sent. Bytes and forms are not copied: leave them as they are until the call has ended.
+ * request ends its waiting, too. A refusal rejects with `rate-limited`, and nothing was sent. Bytes and forms are not copied: leave them as they are until the call has ended. A stream of Node.js
+ * within a `Request` is not read meanwhile: listen to its errors.
  */
 export function limitFetch<Input, Init extends object, Answer>(
   fetch: Fetch<Input, Init, Answer>,

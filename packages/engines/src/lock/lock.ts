@@ -1,6 +1,6 @@
 import { type AbortListener, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../arguments.ts';
-import { type EngineError, invalid } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import { Operation } from '../operations/operation.ts';
 import { Held } from './held.ts';
 import type { Lines } from './line.ts';
@@ -124,7 +124,13 @@ export class Lock<Tx = never> {
               leave();
               ended?.(loss);
             };
-            held = new Held({ name: this.name, token, engine, end: () => tenure.end(), leave: out });
+            const end = (): Promise<void> => {
+              // Work that has blocked the process ends before any timer could tell.
+              if (ended !== undefined && !tenure.isHeld)
+                loss = new EngineError('lease-lost', `${this.name}: the lease had ended when it was released`);
+              return tenure.end();
+            };
+            held = new Held({ name: this.name, token, engine, end, leave: out });
             holdings.add(held);
             resolve(held);
           },

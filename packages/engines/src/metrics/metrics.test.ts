@@ -62,3 +62,17 @@ test('somebody who waited for a lock as long as he wanted to has not failed', as
   await expect(lock.take({ waitMaxMs: 1 })).rejects.toMatchObject({ code: 'timed-out' });
   expect(await registry.metrics()).toMatch(/_count{engine="memory",operation="lock.take",name="",outcome="refused"} 1/);
 });
+
+test('lost locks are counted from 0 on, also one whose holder gave it back before any timer had run', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  const lost = async () => /_count.*"lock.hold".*"failed"} (\d+)/.exec(await registry.metrics())?.[1];
+  const shared = memory();
+  await shared.lock('door').run(() => {});
+  expect(await lost()).toBe('0');
+  await shared
+    .lock('door', { ttlMs: 500 })
+    .run(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600));
+  await shared.lock('door').run(() => {});
+  expect(await lost()).toBe('1');
+});

@@ -5,6 +5,10 @@ import type { OperationKind } from '../operations/operation.ts';
 /** Names that a program has a few of. Locks, limits and keys may have one for each customer, and each value of a label is kept for ever. */
 const NAMED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
 
+/** Alarms hang on their failures. */
+const ALARMING: readonly OperationKind[] = ['lock.hold', 'job.run'];
+const zeroed = new WeakMap<Histogram, Set<string>>();
+
 /** From a lock in memory to a job that takes hours. */
 const BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3600];
 
@@ -33,6 +37,7 @@ export function measureOperations(registry: Registry): Disposable {
     });
   return observeOnce(registry, (kind, { engine, name }) => {
     const labels = { engine, operation: kind, name: NAMED.includes(kind) ? name : '' };
+    if (ALARMING.includes(kind)) beginAtZero(seconds, { ...labels, outcome: 'failed' });
     const startedAt = performance.now();
     running.inc(labels);
     return (outcome) => {
@@ -40,4 +45,12 @@ export function measureOperations(registry: Registry): Disposable {
       seconds.observe({ ...labels, outcome }, (performance.now() - startedAt) / 1000);
     };
   });
+}
+
+/** `increase()` sees nothing of the value that a series begins with. Only once: it would take away what has been counted. */
+function beginAtZero(seconds: Histogram, labels: Record<string, string>): void {
+  const [begun, key] = [zeroed.get(seconds) ?? new Set<string>(), JSON.stringify(labels)];
+  if (begun.has(key)) return;
+  zeroed.set(seconds, begun.add(key));
+  seconds.zero(labels);
 }

@@ -1,0 +1,52 @@
+/** Answers of Hono that are not there at once. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import { type Handler, Hono } from 'hono';
+import { stream, streamSSE } from 'hono/streaming';
+import { expect, test } from 'vitest';
+
+function served(handler: Handler): (signal?: AbortSignal) => Promise<Response> {
+  const app = new Hono().use('/payments/*', idempotency(memory())).post('/payments/7/refund', handler);
+  return async (signal) =>
+    app.request('/payments/7/refund', { method: 'POST', headers: { 'idempotency-key': 'k' }, signal: signal ?? null });
+}
+
+test('events leave as they come, and are kept when the last has', async () => {
+  let goOn!: () => void;
+  const read = new Promise<void>((resolve) => {
+    goOn = resolve;
+  });
+  const post = served((c) =>
+    streamSSE(c, async (events) => {
+      await events.writeSSE({ data: 'first' });
+      await read;
+      await events.writeSSE({ data: 'last' });
+    }),
+  );
+  for await (const _ of (await post()).body!) goOn();
+  expect(await (await post()).text()).toBe('data: first\n\ndata: last\n\n');
+});
+
+test.each([
+  ['stops', 500],
+  ['goes on', 200],
+])('after a handler that %s when its client leaves, a repetition gets %d', async (what, status) => {
+  const client = new AbortController();
+  const post = served((c) =>
+    stream(c, async (rows) => {
+      await rows.write('1,');
+      await sleep(20);
+      client.abort();
+      if (what === 'goes on') await rows.write('2');
+    }),
+  );
+  await post(client.signal);
+  expect((await post()).status).toBe(status);
+});
+
+test('an answer that was written past Hono is not repeated as a success', async () => {
+  const post = served(() => new Response(null, { headers: { 'x-hono-already-sent': 'true' } }));
+  await post();
+  expect((await post()).status).toBe(500);
+});
