@@ -54,6 +54,13 @@ const noteOf = (value: Written): Note => ({ ...value.cookie, of: digestOf(value)
 const isOutdated = ({ of, originalMaxAge }: Note, kept: Written): boolean =>
   of !== undefined && of !== digestOf(kept) && originalMaxAge !== kept.cookie?.['originalMaxAge'];
 
+/** A Redis without memory still deletes keys, and puts off their ends. */
+const isFull = (error: unknown): boolean => /\bOOM command not allowed/.test(String(error));
+
+function unlessFull(error: unknown): void {
+  if (!isFull(error)) throw error;
+}
+
 export class Sessions {
   readonly #values: ExpiringValues;
   readonly #ttlMs: number;
@@ -123,7 +130,15 @@ export class Sessions {
   async #end(id: string): Promise<void> {
     const { cookie } = ((await this.#values.get(id)) ?? {}) as WithCookie;
     const ttlMs = Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
-    await this.#values.set(endOf(id), true, { ttlMs });
+    try {
+      await this.#values.set(endOf(id), true, { ttlMs });
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      // Nor can anybody save it once more, unless this makes room.
+      await this.#values.delete(id);
+      await this.#values.delete(cookieOf(id));
+      return this.#values.set(endOf(id), true, { ttlMs }).catch(unlessFull);
+    }
     // It is over already, and what is left of it ends by itself.
     await this.#values.delete(id).catch(() => {});
   }
@@ -133,7 +148,7 @@ export class Sessions {
     const kept = (await this.#values.get(id)) as Written | undefined;
     if (kept !== undefined && isOutdated(noteOf(value), kept)) return true;
     const isThere = await this.#values.touch(id, { ttlMs });
-    if (isThere) await this.#noteCookie(id, value, ttlMs);
+    if (isThere) await this.#noteCookie(id, value, ttlMs).catch(unlessFull);
     return isThere;
   }
 

@@ -21,3 +21,11 @@ test('a ttl may be text, as from the environment', async () => {
   await new KeyvStore({ set } as unknown as ExpiringValues).set('a', 'b', '5000' as unknown as number);
   expect(given).toEqual([{ ttlMs: 5000 }]);
 });
+
+test('the process does other things while many entries are gone through', async () => {
+  const keys = async (): Promise<string[]> => Array.from({ length: 600 }, (_, at) => `key ${at}`);
+  const events: string[] = [];
+  setImmediate(() => events.push('turn'));
+  for await (const [key] of new KeyvStore({ keys, get: async () => 1 } as never).iterator()) events.push(key);
+  expect(events.slice(0, -1)).toContain('turn');
+});

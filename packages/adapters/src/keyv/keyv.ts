@@ -4,6 +4,8 @@ import { deleteMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import type { ExpiringValues } from '../expiring-values.ts';
 
+/** That are read before the process does something else. */
+const KEYS_AT_ONCE = 256;
 /** Before a key that came without its namespace. */
 const BARE = '\0';
 /** A thousand years. */
@@ -48,7 +50,8 @@ export class KeyvStore extends EventEmitter {
   }
 
   async *iterator<T>(namespace?: string): AsyncGenerator<[key: string, value: T], void> {
-    for (const key of await this.#keysOf(namespace)) {
+    for (const [at, key] of (await this.#keysOf(namespace)).entries()) {
+      if ((at + 1) % KEYS_AT_ONCE === 0) await nextTurn();
       const value = (await this.#values.get(key)) as T | undefined;
       const bare = `${namespace}:${BARE}`;
       if (value !== undefined) yield [key.startsWith(bare) ? key.slice(bare.length) : key, value];

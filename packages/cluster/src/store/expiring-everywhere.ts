@@ -17,13 +17,15 @@ import type { Follower } from './partitions/following.ts';
 import { type Seen, seenOf } from './seen.ts';
 import type { KeySource } from './session-keys.ts';
 import type { StoreHost } from './store-host.ts';
-import { type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
+import { type ListOptions, type ReadOptions, type StoreOptions, sightOf, type WriteOptions } from './store-options.ts';
 
 /** Never changes: processes find a key by it. */
 const RECORDS = 1024;
 /** All are looked through in a minute. */
 const RECORDS_AT_ONCE = 17;
 const LOOK_MS = 1000;
+/** That are listed before the process does something else. */
+const KEYS_AT_ONCE = 5000;
 
 const VALUE = 'v';
 const END = 'e';
@@ -97,9 +99,10 @@ export class ExpiringEverywhere implements ExpiringValues {
     });
   }
 
-  listing(): Pick<KeySource, 'list' | 'isDeleted'> {
+  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
     return {
-      list: () => this.#keys(),
+      // For a session at one go: what arrived in between would be taken for deleted.
+      list: () => this.#keys(options?.session === undefined ? KEYS_AT_ONCE : Number.POSITIVE_INFINITY),
       isDeleted: ({ hash, wanted }) => hasCome(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
     };
   }
@@ -116,10 +119,11 @@ export class ExpiringEverywhere implements ExpiringValues {
     return this.#cells.describe();
   }
 
-  #keys(): string[] {
-    const nowMs = this.#host.wallMs();
-    const found: string[] = [];
-    for (const record of this.#cells.names) {
+  /** Of `records`, after those `found`; in another turn from `atOnce` more on. */
+  #keys(atOnce: number, records: string[] = this.#cells.names, found: string[] = []): string[] | Promise<string[]> {
+    const [nowMs, enough] = [this.#host.wallMs(), found.length + atOnce];
+    for (const [at, record] of records.entries()) {
+      if (found.length >= enough) return this.#host.nextTurn().then(() => this.#keys(atOnce, records.slice(at), found));
       const cells = this.#cells.read(record);
       for (const name of cells.names)
         if (name.startsWith(VALUE) && !isOver(cells, name.slice(1), nowMs)) found.push(name.slice(1));

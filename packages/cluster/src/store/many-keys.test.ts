@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimApps } from './apps.fixture.ts';
+import { registerType } from './kinds.ts';
+import { Records } from './records.ts';
 
 const KEYS = Array.from({ length: 600 }, (_, at) => `key ${at}`);
 
@@ -30,3 +32,42 @@ test.each(['register', 'expiring'] as const)(
     }
   },
 );
+
+test('a large store is listed in several turns', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  const keys = Array.from({ length: 12_000 }, (_, at) => `session ${at}`);
+  const store = apps.node('a').store('sessions', { type: 'expiring' });
+  for (const value of ['x', 'y']) {
+    await apps.within('a', () => store.setMany(keys.map((key) => [key, value.repeat(100)])));
+    await apps.world.run({ forMs: 8000 });
+  }
+  const listed = apps.world.node('a').call(async ({ tasks }) => {
+    const events: unknown[] = [];
+    tasks.defer(() => events.push('turn'));
+    events.push((await store.keys()).length);
+    return events;
+  });
+  expect(await apps.world.settle(listed)).toEqual(['turn', keys.length]);
+  expect(apps.node('b').digest).toBe(apps.node('a').digest);
+});
+
+test('a tree that was brought up to date in slices is the same, whatever is written in between', () => {
+  const [sliced, whole] = [new Records(), new Records()];
+  const write = (key: string, atMs: number): void => {
+    const state = registerType.set(
+      whole.state(whole.namespace('pages', 'register'), key),
+      { atMs, value: 'x'.repeat(20_000) },
+      'a',
+    );
+    for (const records of [sliced, whole]) records.merge(records.namespace('pages', 'register'), key, state);
+  };
+  for (const atMs of [1, 2]) {
+    void sliced.tree;
+    for (const key of KEYS.slice(0, 100)) write(key, atMs);
+  }
+  let slices = 0;
+  for (const _ of sliced.slicesOfTree()) write(KEYS[10 * slices++]!, 3);
+  expect(slices).toBeGreaterThan(5);
+  expect(sliced.tree.hash(0, 0)).toEqual(whole.tree.hash(0, 0));
+});

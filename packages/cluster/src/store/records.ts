@@ -36,6 +36,9 @@ export const KEEPERS = 'quorate/keepers';
 /** Of which type the stores in partitions are. */
 export const TYPES = 'quorate/types';
 
+/** Of states that are encoded anew at one go: some ten milliseconds. */
+const SLICE_BYTES = 256 * 1024;
+
 /** A change on its way to others, or a whole state: merged in the same way. */
 export interface Change extends RecordName {
   readonly kind: KindName;
@@ -190,12 +193,32 @@ export class Records {
   /** Up to date with all that was merged. */
   get tree(): MerkleTree {
     this.#dropEmptied();
-    for (const entry of this.#stale) {
-      if (entry.isHeld) this.#refresh(entry, entry.encoded);
-      else this.#pack(entry);
-      if (entry.isOpen && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
-    }
+    for (const entry of this.#stale) this.#bringUp(entry);
     return this.#tree;
+  }
+
+  /**
+   * Does the most of what `tree` has to, a slice with each step: a few writes to records that many keys share make much of a store stale. Not for those that are larger than
+   * a slice: they may be written again meanwhile.
+   */
+  *slicesOfTree(): Generator<void> {
+    const stale = [...this.#stale].filter(({ bytes }) => bytes <= SLICE_BYTES);
+    if (stale.reduce((sum, { bytes }) => sum + bytes, 0) <= SLICE_BYTES) return;
+    let bytes = SLICE_BYTES;
+    for (const entry of stale) {
+      if (bytes >= SLICE_BYTES) {
+        yield;
+        bytes = 0;
+      }
+      bytes += entry.bytes;
+      if (this.#stale.has(entry) && entry.isHeld) this.#bringUp(entry);
+    }
+  }
+
+  #bringUp(entry: OpenEntry): void {
+    if (entry.isHeld) this.#refresh(entry, entry.encoded);
+    else this.#pack(entry);
+    if (entry.isOpen && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
   }
 
   /** Of all states, as they travel, when the tree was last up to date. */

@@ -200,7 +200,25 @@ export class Replicator implements Disposable {
     return taken;
   }
 
+  /** Lets the process do other things while its tree is brought up to date. Undefined when there is little to do. */
+  #freshened(): Promise<void> | undefined {
+    const { env, records } = this.#options;
+    const slices = records.slicesOfTree();
+    if (slices.next().done === true) return undefined;
+    return new Promise((resolve) => {
+      const step = (): void => (this.#closed || slices.next().done === true ? resolve() : env.tasks.defer(step));
+      env.tasks.defer(step);
+    });
+  }
+
   #answer(from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
+    const freshened = payload[0] === Question.hashes ? this.#freshened() : undefined;
+    if (freshened === undefined) return this.#answerNow(from, payload, reply);
+    const kept = new Uint8Array(payload);
+    void freshened.then(() => this.#closed || this.#answerNow(from, kept, reply));
+  }
+
+  #answerNow(from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
     this.#guarded(`a question of node ${from} cannot be answered`, () => {
       const reader = new ByteReader(payload);
       switch (reader.u8()) {
@@ -253,6 +271,8 @@ export class Replicator implements Disposable {
       ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload),
     };
     try {
+      const freshened = this.#freshened();
+      if (freshened !== undefined) await freshened;
       const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
       this.counts.comparisons += 1;
       if (isNew) this.counts.differences += 1;

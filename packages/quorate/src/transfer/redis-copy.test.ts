@@ -65,6 +65,21 @@ test.each([
   expect([copied.keys, [...copied.left]]).toEqual([keys, left]);
 });
 
+test('an import ends when it may not ask whether fields expire', async () => {
+  const answers: Readonly<Record<string, unknown>> = {
+    SCAN: ['0', ['key']],
+    TYPE: 'hash',
+    PTTL: -1,
+    HGETALL: ['code', '1'],
+  };
+  const source = connection((name) =>
+    name === 'HPTTL' ? Promise.reject(new Error('NOPERM hpttl')) : answers[name as string],
+  );
+  await expect(
+    copyRedis({ source, target: undefined, prefix: '', signal: new AbortController().signal, progress() {} }),
+  ).rejects.toThrow('NOPERM');
+});
+
 test('a key is written anew when another node was late', async () => {
   expect((await written(1, -1, 1)).join(' ')).toBe('MULTI DEL SADD EXEC MULTI DEL SADD EXEC');
 });

@@ -118,11 +118,13 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   });
 }
 
-/** Since Redis 7.4 and Valkey 9; those before do not know the question. Here such a field would stay for ever. */
+/** Since Redis 7.4 and Valkey 9; those before do not know the question, which is not the same as to forbid it. Here such a field would stay for ever. */
 async function hasExpiringField(source: RedisConnection, key: Buffer, elements: readonly Buffer[]): Promise<boolean> {
   for (const part of partsOf('hash', elements)) {
     const fields = part.filter((_, at) => at % 2 === 0);
-    const left = await source.ask('HPTTL', key, 'FIELDS', fields.length, ...fields).catch(() => undefined);
+    const left = await source.ask('HPTTL', key, 'FIELDS', fields.length, ...fields).catch((error: unknown) => {
+      if (reasonOf(error).includes('NOPERM')) throw error;
+    });
     if (!Array.isArray(left)) return false;
     if (left.some((ms) => Number(ms) >= 0)) return true;
   }

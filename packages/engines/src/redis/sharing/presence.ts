@@ -24,6 +24,8 @@ for _, over in ipairs(redis.call('zrangebyscore', KEYS[2], '-inf', now)) do
   redis.call('zrem', KEYS[2], over)
   redis.call('hdel', KEYS[1], over)
 end
+-- A server that is full refuses only the first write of a script, and not this one.
+if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
 redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
 if ARGV[6] ~= '1' or redis.call('hexists', KEYS[1], ARGV[4]) == 0 then
   redis.call('hset', KEYS[1], ARGV[4], string.format('%.0f', now) .. ' ' .. ARGV[5])

@@ -1,0 +1,38 @@
+/** What needs no memory goes on when a Redis has none left. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { redis } from '@quorate/engines/redis';
+import { Redis } from 'ioredis';
+import { SessionStore } from 'quorate/adapters/express-session';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { RedisServer, redisPrograms } from '../peers/engines/redis-server.fixture.ts';
+
+const [program] = redisPrograms();
+if (program === undefined)
+  console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
+
+describe.skipIf(program === undefined)('on a Redis that is full', () => {
+  test('sessions are put off and destroyed, and who is present stays', async () => {
+    const server = await RedisServer.start(program!);
+    const client = new Redis(server.port);
+    const shared = redis(client);
+    onTestFinished(async () => {
+      await shared.close();
+      client.disconnect();
+      await server.stop();
+    });
+    const store = new SessionStore(shared.store('sessions', { type: 'expiring' }));
+    const call = (name: 'set' | 'touch' | 'destroy' | 'length', ...args: unknown[]): Promise<unknown> =>
+      Reflect.apply(promisify(store[name] as () => void), store, args);
+    for (const id of ['a', 'b']) await call('set', id, { user: id });
+    await shared.presence('room').join('ann');
+    await client.config('SET', 'maxmemory', 100_000);
+    await expect(call('set', 'c', {})).rejects.toThrow('OOM');
+    await call('touch', 'a', { user: 'a' });
+    await call('destroy', 'b');
+    expect(await call('length')).toBe(1);
+    // Longer than an entry lasts.
+    await sleep(11_000);
+    expect(await shared.presence('room').list()).toMatchObject([{ id: 'ann' }]);
+  });
+});
