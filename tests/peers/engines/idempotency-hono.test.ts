@@ -7,7 +7,7 @@ import { stream, streamSSE } from 'hono/streaming';
 import { expect, test } from 'vitest';
 
 function served(handler: Handler): (signal?: AbortSignal) => Promise<Response> {
-  const app = new Hono().use('/payments/*', idempotency(memory())).post('/payments/7/refund', handler);
+  const app = new Hono().use('/payments/*', idempotency(memory(), { ttlMs: 300 })).post('/payments/7/refund', handler);
   return async (signal) =>
     app.request('/payments/7/refund', { method: 'POST', headers: { 'idempotency-key': 'k' }, signal: signal ?? null });
 }
@@ -44,6 +44,26 @@ test.each([
   await post(client.signal);
   expect((await post()).status).toBe(status);
 });
+
+test.each([stream, streamSSE])(
+  'a handler that would write for ever is told in the end that its client has left: %o',
+  async (streamed) => {
+    const client = new AbortController();
+    let hasEnded = false;
+    const post = served((c) =>
+      streamed(c, async (rows) => {
+        while (!rows.aborted) {
+          await rows.write('row,');
+          await sleep(20);
+          client.abort();
+        }
+        hasEnded = true;
+      }),
+    );
+    await post(client.signal);
+    await expect.poll(async () => [hasEnded, (await post()).status], { timeout: 30_000 }).toEqual([true, 500]);
+  },
+);
 
 test('an answer that was written past Hono is not repeated as a success', async () => {
   const post = served(() => new Response(null, { headers: { 'x-hono-already-sent': 'true' } }));

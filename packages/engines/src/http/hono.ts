@@ -1,7 +1,11 @@
 import type { Coordinator } from '../coordinator.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
+import { FollowedResponse } from './followed-response.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
 import { boundaryOf } from './uploads.ts';
+
+/** So many times `ttlMs` an answer may go on without its client, who may come again for it. */
+const ALONE_TTLS = 6;
 
 export interface HonoContext {
   readonly req: {
@@ -57,8 +61,10 @@ export async function answerHono<Tx>(
     throw error;
   }
   if (verdict === undefined) return undefined;
-  const kept = answerOf(context).then((answer) => keepAnswer(verdict.claim, answer));
-  if (context.finalized && isStreamed(context.res)) context.res = endingAfter(kept, context.res);
+  if (!context.finalized) return void (await keepAnswer(verdict.claim, BROKEN_OFF));
+  const following = new FollowedResponse(context.res, req.raw.signal, ALONE_TTLS * (options.ttlMs ?? 10_000));
+  const kept = following.answer.then((answer) => keepAnswer(verdict.claim, answer));
+  if (following.isStreamed) context.res = following.endingAfter(kept);
   else await kept;
   return undefined;
 }
@@ -83,42 +89,6 @@ async function fingerprintOfForm(form: FormData): Promise<string> {
       ...(typeof value === 'string' ? [value] : [value.name, new Uint8Array(await value.arrayBuffer())]),
     );
   return fingerprintOf(parts);
-}
-
-/** As `streamSSE` and `streamText` say. Other bodies cannot be told from those that are there at once. */
-const isStreamed = (response: Response): boolean =>
-  (response.headers.has('transfer-encoding') ||
-    response.headers.get('content-type')?.startsWith('text/event-stream') === true) &&
-  response.body !== null &&
-  !response.body.locked;
-
-/** It leaves as it comes, and ends when it is kept. */
-const endingAfter = (kept: Promise<void>, { body, status, headers }: Response): Response =>
-  new Response(body!.pipeThrough(new TransformStream({ flush: () => kept })), { status, headers });
-
-/** Something was done also for an answer that is missing, breaks off, or was written past Hono. */
-async function answerOf({ finalized, res, req }: HonoContext): Promise<Answer> {
-  if (!finalized || res.headers.has('x-hono-already-sent')) return BROKEN_OFF;
-  const [status, headers] = [res.status, [...res.headers]];
-  const { signal } = req.raw;
-  const chunks: Uint8Array[] = [];
-  /** How many there were when the client left. */
-  let chunksSeen = signal.aborted ? 0 : undefined;
-  const noteLeaving = (): void => {
-    chunksSeen = chunks.length;
-  };
-  signal.addEventListener('abort', noteLeaving);
-  try {
-    const { body } = res.clone();
-    for await (const chunk of body ?? []) chunks.push(chunk);
-    // Who adds nothing after its client has left has most likely stopped for that reason.
-    const isCut = body !== null && chunks.length === chunksSeen;
-    return isCut ? BROKEN_OFF : { status, headers, body: Buffer.concat(chunks) };
-  } catch {
-    return BROKEN_OFF;
-  } finally {
-    signal.removeEventListener('abort', noteLeaving);
-  }
 }
 
 /** With some statuses even an empty body is refused. */

@@ -117,17 +117,21 @@ export class Lock<Tx = never> {
           won: (token) => {
             lines.setRefused(this.name, false);
             const ended = HOLD.isObserved ? HOLD.begin({ engine: engine.name, name: this.name, token }) : undefined;
+            let isOverdue = false;
             const out = (): void => {
               holdings.delete(held!);
               if (isUnfair && (engine.leases.awaited?.(this.name) ?? tenure.hasWaited))
                 lines.gaveBack(this.name, env.clock.monotonic());
               leave();
-              ended?.(loss);
+              ended?.(
+                isOverdue || tenure.wasGone
+                  ? new EngineError('lease-lost', `${this.name}: the lease had ended when it was released`)
+                  : loss,
+              );
             };
             const end = (): Promise<void> => {
               // Work that has blocked the process ends before any timer could tell.
-              if (ended !== undefined && !tenure.isHeld)
-                loss = new EngineError('lease-lost', `${this.name}: the lease had ended when it was released`);
+              isOverdue = ended !== undefined && !tenure.isHeld;
               return tenure.end();
             };
             held = new Held({ name: this.name, token, engine, end, leave: out });

@@ -63,6 +63,7 @@ export class Tenure {
   #hasWaited = false;
   #isListening = false;
   #isOver = false;
+  #wasGone = false;
   /** Something may stand in the engine under our attempt. */
   #owes = false;
   /** Some request has reached the engine, or may have. */
@@ -102,6 +103,11 @@ export class Tenure {
     return this.#hasWaited;
   }
 
+  /** The engine knew nothing of it when it was given back. */
+  get wasGone(): boolean {
+    return this.#wasGone;
+  }
+
   /** No event comes any more. Resolves when the engine has the lease back, or whatever else it kept for us. */
   async end(): Promise<void> {
     if (this.#isOver) return;
@@ -113,11 +119,13 @@ export class Tenure {
     const release = (): Promise<boolean> => this.#leases.release(name, this.#attempt);
     const give = (): Promise<boolean> => limited(this.#env, timeoutMs, `releasing ${name}`, release);
     try {
-      await give().catch((error: unknown) => {
+      const hadIt = await give().catch((error: unknown) => {
         // Most often a connection of before that has been cut meanwhile.
         if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
-        return give();
+        // Its answer says nothing: the first may have arrived.
+        return give().then(() => true);
       });
+      this.#wasGone = !hadIt;
     } catch (error) {
       owe(this.#leases, this.#owed);
       throw error;

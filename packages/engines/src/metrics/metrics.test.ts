@@ -76,3 +76,12 @@ test('lost locks are counted from 0 on, also one whose holder gave it back befor
   await shared.lock('door').run(() => {});
   expect(await lost()).toBe('1');
 });
+
+test('a lock that the engine has forgotten counts as lost, however short the work', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  const shared = memory();
+  shared.engine.leases.release = async () => false;
+  await shared.lock('door').run(() => {});
+  expect(await registry.metrics()).toMatch(/_count.*"lock.hold".*"failed"} 1/);
+});

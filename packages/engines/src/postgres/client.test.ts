@@ -69,6 +69,8 @@ test.each([
 });
 
 test.each([
+  ['55000', 'database "shop" is not currently accepting connections', true],
+  ['55000', 'currval of sequence "s" is not yet defined in this session', false],
   ['XX000', 'Max client connections reached', true],
   ['XX000', '(EMAXCONN) max client connections reached, limit: 200', true],
   ['XX000', 'MaxClientsInSessionMode: max clients reached - in Session mode', true],

@@ -202,7 +202,14 @@ const PASSING_AT_POOLER =
 const REFUSED_BY_PGBOUNCER =
   /^(?:no such (?:database|user)|(?:\w+ )?authentication failed|unsupported startup parameter|SSL required|not allowed$)/;
 
-function isPassing(state: string, message: string): boolean {
+function isPassing(state: string, error: unknown): boolean {
+  const message = messageOf(error);
+  // A database that is closed for maintenance, by `allow_connections`. Otherwise that state stays.
+  if (state === '55000')
+    return (
+      (error as { routine?: unknown }).routine === 'CheckMyDatabase' ||
+      message.includes('not currently accepting connections')
+    );
   if (DEFECT.test(state)) return PASSING_AT_POOLER.test(message);
   return PASSING.test(state) && !(state === '08P01' && REFUSED_BY_PGBOUNCER.test(message));
 }
@@ -238,7 +245,7 @@ function translated(error: unknown): EngineError {
       outcome: 'not-applied',
     });
   // What is no answer of the server is a connection that broke, or was never made. `pg` gives these no code.
-  if (state === undefined || isPassing(state, message)) {
+  if (state === undefined || isPassing(state, error)) {
     // A pooler may have lost the server in the middle of a statement.
     const outcome = state === undefined || /^(?:08|XX|58)/.test(state) ? 'unknown' : 'not-applied';
     return new EngineError('unavailable', `PostgreSQL: ${message}`, { ...details, outcome });

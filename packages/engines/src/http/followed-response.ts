@@ -1,0 +1,71 @@
+import { type Answer, BROKEN_OFF } from './requests.ts';
+
+/** A `Response` of a handler, read to its end for whoever asks again. Something was done also for one that breaks off, or was written past Hono. */
+export class FollowedResponse {
+  readonly answer: Promise<Answer>;
+  readonly #response: Response;
+  /** For the client, once it is streamed. */
+  #passing: ReadableStreamDefaultReader<Uint8Array> | undefined;
+
+  /** `left`: aborts when the client has. `aloneMs`: then the handler is told so, lest it write for ever. */
+  constructor(response: Response, left: AbortSignal, aloneMs: number) {
+    this.#response = response;
+    this.answer = this.#read(left, aloneMs).catch(() => BROKEN_OFF);
+  }
+
+  /** As `streamSSE` and `streamText` say. Other bodies cannot be told from those that are there at once. */
+  get isStreamed(): boolean {
+    const { headers, body } = this.#response;
+    const isEvents = headers.get('content-type')?.startsWith('text/event-stream') === true;
+    return (isEvents || headers.has('transfer-encoding')) && body !== null && !body.locked;
+  }
+
+  /** One that leaves as it comes, and ends when it is kept. */
+  endingAfter(kept: Promise<void>): Response {
+    const { body, status, headers } = this.#response;
+    const reader = body!.getReader();
+    this.#passing = reader;
+    const passing = new ReadableStream<Uint8Array>({
+      async pull(controller) {
+        const { done, value } = await reader.read();
+        if (done) await kept.then(() => controller.close());
+        else controller.enqueue(value);
+      },
+      cancel: (reason) => void reader.cancel(reason).catch(() => {}),
+    });
+    return new Response(passing, { status, headers });
+  }
+
+  async #read(left: AbortSignal, aloneMs: number): Promise<Answer> {
+    const response = this.#response;
+    if (response.headers.has('x-hono-already-sent')) return BROKEN_OFF;
+    const head = { status: response.status, headers: [...response.headers] };
+    const reader = response.clone().body?.getReader();
+    if (reader === undefined) return { ...head, body: new Uint8Array(0) };
+    const chunks: Uint8Array[] = [];
+    /** How many there were when the client left. */
+    let chunksSeen: number | undefined;
+    let patience: AbortSignal | undefined;
+    // A handler learns that nobody reads only when both have given up.
+    const giveUp = (): void => {
+      for (const each of [reader, this.#passing ?? response.body]) each?.cancel().catch(() => {});
+    };
+    const noteLeaving = (): void => {
+      chunksSeen = chunks.length;
+      patience = AbortSignal.timeout(Math.min(Math.ceil(aloneMs), 2 ** 31 - 1));
+      patience.addEventListener('abort', giveUp);
+    };
+    if (left.aborted) noteLeaving();
+    else left.addEventListener('abort', noteLeaving);
+    try {
+      for (let read = await reader.read(); !read.done; read = await reader.read()) chunks.push(read.value);
+    } finally {
+      left.removeEventListener('abort', noteLeaving);
+      patience?.removeEventListener('abort', giveUp);
+    }
+    // Who adds nothing after its client has left has most likely stopped for that reason.
+    return patience?.aborted === true || chunks.length === chunksSeen
+      ? BROKEN_OFF
+      : { ...head, body: Buffer.concat(chunks) };
+  }
+}
