@@ -29,7 +29,9 @@ describe.skipIf(program === undefined)('on a Redis that is full', () => {
     await client.config('SET', 'maxmemory', 100_000);
     await expect(call('set', 'c', {})).rejects.toThrow('OOM');
     await call('touch', 'a', { user: 'a' });
-    await call('destroy', 'b');
+    // It is gone, but not safe from a request that is under way.
+    await expect(call('destroy', 'b')).rejects.toThrow('OOM');
+    await expect(shared.presence('room').join('ben')).rejects.toThrow('OOM');
     expect(await call('length')).toBe(1);
     // Longer than an entry lasts.
     await sleep(11_000);

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import keyvTestSuite from '@keyv/test-suite';
 import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
@@ -69,6 +70,14 @@ describe.skipIf(program === undefined)('on Redis', () => {
     const count = async () => (await servers[0]!.io.fetchSockets()).length;
     await expect.poll(count, PATIENTLY).toBe(1);
     expect(await servers[0]!.io.timeout(20_000).emitWithAck('question')).toEqual(['yes']);
+    servers[1]!.io.of(/^\/tenant/);
+    for (let i = 0; i < 8; i++) {
+      const tenant = client.io.socket(`/tenant${i}`).on('question', (answer: (text: string) => void) => answer('yes'));
+      await new Promise<void>((resolve) => tenant.on('connect', resolve));
+      await sleep(300);
+      expect(await servers[0]!.io.of(`/tenant${i}`).timeout(20_000).emitWithAck('question')).toEqual(['yes']);
+      tenant.close();
+    }
     client.close();
     for (const { io } of servers) await io.close();
   });

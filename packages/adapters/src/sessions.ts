@@ -134,10 +134,10 @@ export class Sessions {
       await this.#values.set(endOf(id), true, { ttlMs });
     } catch (error) {
       if (!isFull(error)) throw error;
-      // Nor can anybody save it once more, unless this makes room.
+      // This may make room. If not, the caller hears that a request under way could still bring it back.
       await this.#values.delete(id);
       await this.#values.delete(cookieOf(id));
-      return this.#values.set(endOf(id), true, { ttlMs }).catch(unlessFull);
+      return this.#values.set(endOf(id), true, { ttlMs });
     }
     // It is over already, and what is left of it ends by itself.
     await this.#values.delete(id).catch(() => {});

@@ -70,6 +70,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
   #meeting: Promise<void> | undefined;
   #met: () => void = () => {};
+  /** A question to clients has had to wait until answers are heard; nothing overtakes it. */
+  #held: Promise<void> | undefined;
 
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
     super(namespace, options);
@@ -103,7 +105,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   async doPublish(message: ClusterMessage): Promise<string> {
     const isLate = this.#isClosed && message.type !== MessageType.ADAPTER_CLOSE;
-    await this.#all.publish(textOf(isLate ? { ...message, uid: NO_SERVER } : message)).catch((error: unknown) => {
+    const text = textOf(isLate ? { ...message, uid: NO_SERVER } : message);
+    if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) this.#held ??= this.#meeting;
+    if (this.#held !== undefined) await this.#held;
+    await this.#all.publish(text).catch((error: unknown) => {
       this.#warn('other servers of Socket.IO have missed a message', error);
       throw error;
     });

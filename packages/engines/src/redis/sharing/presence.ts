@@ -49,6 +49,11 @@ for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf'))
 end
 return found`);
 
+interface Said {
+  readonly data: string;
+  isRefused?: boolean;
+}
+
 export class RedisPresences {
   readonly ears: Ears;
   readonly #env: EngineEnv;
@@ -57,7 +62,7 @@ export class RedisPresences {
   /** Of this process, as others see it. */
   readonly #self: string;
   /** What it has said, by room and id. */
-  readonly #own: Map<string, Map<string, string>> = new Map();
+  readonly #own: Map<string, Map<string, Said>> = new Map();
   #timer: Disposable | undefined;
   #isClosed = false;
 
@@ -71,16 +76,25 @@ export class RedisPresences {
 
   async join(room: string, id: string, data: string): Promise<void> {
     if (this.#isClosed) throw new EngineError('closed', 'everything that is shared is being closed');
-    const own = this.#own.get(room) ?? new Map<string, string>();
-    this.#own.set(room, own.set(id, data));
+    const own = this.#own.get(room) ?? new Map<string, Said>();
+    const [before, said]: [Said | undefined, Said] = [own.get(id), { data }];
+    this.#own.set(room, own.set(id, said));
     this.#timer ??= this.#renewLater();
-    await this.#say(room, id, data, '');
+    try {
+      await this.#say(room, id, data, '');
+    } catch (error) {
+      // Else the next renewal would make it true, and nobody would take it back.
+      said.isRefused = error instanceof EngineError && error.outcome === 'not-applied';
+      if (said.isRefused && own.get(id) === said) {
+        if (before === undefined || before.isRefused === true) this.#forget(room, id);
+        else own.set(id, before);
+      }
+      throw error;
+    }
   }
 
   async leave(room: string, id: string): Promise<void> {
-    const own = this.#own.get(room);
-    own?.delete(id);
-    if (own?.size === 0) this.#own.delete(room);
+    this.#forget(room, id);
     await this.#run(LEAVE, this.#keysOf(room), [this.#places.channel, room, this.#entryOf(id)]);
   }
 
@@ -130,11 +144,18 @@ export class RedisPresences {
     timer?.[Symbol.dispose]();
   }
 
+  #forget(room: string, id: string): void {
+    const own = this.#own.get(room);
+    own?.delete(id);
+    if (own?.size === 0) this.#own.delete(room);
+  }
+
   #renewLater(): Disposable {
     return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), RENEW_MS), () => {
       this.#timer = this.#renewLater();
       // Should the server be away, the next time does it.
-      for (const [room, own] of this.#own) for (const [id, data] of own) this.#say(room, id, data, '1').catch(() => {});
+      for (const [room, own] of this.#own)
+        for (const [id, { data }] of own) this.#say(room, id, data, '1').catch(() => {});
     });
   }
 
