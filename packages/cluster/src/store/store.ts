@@ -130,11 +130,12 @@ export abstract class Store<K extends KindName> {
     return this.look(key, options);
   }
 
-  /** Counts what is done with a key: see `quorate store hot`. */
+  /** Between parts of a call about many keys. */
   protected nextTurn(): Promise<void> {
     return this.#host.nextTurn();
   }
 
+  /** Counts what is done with a key: see `quorate store hot`. */
   protected note(kind: 'read' | 'write', key: string): void {
     this.#host.heat.note(kind, this.name, key);
   }

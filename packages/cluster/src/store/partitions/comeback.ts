@@ -59,6 +59,18 @@ export class Comeback {
     return !this.#isBack;
   }
 
+  /** Whether it is an owner of something that it may have forgotten, and has not caught up. */
+  get isBlank(): boolean {
+    const isWhole = (place: Place): boolean =>
+      (this.#options.holdings.at(place)?.level ?? 0) >= majority(place.replicas);
+    return !this.#kept.every(isWhole);
+  }
+
+  get #kept(): Place[] {
+    const { ring, line } = this.#options;
+    return ring.heldBy(line.self).filter((place) => ring.at(place)!.owners.includes(line.self));
+  }
+
   /** Takes part, and says what the others must know of this process. `awaited`: who takes part, and is not given up. */
   async look(awaited: readonly string[], present: ReadonlySet<string>): Promise<void> {
     const { ring, line, zone, shares } = this.#options;
@@ -74,12 +86,10 @@ export class Comeback {
 
   /** Until it has said so, it does not count for those who are away: it may have come back with nothing. */
   #vouch(): void {
-    const { ring, line, holdings, zone, epoch } = this.#options;
+    const { ring, line, zone, epoch } = this.#options;
     const [name, whole] = [line.self, epoch()];
     if (ring.runOf(name).whole === whole || !ring.keepers.some((keeper) => keeper.name === name)) return;
-    const kept = ring.heldBy(name).filter((place) => ring.at(place)!.owners.includes(name));
-    const isWhole = (place: Place): boolean => (holdings.at(place)?.level ?? 0) >= majority(place.replicas);
-    if (kept.length > 0 && kept.every(isWhole)) ring.join({ ...ring.runOf(name), name, zone, whole });
+    if (this.#kept.length > 0 && !this.isBlank) ring.join({ ...ring.runOf(name), name, zone, whole });
   }
 
   /** Another name that it had; undefined when it has kept its name. */

@@ -1,6 +1,8 @@
+import { partitionOf } from '@quorate/patterns/partitioning';
 import { expect, test, vi } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { PARTITIONS } from './ring.ts';
 
 const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
 const KEYS = Array.from({ length: 60 }, (_, at) => `order ${at}`);
@@ -154,4 +156,19 @@ test('a drain that cannot go on says so once, and names who is away', async () =
   await apps.world.run({ forMs: 80_000 });
   const warnings = logged.mock.calls.filter(([, message]) => message.includes('no partition has been given away'));
   expect(warnings).toMatchObject([['warn', expect.any(String), { away: expect.stringContaining('d:7500') }]]);
+});
+
+test('two owners that have forgotten all, and drain, do not go on without the third', async () => {
+  const apps = await filled('abcde');
+  const { owners } = apps.node('a').ring.partitions[partitionOf(KEYS[0]!, PARTITIONS)]!;
+  const [knowing, ...blank] = owners.map((owner) => owner[0]!) as [string, ...string[]];
+  const others = [...'abcde'].filter((name) => name !== knowing);
+  apps.world.net.partition([knowing], others);
+  for (const name of blank) apps.world.node(name).kill();
+  for (const name of blank) await crashLoop(apps, name, 1);
+  await apps.world.run({ forMs: 2000 });
+  for (const name of blank) apps.begin(name, (node) => node.drain().catch(() => {}));
+  await apps.world.run({ forMs: 12_000 });
+  const found = apps.within(others.find((name) => !blank.includes(name))!, (node) => orders(node).get(KEYS[0]!));
+  await expect(found).rejects.toMatchObject({ code: 'unavailable' });
 });

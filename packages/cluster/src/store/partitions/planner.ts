@@ -88,9 +88,19 @@ export class Planner implements Disposable {
 
   /** Takes no part any more: others get what this process keeps. */
   leave(): void {
-    const { ring, members } = this.#options;
     this.#isLeaving = true;
-    ring.leave(members.self);
+    this.#sayLeaving();
+  }
+
+  /** Not while it is blank, which is known only of those who take part: it would count as knowing, and an owner that is away would be passed over. */
+  #sayLeaving(): void {
+    const { ring, members, comeback } = this.#options;
+    if (!comeback.isBlank) ring.leave(members.self);
+  }
+
+  get #isKeeper(): boolean {
+    const { ring, members } = this.#options;
+    return ring.keepers.some(({ name }) => name === members.self);
   }
 
   /** Takes part again. */
@@ -118,8 +128,7 @@ export class Planner implements Disposable {
 
   /** Somebody who is there waits for the next step: he keeps something and takes no part, or this process takes none yet. */
   get #isAwaited(): boolean {
-    const { ring, members } = this.#options;
-    return ring.keepers.some(({ name }) => name === members.self) ? this.#isAnyGoing : !this.#isLeaving;
+    return this.#isKeeper ? this.#isLeaving || this.#isAnyGoing : !this.#isLeaving;
   }
 
   get #isAnyGoing(): boolean {
@@ -138,8 +147,8 @@ export class Planner implements Disposable {
     this.#watch(present);
     this.#passOver();
     // What an earlier run of this process has said may arrive only now.
-    if (this.#isLeaving && ring.keepers.some(({ name }) => name === self)) ring.leave(self);
-    if (!this.#isLeaving) await comeback.look(this.#awaited(present), present);
+    if (this.#isLeaving && this.#isKeeper) this.#sayLeaving();
+    if (!this.#isLeaving || this.#isKeeper) await comeback.look(this.#awaited(present), present);
     if (this.#isClosed) return;
     for (const name of this.#passedOver.keys()) present.delete(name);
     if (this.#isInformed && this.#isCalm(present)) {
