@@ -25,7 +25,10 @@ export const jobCases: readonly EngineCase[] = [
         const expected = begun.map((_, i) => begun[0]! + i * 500);
         expectEqual(begun, expected, 'the times for which it ran');
         const [status] = (await clients[1]!.shared.jobs()).filter(({ name }) => name === 'each time');
-        expectEqual(status?.runs.length, begun.length, 'runs that are listed');
+        // Who is stopped while it claims the next time leaves that one listed, and to be done.
+        const isLeft = status?.runs[0]?.outcome === 'retrying' && status.runs[0].startedAt === undefined;
+        const listed = status?.runs.slice(isLeft ? 1 : 0).map(({ scheduledAt }) => scheduledAt.getTime());
+        expectEqual(listed?.reverse(), begun, 'runs that are listed');
       } finally {
         await Promise.all(clients.map((client) => client.close()));
       }
