@@ -1,4 +1,5 @@
 import type { Coordinator } from '../coordinator.ts';
+import { TTL_MS } from '../lock/lock.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { FollowedResponse } from './followed-response.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
@@ -62,7 +63,7 @@ export async function answerHono<Tx>(
   }
   if (verdict === undefined) return undefined;
   if (!context.finalized) return void (await keepAnswer(verdict.claim, BROKEN_OFF));
-  const following = new FollowedResponse(context.res, req.raw.signal, ALONE_TTLS * (options.ttlMs ?? 10_000));
+  const following = new FollowedResponse(context.res, req.raw.signal, ALONE_TTLS * (options.ttlMs ?? TTL_MS));
   const kept = following.answer.then((answer) => keepAnswer(verdict.claim, answer));
   if (following.isStreamed) context.res = following.endingAfter(kept);
   else await kept;

@@ -65,7 +65,7 @@ const NOTHING_KNOWN = {
   from: 0,
 };
 
-/** So many times as long as a burst takes to come back, or seconds, it is remembered that a caller has given up: no more than a tenth of a rate is lost to him. */
+/** So many times as long as a burst takes to come back, or seconds, it is remembered that a caller has given up: each process loses no more than a tenth of a rate that way. */
 const IMPATIENT_TURNS = 10;
 
 /** A question that comes at the very moment may find a debt that is nothing but rounding. */

@@ -10,6 +10,9 @@ import { reenter } from './reentry.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 import { Tenure } from './tenure.ts';
 
+/** Of a lease, unless its holder says otherwise. */
+export const TTL_MS = 10_000;
+
 const TAKE_OPTIONS: Names<LockTakeOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
 const TRY_OPTIONS: Names<TakeOptions & TokenOption> = { signal: true, token: true };
 
@@ -50,7 +53,7 @@ export class Lock<Tx = never> {
     this.#mayOverlap = mayOverlap;
     this.#place = place;
     this.name = name;
-    this.#ttlMs = checkAbove('ttlMs', options.ttlMs ?? 10_000, 0);
+    this.#ttlMs = checkAbove('ttlMs', options.ttlMs ?? TTL_MS, 0);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? 5000, 0);
     const { ttlMinMs } = place.engine.guarantees;
     if (this.#ttlMs < ttlMinMs)

@@ -22,6 +22,6 @@ test('a server that stays silent, as one without TLS does to a greeting of TLS, 
 test('a user need not be permitted to ping', async () => {
   const answers = [':3\r\n', "-NOPERM this user has no permissions to run the 'ping' command\r\n"];
   const address = await listening((socket) => socket.on('data', () => socket.write(answers.pop()!)));
-  using connection = await RedisConnection.open(`redis://${address}`, { signal });
+  using connection = await RedisConnection.open(`redis://${address}`, { signal, timeoutMs: 60_000 });
   expect(await connection.ask('DBSIZE')).toBe(3);
 });

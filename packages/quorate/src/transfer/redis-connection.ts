@@ -12,8 +12,8 @@ interface Login {
 
 interface Opening {
   readonly signal: AbortSignal;
-  /** Until the first answer. Default 10,000. */
-  readonly timeoutMs?: number | undefined;
+  /** Until the first answer. */
+  readonly timeoutMs: number;
   readonly login?: Login | undefined;
   /** With it TLS is spoken, whatever the address says. */
   readonly tls?: ConnectionOptions | undefined;
@@ -54,7 +54,7 @@ export class RedisConnection implements Disposable {
   }
 
   /** `redis://user:password@host:port/database`, or `rediss://` for TLS. */
-  static async open(address: string, { signal, login, tls, timeoutMs = 10_000 }: Opening): Promise<RedisConnection> {
+  static async open(address: string, { signal, login, tls, timeoutMs }: Opening): Promise<RedisConnection> {
     const { url, database, words } = readRedisAddress(address);
     const { hostname, port } = url;
     const at = { host: hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1', port: Number(port || 6379) };
