@@ -31,6 +31,7 @@ test('events leave as they come, and are kept when the last has', async () => {
 test.each([
   ['stops', 500],
   ['goes on', 200],
+  ['looks, and writes one more row', 500],
 ])('after a handler that %s when its client leaves, a repetition gets %d', async (what, status) => {
   const client = new AbortController();
   const post = served((c) =>
@@ -39,10 +40,22 @@ test.each([
       await sleep(20);
       client.abort();
       if (what === 'goes on') await rows.write('2');
+      if (what.startsWith('looks') && c.req.raw.signal.aborted) await rows.write('2');
     }),
   );
   await post(client.signal);
   expect((await post()).status).toBe(status);
+});
+
+test.each(['', 'paid'])('the answer %j is kept though its client has left and its handler knows', async (text) => {
+  const client = new AbortController();
+  const post = served((c) => {
+    client.abort();
+    return c.text(text, c.req.raw.signal.aborted ? 201 : 200);
+  });
+  await post(client.signal);
+  const again = await post();
+  expect([again.status, await again.text()]).toEqual([201, text]);
 });
 
 test.each([stream, streamSSE])(

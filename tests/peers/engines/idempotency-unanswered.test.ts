@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { PassThrough, pipeline } from 'node:stream';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { idempotency } from '@quorate/engines';
@@ -16,12 +16,15 @@ afterEach(async () => {
 });
 
 describe('a request that is never answered', () => {
+  /** Of the last response. Its handler has not listened for it. */
+  let closed: Promise<unknown>;
   const served = async (handle: (response: ServerResponse, count: number) => void): Promise<string> => {
     const answering = idempotency(memory());
     let count = 0;
-    const server = createServer(
-      (request, response) => void answering(request, response, () => handle(response, ++count)),
-    );
+    const server = createServer((request, response) => {
+      closed = once(response, 'close');
+      void answering(request, response, () => handle(response, ++count));
+    });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     open.push(() => new Promise((resolve) => server.close(resolve)));
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
@@ -73,21 +76,29 @@ describe('a request that is never answered', () => {
 
   /** Leaves once the first part has come, and asks again when the server has seen that. */
   async function askedAgain(handle: (response: ServerResponse) => void): Promise<Response> {
-    let closed: Promise<unknown> | undefined;
-    const url = await served((response) => {
-      closed = once(response, 'close');
-      handle(response);
-    });
+    const url = await served(handle);
     const client = new AbortController();
     await fetch(url, { method: 'POST', headers, signal: client.signal });
     client.abort();
     await closed;
+    await setImmediate();
     return fetch(url, { method: 'POST', headers });
+  }
+
+  /** The client leaves while the second is waited for. */
+  async function writeRows(response: ServerResponse, hasLeft: () => boolean): Promise<void> {
+    response.write('first,');
+    await closed;
+    response.write('second,');
+    response.end(hasLeft() ? '' : 'third');
   }
 
   test.each<[string, (response: ServerResponse) => void]>([
     ['its handler stopped for that', (response) => void response.on('close', () => response.end())],
     ['a stream stopped for that', (response) => void new PassThrough().pipe(response)],
+    ['its handler said so', (response) => void response.on('close', () => response.end('stopped'))],
+    ['its handler asked the response', (response) => void writeRows(response, () => response.destroyed)],
+    ['its handler asked the socket', (response) => void writeRows(response, () => response.req.socket.destroyed)],
   ])('has broken off when its client left in the middle, and %s', async (_how, handle) => {
     const again = await askedAgain((response) => {
       response.write('pa');
@@ -97,8 +108,8 @@ describe('a request that is never answered', () => {
   });
 
   test('is answered in full when its handler went on after its client had left in the middle', async () => {
-    const again = await askedAgain((response) => void response.on('close', () => response.end('id')).write('pa'));
-    expect([again.status, await again.text()]).toEqual([200, 'paid']);
+    const again = await askedAgain((response) => void writeRows(response, () => false));
+    expect([again.status, await again.text()]).toEqual([200, 'first,second,third']);
   });
 
   test('has broken off when its answer was shorter than it said', async () => {

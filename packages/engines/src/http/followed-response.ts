@@ -1,5 +1,11 @@
 import { type Answer, BROKEN_OFF } from './requests.ts';
 
+export interface Client {
+  readonly left: AbortSignal;
+  /** The handler has asked for that signal. */
+  readonly isWatched: boolean;
+}
+
 /** A `Response` of a handler, read to its end for whoever asks again. Something was done also for one that breaks off, or was written past Hono. */
 export class FollowedResponse {
   readonly answer: Promise<Answer>;
@@ -7,10 +13,10 @@ export class FollowedResponse {
   /** For the client, once it is streamed. */
   #passing: ReadableStreamDefaultReader<Uint8Array> | undefined;
 
-  /** `left`: aborts when the client has. `aloneMs`: then the handler is told so, lest it write for ever. */
-  constructor(response: Response, left: AbortSignal, aloneMs: number) {
+  /** `aloneMs` after the client has left, a stream is told so, lest it be written for ever. */
+  constructor(response: Response, client: Client, aloneMs: number) {
     this.#response = response;
-    this.answer = this.#read(left, aloneMs).catch(() => BROKEN_OFF);
+    this.answer = this.#read(client, aloneMs).catch(() => BROKEN_OFF);
   }
 
   /** As `streamSSE` and `streamText` say. Other bodies cannot be told from those that are there at once. */
@@ -36,7 +42,8 @@ export class FollowedResponse {
     return new Response(passing, { status, headers });
   }
 
-  async #read(left: AbortSignal, aloneMs: number): Promise<Answer> {
+  async #read(client: Client, aloneMs: number): Promise<Answer> {
+    const { left } = client;
     const response = this.#response;
     if (response.headers.has('x-hono-already-sent')) return BROKEN_OFF;
     const head = { status: response.status, headers: [...response.headers] };
@@ -45,6 +52,10 @@ export class FollowedResponse {
     const chunks: Uint8Array[] = [];
     /** How many there were when the client left. */
     let chunksSeen: number | undefined;
+    let hasWaited = false;
+    const turn = setTimeout(() => {
+      hasWaited = true;
+    }, 0);
     let patience: AbortSignal | undefined;
     // A handler learns that nobody reads only when both have given up.
     const giveUp = (): void => {
@@ -60,12 +71,13 @@ export class FollowedResponse {
     try {
       for (let read = await reader.read(); !read.done; read = await reader.read()) chunks.push(read.value);
     } finally {
+      clearTimeout(turn);
       left.removeEventListener('abort', noteLeaving);
       patience?.removeEventListener('abort', giveUp);
     }
-    // Who adds nothing after its client has left has most likely stopped for that reason.
-    return patience?.aborted === true || chunks.length === chunksSeen
-      ? BROKEN_OFF
-      : { ...head, body: Buffer.concat(chunks) };
+    const isOnePiece = !hasWaited && chunks.length <= 1;
+    // Who adds nothing after its client has left has most likely been told by other middleware.
+    const mayHaveStopped = left.aborted && !isOnePiece && (client.isWatched || chunks.length === chunksSeen);
+    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : { ...head, body: Buffer.concat(chunks) };
   }
 }

@@ -1,7 +1,8 @@
 import type { Coordinator } from '../coordinator.ts';
 import { TTL_MS } from '../lock/lock.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
-import { FollowedResponse } from './followed-response.ts';
+import { type Client, FollowedResponse } from './followed-response.ts';
+import { noteReads } from './leaving.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
 import { boundaryOf } from './uploads.ts';
 
@@ -55,19 +56,28 @@ export async function answerHono<Tx>(
     context.res = responseOf(verdict.answer);
     return context.res;
   }
+  const client = verdict && clientOf(req.raw);
   try {
     await next();
   } catch (error) {
     if (verdict !== undefined) await keepAnswer(verdict.claim, BROKEN_OFF);
     throw error;
   }
-  if (verdict === undefined) return undefined;
+  if (verdict === undefined || client === undefined) return undefined;
   if (!context.finalized) return void (await keepAnswer(verdict.claim, BROKEN_OFF));
-  const following = new FollowedResponse(context.res, req.raw.signal, ALONE_TTLS * (options.ttlMs ?? TTL_MS));
+  const following = new FollowedResponse(context.res, client, ALONE_TTLS * (options.ttlMs ?? TTL_MS));
   const kept = following.answer.then((answer) => keepAnswer(verdict.claim, answer));
   if (following.isStreamed) context.res = following.endingAfter(kept);
   else await kept;
   return undefined;
+}
+
+function clientOf(request: Request): Client {
+  const client = { left: request.signal, isWatched: false };
+  noteReads(request, 'signal', () => {
+    client.isWatched = true;
+  });
+  return client;
 }
 
 /** Both the context and its raw request, which handlers hand on, have it afterwards. */

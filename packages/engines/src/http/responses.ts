@@ -1,5 +1,6 @@
 /** Answers on Node.js's own response, which Express and Fastify write on as well. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Leaving } from './leaving.ts';
 import {
   type Answer,
   BROKEN_OFF,
@@ -64,12 +65,16 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   };
   lost.register(response, claim, claim);
   // A client that has gone is no reason by itself: the work may go on.
-  response.once('close', () => {
+  response.prependOnceListener('close', () => {
+    if (isSettled) return;
     chunksSeen = chunks.length;
     if (isAnswered && !hasClientLeft(request)) abandon();
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
+    leaving.happen();
   });
+  const leaving = new Leaving(request, response);
+  if (response.destroyed) leaving.happen();
   const own = response as unknown as Record<'destroy' | 'end' | 'write' | 'writeHead', Method>;
   const { destroy, end, write, writeHead } = own;
   own.destroy = (...parameters) => {
@@ -87,12 +92,13 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   own.write = (...parameters) => {
     if (isSettled) return false;
     chunks.push(...bytesOf(parameters));
-    return write.apply(response, parameters);
+    return leaving.overlooking(() => write.apply(response, parameters));
   };
   own.end = (...parameters) => {
     if (isSettled) return response;
     // What is refused is refused now, to the handler, which may still answer otherwise.
     if (!isBody(parameters[0])) return end.apply(response, parameters);
+    const mayHaveStopped = chunks.length > 0 && leaving.isKnown;
     const all = [...chunks, ...bytesOf(parameters)];
     const body = Buffer.concat(all);
     // From here on nobody can change them, as after any other end.
@@ -100,8 +106,9 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     settle();
     Object.defineProperty(response, 'writableEnded', { value: true, configurable: true });
     const answer = { status: response.statusCode, headers: headersOf(response.getHeaders()), ...head, body };
-    // Who adds nothing after its client has left in the middle has most likely stopped for that reason.
-    const isCut = (all.length > 0 && all.length === chunksSeen && lengthOf(answer) === undefined) || isShort(answer);
+    // Who adds nothing after its client has left in the middle has most likely been told by other middleware.
+    const hasStopped = all.length > 0 && all.length === chunksSeen;
+    const isCut = lengthOf(answer) === undefined ? mayHaveStopped || hasStopped : isShort(answer);
     void keepAnswer(claim, isCut || (goesOn(request) && invitesRepeat(answer)) ? BROKEN_OFF : answer)
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;

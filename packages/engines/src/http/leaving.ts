@@ -1,0 +1,73 @@
+/**
+ * A handler that knows that its client has left may stop early, and end its answer as it ends a whole one. Nothing in the answer tells the two apart, so it is noted
+ * whether the handler can know.
+ */
+import type { EventEmitter } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
+/** By which request, response and socket tell. */
+const EVENTS = ['close', 'aborted'];
+const PROPERTIES = ['aborted', 'closed', 'destroyed', 'writable'];
+
+/** Calls `note` whenever a property is read, if the object has it. */
+export function noteReads(object: object, name: string, note: () => void): void {
+  let owner: object | null = object;
+  while (owner !== null && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
+  const was = owner && Object.getOwnPropertyDescriptor(owner, name);
+  if (was === null || was === undefined) return;
+  Reflect.defineProperty(object, name, {
+    configurable: true,
+    enumerable: was.enumerable === true,
+    get() {
+      note();
+      return was.get === undefined ? was.value : was.get.call(object);
+    },
+    set(value: unknown) {
+      if (was.set === undefined) was.value = value;
+      else was.set.call(object, value);
+    },
+  });
+}
+
+/** What the handler of a request of Node.js knows of its client. To be made before it begins. */
+export class Leaving {
+  readonly #parties: readonly EventEmitter[];
+  readonly #earlier: readonly unknown[];
+  #isKnown = false;
+  #isOverlooking = false;
+
+  /** `stream`: in HTTP/2 the socket is that of many requests. */
+  constructor(request: IncomingMessage & { readonly stream?: EventEmitter }, response: ServerResponse) {
+    this.#parties = [request, response, request.httpVersionMajor > 1 ? request.stream! : request.socket];
+    this.#earlier = this.#listeners();
+  }
+
+  /** The client has left. To be called before the handler is told. */
+  happen(): void {
+    this.#isKnown = this.#listeners().some((listener) => !this.#earlier.includes(listener));
+    const note = (): void => {
+      this.#isKnown ||= !this.#isOverlooking;
+    };
+    for (const party of this.#parties) for (const name of PROPERTIES) noteReads(party, name, note);
+  }
+
+  /** It has listened for it, or asked since. */
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
+  /** For calls of Node.js, which asks for itself. */
+  overlooking<T>(call: () => T): T {
+    const before = this.#isOverlooking;
+    this.#isOverlooking = true;
+    try {
+      return call();
+    } finally {
+      this.#isOverlooking = before;
+    }
+  }
+
+  #listeners(): unknown[] {
+    return this.#parties.flatMap((party) => EVENTS.flatMap((event) => party.listeners(event)));
+  }
+}
