@@ -12,10 +12,15 @@ export interface Ended {
 /** One command line, as somebody types it. `more.input` is what comes from its standard input. It is told to stop after `more.timeoutMs`. */
 export function quorate(
   args: readonly string[],
-  more: { readonly environment?: Record<string, string>; readonly input?: string; readonly timeoutMs?: number } = {},
+  more: {
+    readonly environment?: Record<string, string>;
+    readonly input?: string;
+    readonly timeoutMs?: number;
+    readonly cwd?: string;
+  } = {},
 ): Promise<Ended> {
   return new Promise((resolve) => {
-    const options = { timeout: more.timeoutMs ?? 30_000, env: { ...process.env, ...more.environment } };
+    const options = { timeout: more.timeoutMs ?? 30_000, cwd: more.cwd, env: { ...process.env, ...more.environment } };
     const child = execFile(process.execPath, [script, ...args], options, (_error, out, err) => {
       resolve({ status: child.exitCode ?? -1, out, err });
     });

@@ -1,10 +1,15 @@
+import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { postgres } from '@quorate/engines/postgres';
 import { redis } from '@quorate/engines/redis';
-import { Redis } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Ended, quorate } from '../../chaos/quorate-command.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 const programs = postgresPrograms();
@@ -114,6 +119,28 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     } finally {
       client.disconnect();
       await server.stop();
+    }
+  });
+
+  test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
+    const cwd = await mkdtemp(join(tmpdir(), 'quorate-application-'));
+    await mkdir(join(cwd, 'node_modules'));
+    const installed = fileURLToPath(new URL(`../../../node_modules/${name}`, import.meta.url));
+    await symlink(installed, join(cwd, 'node_modules', name));
+    const cluster = await RedisCluster.start(redisProgram!);
+    const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }]);
+    try {
+      const shared = redis(client);
+      await shared.lock('door').take();
+      for (const { host, port } of cluster.nodes) {
+        const ended = await quorate(['locks', '--json', '--engine', `redis://${host}:${port}`], { cwd });
+        expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
+      }
+      await shared.close({ timeoutMs: 1 });
+    } finally {
+      client.disconnect();
+      await cluster.stop();
+      await rm(cwd, { recursive: true });
     }
   });
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Coordinator } from '@quorate/engines';
 import { SettingsError } from '../settings-error.ts';
+import { type Module, withIoredis, withNodeRedis } from './redis-clients.ts';
 
 interface OpenEngine {
   readonly shared: Coordinator<never>;
@@ -16,10 +17,6 @@ interface EngineAccess {
   readonly prefix: string | undefined;
   readonly timeoutMs: number;
 }
-
-/** As JavaScript has them: their types are not installed everywhere. */
-// biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
-type Module = any;
 
 /** Where packages are looked for: in the application that one stands in, and beside this command. */
 const PLACES = [join(process.cwd(), 'package.json'), import.meta.url];
@@ -66,26 +63,8 @@ async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   const { redis } = await import('@quorate/engines/redis');
   const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
   const [name, library] = await installed(['ioredis', 'redis']);
-  if (name === 'ioredis') {
-    const client = new library.Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null });
-    client.on('error', () => {});
-    // Later it only says that the connection is closed, and no more why.
-    await new Promise<void>((resolve, reject) => {
-      client.once('ready', resolve);
-      client.once('error', (error: Error) => reject(new Error(`Redis: ${error.message}`)));
-      client.once('end', () => reject(new Error('Redis: the connection was closed')));
-    }).catch((error: unknown) => {
-      // After a refused SELECT it is still open, and would keep the process from ending.
-      client.disconnect();
-      throw error;
-    });
-    return { shared: redis(client, options), close: () => client.disconnect() };
-  }
-  const socket = { connectTimeout: timeoutMs, reconnectStrategy: false };
-  const client = library.createClient({ url: url.href, socket });
-  client.on('error', () => {});
-  await client.connect();
-  return { shared: redis(client, options), close: () => client.destroy?.() ?? client.disconnect() };
+  const { client, close } = await (name === 'ioredis' ? withIoredis : withNodeRedis)(library, url, timeoutMs);
+  return { shared: redis(client, options), close };
 }
 
 async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {

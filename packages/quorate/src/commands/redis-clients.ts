@@ -1,0 +1,62 @@
+/** A client of the Redis at an address; of the whole cluster, when that server is a node of one. */
+
+/** As JavaScript has them: their types are not installed everywhere. */
+// biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
+export type Module = any;
+
+interface Connected {
+  readonly client: Module;
+  close(): unknown;
+}
+
+/** Every user may say `HELLO`. Servers before 6.2 do not know it without arguments. */
+const isNode = (hello: Promise<unknown>): Promise<boolean> =>
+  hello.then(
+    (said) => /"mode"[,:]"cluster"/.test(JSON.stringify(said)),
+    () => false,
+  );
+
+export async function withIoredis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
+  const one = await ready(new library.Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null }));
+  if (!(await isNode(one.client.call('hello')))) return one;
+  one.close();
+  const { host, port, username, password, tls, connectTimeout } = one.client.options;
+  const redisOptions = { username, password, connectTimeout, ...(tls && { tls: {} }) };
+  // Certificates are made out to names, which it would otherwise replace by their addresses.
+  const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
+  return ready(new library.Cluster([{ host, port }], { redisOptions, dnsLookup, clusterRetryStrategy: () => null }));
+}
+
+async function ready(client: Module): Promise<Connected> {
+  client.on('error', () => {});
+  // Later it only says that the connection is closed, and no more why.
+  await new Promise<void>((resolve, reject) => {
+    client.once('ready', resolve);
+    client.once('error', (error: Error) => reject(new Error(`Redis: ${error.message}`)));
+    client.once('end', () => reject(new Error('Redis: the connection was closed')));
+  }).catch((error: unknown) => {
+    // After a refused SELECT it is still open, and would keep the process from ending.
+    client.disconnect();
+    throw error;
+  });
+  return { client, close: () => client.disconnect() };
+}
+
+export async function withNodeRedis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
+  const socket = { connectTimeout: timeoutMs, reconnectStrategy: false };
+  const one = await connected(library.createClient({ url: url.href, socket }));
+  if (!(await isNode(one.client.sendCommand(['HELLO'])))) return one;
+  await one.close();
+  const defaults = {
+    ...(url.username !== '' && { username: decodeURIComponent(url.username) }),
+    ...(url.password !== '' && { password: decodeURIComponent(url.password) }),
+    socket: { ...socket, tls: url.protocol === 'rediss:' },
+  };
+  return connected(library.createCluster({ rootNodes: [{ url: url.href }], defaults }));
+}
+
+async function connected(client: Module): Promise<Connected> {
+  client.on('error', () => {});
+  await client.connect();
+  return { client, close: () => (client.destroy === undefined ? client.disconnect() : client.destroy()) };
+}
