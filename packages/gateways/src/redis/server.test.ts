@@ -152,6 +152,15 @@ test('a client that waits for an item gets it when another pushes it, in the ord
   for (const each of waiting) await each.close();
 });
 
+test('a client waits on for its other keys when one of them has got another type', async () => {
+  const [client, waiting] = [await connected(), new Client(port)];
+  const heard = waiting.says('BLPOP first second 0');
+  await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:1');
+  await client.says('SET first text', 'RPUSH second a');
+  expect(await heard).toBe('*2\r\n$6\r\nsecond\r\n$1\r\na\r\n');
+  await waiting.close();
+});
+
 test('QUIT is answered before the connection ends, and what follows it is not done', async () => {
   await connected();
   const socket = connect(port, '127.0.0.1').setEncoding('latin1');

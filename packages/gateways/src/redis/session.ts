@@ -205,9 +205,9 @@ export class Session implements ConnectionHandler, Caller, Client {
   waitFor(keys: readonly string[], attempt: Attempt, timeoutMs: number, otherwise: Reply): Promise<Reply> {
     const [name, args] = [this.lastCommand, this.#args];
     // He may have lost the permission while he waited.
-    const permitted: Attempt = () => {
+    const permitted: Attempt = (among) => {
       const objection = this.login.objectionTo(name, args);
-      return objection === undefined ? attempt() : Promise.reject(objection);
+      return objection === undefined ? attempt(among) : Promise.reject(objection);
     };
     const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
     this.#endWait = end;

@@ -4,8 +4,8 @@ import { Instant } from '@quorate/patterns/base';
 import type { Keyspace } from './keyspace.ts';
 import { Refusal, type Reply } from './reply.ts';
 
-/** Takes what there is; undefined when there is nothing. */
-export type Attempt = () => Promise<Reply> | undefined;
+/** Takes what there is, from any of its keys or from one of these; undefined when there is nothing. */
+export type Attempt = (among?: readonly string[]) => Promise<Reply> | undefined;
 
 interface Waiter {
   readonly keys: readonly string[];
@@ -72,7 +72,7 @@ export class Waiters implements Disposable {
     this.#changed = new Set();
     for (const key of keys)
       for (const waiter of [...(this.#byKey.get(key) ?? [])]) {
-        const taken = attempted(waiter);
+        const taken = attempted(waiter, key);
         if (taken !== undefined) waiter.end(taken);
       }
   }
@@ -87,9 +87,9 @@ export class Waiters implements Disposable {
 }
 
 /** What is of another type there now is no longer waited for. */
-function attempted({ attempt }: Waiter): Reply | Promise<Reply> | undefined {
+function attempted({ attempt }: Waiter, key: string): Reply | Promise<Reply> | undefined {
   try {
-    return attempt();
+    return attempt([key]);
   } catch (error) {
     if (error instanceof Refusal) return undefined;
     throw error;

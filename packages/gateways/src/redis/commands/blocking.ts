@@ -98,8 +98,8 @@ function firstOf<T extends keyof Ends>(
   end: Ends[T],
   taking: Taking<T>,
 ): Attempt {
-  return () => {
-    const found = keys.find((key) => caller.keyspace.read(key).is(type));
+  return (among = keys) => {
+    const found = among.find((key) => caller.keyspace.read(key).is(type));
     return found === undefined ? undefined : taking(found, caller, end);
   };
 }

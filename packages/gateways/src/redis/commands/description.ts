@@ -13,6 +13,7 @@ export function description(table: () => Commands): Commands {
       case 'COUNT':
         return Object.keys(all()).length;
       case 'LIST':
+        if (args.length > 0) throw new Refusal('ERR COMMAND LIST has no FILTERBY here');
         return Object.keys(all()).map((name) => name.toLowerCase());
       case 'INFO':
         return (names.length === 0 ? Object.keys(all()) : names).map((name) => entryOf(name, all()[name]));

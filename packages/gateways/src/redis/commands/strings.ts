@@ -108,6 +108,7 @@ function setIfNew(arity: number): Command {
     needsCore: () => true,
     run: async (args, caller) => {
       const { keyspace } = caller;
+      if (args.length % 2 !== 0) throw new Refusal("ERR wrong number of arguments for 'msetnx' command");
       if (!keyspace.decides) throw notAlone(caller);
       if (args.some((key, at) => at % 2 === 0 && keyspace.has(nameOf(key)))) return 0;
       await setAll(args, keyspace);

@@ -61,6 +61,8 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
   ],
   ['redis.error_reply', ([text], line) => named('err', textIn(text, line))],
   ['redis.status_reply', ([text], line) => named('ok', textIn(text, line))],
+  // The node's log is not for applications.
+  ['redis.log', () => undefined],
   // What a script changes goes to others as what has come of it, and never otherwise.
   ['redis.replicate_commands', () => true],
 ]);

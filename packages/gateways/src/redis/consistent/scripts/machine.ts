@@ -8,7 +8,7 @@ import { isTrue, named, numberIn, type ScriptValue, Table, textIn } from './valu
 import { scriptFault } from './words.ts';
 
 const STEPS_MAX = 20_000;
-/** Of all texts that it makes. */
+/** Of all texts that it makes, and tables that it copies. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 /** `redis.call`: throws what is refused. */
@@ -16,6 +16,10 @@ export type Ask = (args: readonly string[]) => Promise<ScriptValue>;
 
 /** How a block ended before its last statement. */
 type End = { readonly value: ScriptValue } | 'break' | undefined;
+
+const UNPACK = /^(table\.)?unpack$/;
+const isUnpack = (expression: Expression): expression is Call =>
+  expression.kind === 'call' && UNPACK.test(expression.name);
 
 class Scope {
   readonly #names: Map<string, ScriptValue> = new Map();
@@ -51,6 +55,9 @@ export class Machine {
     const math = new Table();
     math.set('huge', Number.POSITIVE_INFINITY);
     scope.set('math', math);
+    const redis = new Table();
+    for (const [level, name] of ['DEBUG', 'VERBOSE', 'NOTICE', 'WARNING'].entries()) redis.set(`LOG_${name}`, level);
+    scope.set('redis', redis);
     for (const [name, texts] of Object.entries(given)) scope.set(name, Table.of(texts));
     const end = await this.#block(script, scope);
     return typeof end === 'object' ? end.value : undefined;
@@ -172,9 +179,8 @@ export class Machine {
   async #all(expressions: readonly Expression[], scope: Scope): Promise<ScriptValue[]> {
     const values: ScriptValue[] = [];
     for (const [at, expression] of expressions.entries()) {
-      const isMany =
-        at === expressions.length - 1 && expression.kind === 'call' && /^(table\.)?unpack$/.test(expression.name);
-      if (isMany) return [...values, ...(await this.#unpack(expression, scope))];
+      if (at === expressions.length - 1 && isUnpack(expression))
+        return [...values, ...(await this.#unpack(expression, scope))];
       values.push(await this.#value(expression, scope));
     }
     return values;
@@ -183,7 +189,12 @@ export class Machine {
   async #unpack({ args, line }: Call, scope: Scope): Promise<ScriptValue[]> {
     const [given, from = 1, to] = await this.#all(args, scope);
     const table = tableIn(given, line);
-    if (args.length === 1) return table.items;
+    if (args.length === 1) {
+      const { items } = table;
+      // One step may copy them all.
+      this.#spend(8 * items.length);
+      return items;
+    }
     const values: ScriptValue[] = [];
     for (let at = numberIn(from, line), last = numberIn(to ?? lengthOf(table), line); at <= last; at++) {
       this.#step(line);
@@ -198,7 +209,9 @@ export class Machine {
       case 'constant':
         return expression.value;
       case 'name':
-        return scope.of(expression.name)?.get(expression.name);
+        return this.#named(expression.name, scope);
+      case 'first':
+        return this.#value(expression.of, scope);
       case 'index':
         return tableIn(await this.#value(expression.of, scope), expression.line).get(
           await this.#value(expression.at, scope),
@@ -221,23 +234,39 @@ export class Machine {
     }
   }
 
+  #named(name: string, scope: Scope): ScriptValue {
+    const owner = scope.of(name);
+    if (owner === undefined) throw new Refusal(`ERR the script reads '${name}', which it has not declared`);
+    return owner.get(name);
+  }
+
   #joined(left: string, right: string): string {
-    this.#bytes += left.length + right.length;
-    if (this.#bytes > BYTES_MAX) throw new Refusal('ERR the script makes texts of more than 16 MB');
+    this.#spend(left.length + right.length);
     return left + right;
+  }
+
+  #spend(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes > BYTES_MAX) throw new Refusal('ERR the script makes tables and texts of more than 16 MB');
   }
 
   async #table({ items }: Extract<Expression, { kind: 'table' }>, scope: Scope): Promise<Table> {
     const table = new Table();
     let count = 0;
-    for (const { key, value } of items) {
+    for (const [at, { key, value }] of items.entries()) {
+      if (key === undefined && at === items.length - 1 && isUnpack(value)) {
+        for (const each of await this.#unpack(value, scope)) table.set(++count, each);
+        break;
+      }
       const name = key === undefined ? ++count : await this.#value(key, scope);
       if (name !== undefined) table.set(name, await this.#value(value, scope));
     }
     return table;
   }
 
-  async #call({ name, args, line }: Call, scope: Scope): Promise<ScriptValue> {
+  async #call(call: Call, scope: Scope): Promise<ScriptValue> {
+    const { name, args, line } = call;
+    if (UNPACK.test(name)) return (await this.#unpack(call, scope))[0];
     const given = await this.#all(args, scope);
     if (name === 'redis.call' || name === 'redis.pcall') {
       const asked = this.#ask(given.map((arg) => (typeof arg === 'number' ? formatNumber(arg) : textIn(arg, line))));

@@ -180,6 +180,7 @@ class Parser {
     if (this.#take('(')) {
       found = this.#expression();
       this.#expect(')');
+      if (found.kind === 'call') found = { kind: 'first', of: found };
     } else found = { kind: 'name', name: this.#name() };
     for (let length = 0; ; length++) {
       if (length > DEPTH_MAX) throw scriptFault(line, `more than ${DEPTH_MAX} levels`);

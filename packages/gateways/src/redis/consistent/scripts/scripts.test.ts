@@ -35,6 +35,10 @@ test.each([
   ['local t = {a = 1, b = 2, c = 3} local n = 0 for _, v in pairs(t) do t.b = nil t.c = 7 n = n + v end return n', 8],
   ['local n = 1 --[==[ a ]] comment ]==] n = n + 1\nreturn n', 2],
   ['local t = {1, 2} local i = 1 i, t[i] = 2, 9 return t', [9, 2]],
+  ['return {1, unpack(KEYS)}', [1, 'a', 'b']],
+  ['return {unpack(KEYS), (unpack(ARGV))}', ['a', '7']],
+  ['redis.log(redis.LOG_NOTICE, "hello") return unpack(KEYS)', 'a'],
+  ['return {tonumber("-0x10"), tostring(-math.huge), tonumber("inf") == math.huge}', [-16, '-inf', 1]],
   ['return', null],
 ])('%s', async (source, expected) => {
   expect(await run(source)).toEqual(expected);
@@ -46,7 +50,8 @@ test.each([
   ['return ("a"):upper()', /line 1: there are no methods here/],
   ['return\n{} < 1', /line 2: cannot compare table with number/],
   ['return os.exit()', /there is no os\.exit\(…\) here/],
-  ['return constructor.constructor', /expected a table, got nil/],
+  ['return constructor.constructor', /reads 'constructor', which it has not declared/],
+  ['local limit = 1 if limt then return 0 end', /reads 'limt', which it has not declared/],
   ['return 1e19', /no integer of 64 bits/],
   ['return redis.call(unpack(KEYS, 1, 1e9))', /has taken 20000 steps/],
   ['while true do end', /has taken 20000 steps/],

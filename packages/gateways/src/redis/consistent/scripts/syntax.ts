@@ -4,6 +4,8 @@ export type Expression =
   | { readonly kind: 'name'; readonly name: string }
   | { readonly kind: 'index'; readonly of: Expression; readonly at: Expression; readonly line: number }
   | Call
+  /** In brackets, a call gives one value only. */
+  | { readonly kind: 'first'; readonly of: Call }
   | { readonly kind: 'table'; readonly items: readonly Item[] }
   | { readonly kind: 'unary'; readonly operator: string; readonly operand: Expression; readonly line: number }
   | {

@@ -39,9 +39,12 @@ export const typeOf = (value: ScriptValue): string =>
 /** Undefined when it is none. */
 export function toNumber(value: ScriptValue): number | undefined {
   if (typeof value === 'number') return value;
+  if (value === 'inf' || value === '+inf') return Number.POSITIVE_INFINITY;
+  if (value === '-inf') return Number.NEGATIVE_INFINITY;
   if (typeof value !== 'string' || !/^\s*[-+]?(\d+\.?\d*(e[-+]?\d+)?|\.\d+(e[-+]?\d+)?|0x[\da-f]+)\s*$/i.test(value))
     return undefined;
-  return Number(value);
+  // JavaScript knows no sign before `0x`.
+  return (/^\s*-/.test(value) ? -1 : 1) * Number(value.replace(/^\s*[-+]/, ''));
 }
 
 export function numberIn(value: ScriptValue, line: number): number {
@@ -53,6 +56,7 @@ export function numberIn(value: ScriptValue, line: number): number {
 export function textIn(value: ScriptValue, line: number): string {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') throw scriptFault(line, `expected a text or a number, got ${typeOf(value)}`);
+  if (Math.abs(value) === Number.POSITIVE_INFINITY) return value > 0 ? 'inf' : '-inf';
   return Number.isSafeInteger(value) ? String(value) : String(Number(value.toPrecision(14)));
 }
 
