@@ -186,6 +186,42 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await shared.close();
   });
 
+  test('a room is read once for all its loops and many joins, and no more when they have ended', async () => {
+    let readings = 0;
+    const counting = sendingBy((...command) => {
+      readings += 1;
+      return own.call(...command);
+    });
+    const [prefix, subscriber] = [`case ${++count}`, own.duplicate()];
+    const [shared, other] = [redis(counting, { prefix, subscriber }), redis(own, { prefix })];
+    const follow = async (): Promise<void> => {
+      let told = 0;
+      for await (const { joined } of shared.presence('lobby')) {
+        told += joined.length;
+        if (told === 300) return;
+      }
+    };
+    const loops = Array.from({ length: 50 }, follow);
+    await Promise.all(Array.from({ length: 300 }, (_, i) => other.presence('lobby').join(`user ${i}`)));
+    await Promise.all(loops);
+    const untilEnded = readings;
+    await other.presence('lobby').join('late');
+    await subscriber.ping();
+    expect(readings).toBe(untilEnded);
+    expect(readings).toBeLessThan(50);
+    await Promise.all([shared.close(), other.close()]);
+    subscriber.disconnect();
+  });
+
+  test('rooms whose names differ by ":ends" are two', async () => {
+    const shared = redis(opened.client, { prefix: `case ${++count}` });
+    const names = Array.from({ length: 300 }, (_, i) => [`${i}`, `${i}:ends`, `${i}:ends:ends`]).flat();
+    await Promise.all(names.map((name) => shared.presence(name).join(name)));
+    const present = await Promise.all(names.map((name) => shared.presence(name).list()));
+    expect(present.flat().map(({ id }) => id)).toEqual(names);
+    await shared.close();
+  });
+
   test('a loop that begins after close is refused, instead of waiting for ever', async () => {
     const shared = redis(opened.client, { subscriber: opened.subscriber, prefix: `case ${++count}` });
     await shared.close();

@@ -17,13 +17,13 @@ export class Ears {
     return this.#subscriber !== undefined;
   }
 
-  /** Throws without a subscriber. A subscription that fails is told to `failed`. */
-  listen(channel: string, hear: Hear, failed: (error: Error) => void): Disposable {
+  /** Throws without a subscriber. Otherwise as `listen` of `Subscriptions`. */
+  listen(channel: string, hear: Hear, failed: (error: Error) => void, begun?: () => void): Disposable {
     if (this.#subscriber === undefined) {
       const advice = 'redis(client, { subscriber: client.duplicate() })';
       throw new EngineError('unsupported', `Redis tells of this only over a connection of its own: say ${advice}`);
     }
-    return Subscriptions.of(this.#subscriber).listen(channel, hear, failed);
+    return Subscriptions.of(this.#subscriber).listen(channel, hear, failed, begun);
   }
 
   /** `begin` says how it hears of items, and what ends that. */

@@ -6,13 +6,12 @@ import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../
 import type { EngineEnv } from '../../world.ts';
 import { orderedScriptOf, type Run } from '../client.ts';
 import type { Ears } from './ears.ts';
+import { FollowedRooms, type View } from './followed-rooms.ts';
 import type { Places } from './places.ts';
 
 /** Without a sign of its process an entry ends. */
 const TTL_MS = 10_000;
 const RENEW_MS = 3000;
-/** Nobody tells of an end that comes by itself, so who follows a room looks that often. */
-const LOOK_MS = 1000;
 
 const NOW = `
 local time = redis.call('time')
@@ -56,6 +55,7 @@ interface Said {
 
 export class RedisPresences {
   readonly ears: Ears;
+  readonly followed: FollowedRooms;
   readonly #env: EngineEnv;
   readonly #run: Run;
   readonly #places: Places;
@@ -68,6 +68,7 @@ export class RedisPresences {
 
   constructor(env: EngineEnv, run: Run, places: Places, ears: Ears, self: string) {
     this.ears = ears;
+    this.followed = new FollowedRooms(env, ears, places.channel, (room) => this.view(room));
     this.#env = env;
     this.#run = run;
     this.#places = places;
@@ -111,26 +112,6 @@ export class RedisPresences {
     return new Map([...seen].map(([id, { data }]) => [id, data]));
   }
 
-  /** Calls `look` when something may have changed in a room. */
-  follow(room: string, look: () => void): Disposable {
-    const onFailure = (): void => {};
-    const hints = this.ears.canHear
-      ? this.ears.listen(this.#places.channel, (changed) => changed === room && look(), onFailure)
-      : undefined;
-    const later = (): Disposable =>
-      this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), LOOK_MS), () => {
-        timer = later();
-        look();
-      });
-    let timer = later();
-    return {
-      [Symbol.dispose]() {
-        timer[Symbol.dispose]();
-        hints?.[Symbol.dispose]();
-      },
-    };
-  }
-
   /** Tells the others at once. When the server does not answer in time, the entries end by themselves. */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
@@ -165,8 +146,9 @@ export class RedisPresences {
   }
 
   #keysOf(room: string): string[] {
-    const { value } = this.#places.of(room);
-    return [value, `${value}:ends`];
+    const { value, index } = this.#places.of(room);
+    // Its first would be the second of another room.
+    return room.endsWith(':ends') ? [`${index}/data:${room}`, `${index}/ends:${room}`] : [value, `${value}:ends`];
   }
 
   #entryOf(id: string): string {
@@ -198,29 +180,27 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
 
   [Symbol.asyncIterator](): AsyncIterableIterator<SharedPresenceChange<T>> {
     return this.#presences.ears.feed(`presence "${this.name}"`, (feed) => {
-      let told: ReadonlyMap<string, Json> | undefined;
-      let looks = Promise.resolve();
-      const look = async (): Promise<void> => {
-        const now = await this.#presences.view(this.name);
-        const before = told ?? new Map<string, Json>();
-        const of = (view: ReadonlyMap<string, Json>, isMeant: (id: string) => boolean): SharedPresent<T>[] =>
-          [...view].flatMap(([id, data]) => (isMeant(id) ? [present<T>(id, data)] : []));
-        const isOther = (id: string): boolean => JSON.stringify(before.get(id)) !== JSON.stringify(now.get(id));
-        const joined = of(now, (id) => !before.has(id));
-        const left = of(before, (id) => !now.has(id));
-        const changed = of(now, (id) => before.has(id) && isOther(id));
-        if (told === undefined || joined.length + left.length + changed.length > 0)
-          feed.push({ joined, left, changed });
+      let told: View | undefined;
+      return this.#presences.followed.follow(this.name, (now) => {
+        const change = changeOf<T>(told ?? new Map(), now);
+        const isNews = told === undefined || Object.values(change).some((who) => who.length > 0);
         told = now;
-      };
-      // A look that fails is made again a moment later.
-      const again = (): void => {
-        looks = looks.then(look).catch(() => {});
-      };
-      again();
-      return this.#presences.follow(this.name, again);
+        if (isNews) feed.push(change);
+      });
     });
   }
+}
+
+function changeOf<T>(before: View, now: View): SharedPresenceChange<T> {
+  const of = (view: View, isMeant: (id: string) => boolean): SharedPresent<T>[] =>
+    // Copies: all loops have the same view.
+    [...view].flatMap(([id, data]) => (isMeant(id) ? [present<T>(id, structuredClone(data))] : []));
+  const isOther = (id: string): boolean => JSON.stringify(before.get(id)) !== JSON.stringify(now.get(id));
+  return {
+    joined: of(now, (id) => !before.has(id)),
+    left: of(before, (id) => !now.has(id)),
+    changed: of(now, (id) => before.has(id) && isOther(id)),
+  };
 }
 
 function present<T>(id: string, data: Json): SharedPresent<T> {

@@ -25,6 +25,11 @@ end
 local function gone()
   if redis.call('exists', KEYS[1]) == 0 then redis.call('zrem', KEYS[2], ARGV[2]) end
 end
+-- Value and name end at the same moment: Redis has a value for all of its last millisecond.
+local function keptFor(ms)
+  redis.call('pexpireat', KEYS[1], string.format('%.0f', now + ms))
+  kept(now + ms + 1)
+end
 ${onceOnly(change)}
 if result ~= 0 then redis.pcall('publish', ARGV[1], ARGV[2]) end
 return result`);
@@ -50,7 +55,7 @@ if ARGV[4] == '' then
   kept()
 else
   redis.call('set', KEYS[1], ARGV[3], 'px', ARGV[4])
-  kept(now + ARGV[4])
+  keptFor(ARGV[4])
 end`);
 const TOUCH = changeOf(`if redis.call('exists', KEYS[1]) == 0 then
   result = 0
@@ -58,8 +63,7 @@ elseif ARGV[3] == '' then
   redis.call('persist', KEYS[1])
   kept()
 else
-  redis.call('pexpire', KEYS[1], ARGV[3])
-  kept(now + ARGV[3])
+  keptFor(ARGV[3])
 end`);
 
 /** KEYS value. */

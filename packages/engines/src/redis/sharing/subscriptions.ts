@@ -6,6 +6,7 @@ export type Hear = (message: string) => void;
 interface Listener {
   readonly hear: Hear;
   readonly failed: (error: Error) => void;
+  readonly begun: (() => void) | undefined;
 }
 
 type Tell = (message: unknown) => void;
@@ -36,9 +37,9 @@ export class Subscriptions {
     return found;
   }
 
-  /** A subscription that fails is told to `failed`. */
-  listen(channel: string, hear: Hear, failed: (error: Error) => void): Disposable {
-    const listener = { hear, failed };
+  /** A subscription that fails is told to `failed`; `begun` is called when one takes effect that had not yet, so that something may have been missed. */
+  listen(channel: string, hear: Hear, failed: (error: Error) => void, begun?: () => void): Disposable {
+    const listener = { hear, failed, begun };
     const listeners = this.#listeners.get(channel) ?? new Set();
     this.#listeners.set(channel, listeners.add(listener));
     void this.#settle(channel);
@@ -76,6 +77,7 @@ export class Subscriptions {
     this.#subscribed.set(channel, tell);
     try {
       await (isIoredis(subscriber) ? subscriber.subscribe(channel) : listenBy(subscriber, channel, tell));
+      this.#tellBegun(channel);
     } catch (error) {
       this.#fail(channel, error);
     }
@@ -84,9 +86,16 @@ export class Subscriptions {
   /** On a new connection ioredis subscribes again by itself, unless it was told not to, and tells nobody when the server refuses. */
   #confirm(subscriber: IoredisSubscriber): void {
     for (const channel of this.#subscribed.keys())
-      subscriber.subscribe(channel).catch((error: unknown) => {
-        if (Object(error).name === 'ReplyError') this.#fail(channel, error);
-      });
+      subscriber.subscribe(channel).then(
+        () => this.#tellBegun(channel),
+        (error: unknown) => {
+          if (Object(error).name === 'ReplyError') this.#fail(channel, error);
+        },
+      );
+  }
+
+  #tellBegun(channel: string): void {
+    for (const { begun } of [...(this.#listeners.get(channel) ?? [])]) begun?.();
   }
 
   #fail(channel: string, error: unknown): void {

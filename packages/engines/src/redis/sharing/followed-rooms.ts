@@ -1,0 +1,106 @@
+/** Reads the rooms that this process follows. A reading is of the whole room, so there is one at a time, for all its loops and all that has changed meanwhile. */
+import { Instant } from '@quorate/patterns/base';
+import type { Json } from '@quorate/patterns/crdt';
+import type { EngineEnv } from '../../world.ts';
+import type { Ears } from './ears.ts';
+
+/** Nobody tells of an end that comes by itself, so who follows a room looks that often. */
+const LOOK_MS = 1000;
+/** After a reading, the server is left alone so many times as long as it took. */
+const REST_FACTOR = 2;
+
+/** Data by id. */
+export type View = ReadonlyMap<string, Json>;
+type See = (view: View) => void;
+
+export class FollowedRooms {
+  readonly #env: EngineEnv;
+  readonly #ears: Ears;
+  readonly #channel: string;
+  readonly #read: (room: string) => Promise<View>;
+  readonly #rooms: Map<string, FollowedRoom> = new Map();
+  #hints: Disposable | undefined;
+
+  /** `channel`: where the names of rooms that have changed are told. */
+  constructor(env: EngineEnv, ears: Ears, channel: string, read: (room: string) => Promise<View>) {
+    this.#env = env;
+    this.#ears = ears;
+    this.#channel = channel;
+    this.#read = read;
+  }
+
+  /** `see` gets only what is read after this call. */
+  follow(name: string, see: See): Disposable {
+    const room = this.#rooms.get(name) ?? new FollowedRoom(this.#env, () => this.#read(name));
+    this.#rooms.set(name, room);
+    room.followers.add(see);
+    room.look();
+    if (this.#ears.canHear) this.#hints ??= this.#listen();
+    return {
+      [Symbol.dispose]: () => {
+        if (!room.followers.delete(see) || room.followers.size > 0) return;
+        room.stop();
+        this.#rooms.delete(name);
+        if (this.#rooms.size === 0) this.#stopListening();
+      },
+    };
+  }
+
+  #listen(): Disposable {
+    const lookAtAll = (): void => {
+      for (const room of this.#rooms.values()) room.look();
+    };
+    const hear = (name: string): void => this.#rooms.get(name)?.look();
+    // After a failure, the next loop tries again.
+    return this.#ears.listen(this.#channel, hear, () => this.#stopListening(), lookAtAll);
+  }
+
+  #stopListening(): void {
+    this.#hints?.[Symbol.dispose]();
+    this.#hints = undefined;
+  }
+}
+
+class FollowedRoom {
+  readonly followers: Set<See> = new Set();
+  readonly #env: EngineEnv;
+  readonly #read: () => Promise<View>;
+  #timer: Disposable | undefined;
+  /** It is read, or has just been. */
+  #isBusy = false;
+  #isDue = false;
+
+  constructor(env: EngineEnv, read: () => Promise<View>) {
+    this.#env = env;
+    this.#read = read;
+  }
+
+  look(): void {
+    this.#isDue = true;
+    if (!this.#isBusy) void this.#readNow();
+  }
+
+  stop(): void {
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  async #readNow(): Promise<void> {
+    [this.#isBusy, this.#isDue] = [true, false];
+    this.stop();
+    const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
+    // One that fails is made again a moment later.
+    const view = await this.#read().catch(() => undefined);
+    for (const see of followers) if (view !== undefined && this.followers.has(see)) see(view);
+    if (this.followers.size === 0) return;
+    const restMs = Math.min(LOOK_MS, REST_FACTOR * (this.#env.clock.monotonic() - began));
+    this.#after(restMs, () => {
+      this.#isBusy = false;
+      if (this.#isDue) this.look();
+      else this.#after(LOOK_MS - restMs, () => this.look());
+    });
+  }
+
+  #after(ms: number, work: () => void): void {
+    this.#timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), ms), work);
+  }
+}
