@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { reachableHost } from './reachable.ts';
+import { outerAddresses, reachableHost } from './reachable.ts';
 
 const place = { name: 'a', host: '127.0.0.1', advertise: undefined, initialCluster: { a: 'db-a:7410' }, join: [] };
 const hostOf = (given: Partial<Parameters<typeof reachableHost>[0]>, addresses: string[] = []): string =>
@@ -16,4 +16,9 @@ test.each(['0.0.0.0', '::'])('nobody is sent to %s', (host) => {
   expect(hostOf({ host, advertise: `${host === '::' ? '[::]' : host}:7410` })).toBe('db-a');
   expect(hostOf({ host, join: ['10.0.0.6:7410'] }, ['10.0.0.5'])).toBe('10.0.0.5');
   expect(hostOf({ host, join: ['10.0.0.6:7410'] })).toBe('127.0.0.1');
+});
+
+test('the bridge of containers comes last', () => {
+  const at = (address: string) => [{ address, family: 'IPv4', internal: false } as never];
+  expect(outerAddresses({ docker0: at('172.17.0.1'), eth0: at('10.0.0.5') })[0]).toBe('10.0.0.5');
 });

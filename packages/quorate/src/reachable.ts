@@ -1,4 +1,4 @@
-import { networkInterfaces } from 'node:os';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { findAddress } from '@quorate/cluster/client';
 import type { NodeSettings } from './settings.ts';
 
@@ -18,9 +18,14 @@ export function reachableHost(place: Place, addresses: () => readonly string[] =
   return given.find(isKnown) ?? addresses().find(isKnown) ?? '127.0.0.1';
 }
 
+/** Networks within one machine, which has the same address there as every other. */
+const BRIDGE = /^(docker|podman|virbr|lx[cd]br|cni)\d|^br-[\da-f]{12}$/;
+
 /** This machine's, as others see it; IPv4 first. */
-function outerAddresses(): string[] {
-  const all = Object.values(networkInterfaces()).flatMap((some) => some ?? []);
+export function outerAddresses(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]> = networkInterfaces()): string[] {
+  const all = Object.entries(interfaces)
+    .sort(([a], [b]) => Number(BRIDGE.test(a)) - Number(BRIDGE.test(b)))
+    .flatMap(([, some]) => some ?? []);
   const outer = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
   return [...outer.filter(({ family }) => family === 'IPv4'), ...outer].map(({ address }) => address);
 }

@@ -218,8 +218,9 @@ async function credentialsOf(settings: NodeSettings, { log }: Env): Promise<Cred
 
 /** The native port's error says so by itself; the other faces pass on Node's, or wrap it. */
 function isAddressInUse(error: unknown): error is Error {
-  if (!(error instanceof Error) || error instanceof NetError) return false;
-  return (error as NodeJS.ErrnoException).code === 'EADDRINUSE' || isAddressInUse(error.cause);
+  if (error === undefined || error instanceof NetError) return false;
+  const { code, cause } = Object(error) as NodeJS.ErrnoException;
+  return code === 'EADDRINUSE' || isAddressInUse(cause);
 }
 
 /** Undefined for a face that is left out. */

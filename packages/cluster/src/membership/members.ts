@@ -278,8 +278,9 @@ export class Members {
       }
       case 'superseded':
         // The wall clock has been set back since an earlier run at this address.
-        this.#options.env.log.warn('another process has used this address, or the clock was set back', {
+        this.#complaints.warn('another process has used this address, or the clock was set back', {
           address: this.self,
+          advice: 'where several machines have it, say with `advertise` how others reach this one',
         });
         this.#begin(effect.epoch + 1, [...this.#seeds, ...this.#there]);
         for (const listener of this.#renewed) listener();

@@ -54,3 +54,21 @@ test('writes that travel together are given the time that all of them take', asy
   await apps.within('a', (node) => node.store('large', { copies: 2 }).setMany(entries));
   expect(await apps.within('b', (node) => node.store('large').keys())).toEqual(['k', 'l']);
 });
+
+test.each([{}, { replicas: 3 }])(
+  'a value that takes 20 s reaches a process that comes later, in one go: %j',
+  async (options) => {
+    const apps = new SimApps('ab');
+    await apps.untilAllMet();
+    const open = (name: string) => apps.within(name, async (node) => node.store('files', options));
+    const [files] = [await open('a'), await open('b')];
+    await apps.within('a', () => files.set('k', 'x'.repeat(2_000_000), { copies: 2, timeoutMs: 20_000 }));
+    await apps.world.run({ forMs: 2000 });
+    apps.world.net.degrade({ bytesPerMs: 100 });
+    await apps.add('c');
+    await open('c');
+    await apps.world.run({ forMs: 35_000 });
+    const { keys, partitionsMoving = 0 } = apps.node('c').figures;
+    expect([keys, partitionsMoving]).toEqual([apps.node('a').figures.keys, 0]);
+  },
+);

@@ -307,8 +307,13 @@ export class Replicator implements Disposable {
     asked[0] = question;
     asked.set(payload, 1);
     return new Promise((resolve, reject) =>
-      this.#options.transport.request(peer, Channels.store, asked, ASK_MS + carryingMs(asked.length), (error, reply) =>
-        reply === undefined ? reject(error) : resolve(reply),
+      this.#options.transport.request(
+        peer,
+        Channels.store,
+        asked,
+        ASK_MS + carryingMs(asked.length),
+        (error, reply) => (reply === undefined ? reject(error) : resolve(reply)),
+        true,
       ),
     );
   }

@@ -1,4 +1,5 @@
 import { type Address, ClientPlaces, FIRST_CLIENTS, type Listener } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import {
   encodeWelcome,
@@ -155,12 +156,20 @@ export class NodeTransport implements PeerTransport {
     this.#answerers.set(channel, handler);
   }
 
-  request(to: NodeId, channel: Channel, payload: Uint8Array, timeoutMs: number, done: RequestDone): void {
+  request(
+    to: NodeId,
+    channel: Channel,
+    payload: Uint8Array,
+    timeoutMs: number,
+    done: RequestDone,
+    isPatient: boolean = false,
+  ): void {
     const link = this.#peers.link(to);
     if (this.#closed) return this.#fail(done, 'stopped', 'this node is stopping');
     if (link === undefined) return this.#fail(done, 'unreachable', `node ${to} cannot be reached at present`);
     if (this.#requests.isFull) return this.#fail(done, 'overloaded', `${REQUESTS_MAX} requests wait already`);
-    const id = this.#requests.add(to, timeoutMs, done);
+    const later = isPatient ? () => Instant.add(link.withinFrameAt, timeoutMs) : undefined;
+    const id = this.#requests.add(to, timeoutMs, done, later);
     if (link.request(channel, id, payload)) return;
     this.#options.env.tasks.defer(() => this.#requests.refuse(to, id, 'overloaded', `node ${to} does not keep up`));
   }

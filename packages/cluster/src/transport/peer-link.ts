@@ -1,4 +1,4 @@
-import { ByteReader, type ByteWriter, type Instant } from '@quorate/patterns/base';
+import { ByteReader, type ByteWriter, Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { decoding, FrameKind, FrameWriter, WireError } from '../wire/index.ts';
 import type { TransportErrorCode } from './errors.ts';
@@ -36,6 +36,8 @@ export class PeerLink implements FrameListener {
   silentLooks = 0;
   /** Whole frames that had come by then. */
   heardFrames = 0;
+  /** The last look at which bytes had come, but no whole frame: a long one is on its way. */
+  withinFrameAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   dropped = 0;
   /** When it was last asked whether it is there; undefined once it has answered. */
   pingedAt: Instant | undefined;

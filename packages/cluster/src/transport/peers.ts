@@ -274,6 +274,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
       link.heardBytes = heard;
       const isWithinFrame = link.silentLooks === 0 && link.framed.framesIn === link.heardFrames;
       link.heardFrames = link.framed.framesIn;
+      if (isWithinFrame) link.withinFrameAt = this.#env.clock.monotonic();
       if (link.silentLooks >= looksMax) link.framed.destroy(new Error('nothing heard any more'));
       else if (link.silentLooks > 0 || this.#looks % LOOKS_PER_ROUND_TRIP === 1) this.#ping(link);
       // The pings of who sends a long frame wait behind it: he would hear nothing, and give up the connection.

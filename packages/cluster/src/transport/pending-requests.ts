@@ -8,10 +8,14 @@ export type RequestDone = (error: Error | undefined, reply: Uint8Array | undefin
 /** Requests to all nodes together that may wait for an answer. */
 export const REQUESTS_MAX = 65_536;
 
+/** Asked at a deadline: a later one counts instead. */
+export type Later = () => Instant | undefined;
+
 interface Pending {
   readonly to: NodeId;
-  readonly deadline: Instant;
+  deadline: Instant;
   readonly done: RequestDone;
+  readonly later: Later | undefined;
 }
 
 /** Questions that wait for their answer, by correlation id. Each is answered once: by a reply, a refusal, the loss of the connection, or its deadline. */
@@ -31,10 +35,10 @@ export class PendingRequests {
   }
 
   /** The id to send with the question. */
-  add(to: NodeId, timeoutMs: number, done: RequestDone): number {
+  add(to: NodeId, timeoutMs: number, done: RequestDone, later?: Later): number {
     const id = this.#nextId++;
     const deadline = Instant.add(this.#env.clock.monotonic(), timeoutMs);
-    this.#pending.set(id, { to, deadline, done });
+    this.#pending.set(id, { to, deadline, done, later });
     this.#arm(deadline);
     return id;
   }
@@ -84,7 +88,9 @@ export class PendingRequests {
     this.#timerAt = undefined;
     const now = this.#env.clock.monotonic();
     let next: Instant | undefined;
-    for (const [id, { to, deadline, done }] of this.#pending) {
+    for (const [id, pending] of this.#pending) {
+      if (pending.deadline <= now) pending.deadline = pending.later?.() ?? now;
+      const { to, deadline, done } = pending;
       if (deadline <= now) {
         this.#pending.delete(id);
         done(new TransportError('timed-out', `node ${to} did not answer in time`), undefined);

@@ -22,13 +22,17 @@ export interface PeerTransport {
   /** Bytes queued towards that peer: for flow control of snapshots. */
   queuedBytes(to: NodeId): number;
   receive(channel: Channel, handler: (from: NodeId, payload: Uint8Array) => void): void;
-  /** A question with one answer. `done` is called exactly once; on an error the outcome is unknown unless the error says otherwise. */
+  /**
+   * A question with one answer. `done` is called exactly once; on an error the outcome is unknown unless the error says otherwise. `isPatient`: for answers of any size, the time
+   * begins anew while a long frame is coming from there, which may be the answer or be in its way.
+   */
   request(
     to: NodeId,
     channel: Channel,
     payload: Uint8Array,
     timeoutMs: number,
     done: (error: Error | undefined, reply: Uint8Array | undefined) => void,
+    isPatient?: boolean,
   ): void;
   answer(
     channel: Channel,

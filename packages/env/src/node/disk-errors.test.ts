@@ -2,6 +2,7 @@ import fs, { mkdtempSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { afterAll, expect, test } from 'vitest';
 import { DiskError } from '../disk.ts';
 import { diskError } from './disk-errors.ts';
@@ -94,4 +95,9 @@ test('closing waits for what is under way', async () => {
   const again = await env.disk.open(join(root, 'busy'), 'read');
   expect(await again.size()).toBe(3_000_000);
   await again.close();
+});
+
+test('an error is understood also in a test runner whose Error is not that of Node.js', () => {
+  const foreign: unknown = runInNewContext(`Object.assign(new Error('nothing there'), { code: 'ENOENT' })`);
+  expect(diskError('look for', '/data', foreign).code).toBe('not-found');
 });

@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import { DiskError, type DiskErrorCode } from '../disk.ts';
+import { errorOf } from './error-of.ts';
 
 const CODES: Readonly<Record<string, DiskErrorCode>> = {
   ENOENT: 'not-found',
@@ -38,7 +39,7 @@ export function errnoOf(cause: unknown): string {
 /** What a failed call of the platform means, in the words of the contract. */
 export function diskError(doing: string, path: string, cause: unknown): DiskError {
   if (cause instanceof DiskError) return cause;
-  const error = cause instanceof Error ? cause : new Error(String(cause));
+  const error = errorOf(cause);
   const code = CODES[errnoOf(error)] ?? 'other';
   return new DiskError(code, path, `${doing} ${path}: ${error.message}`, { cause });
 }

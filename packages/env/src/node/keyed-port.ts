@@ -5,7 +5,7 @@
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { CallerIdentity } from '../net.ts';
-import { Entrance, IN_PLAIN } from './entrance.ts';
+import { Entrance, HANDSHAKE_MS, IN_PLAIN } from './entrance.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 const WITH_KEY = {
@@ -36,6 +36,7 @@ export class KeyedPort implements Disposable {
     const server = createServer({
       ...WITH_KEY,
       allowHalfOpen: true,
+      handshakeTimeout: HANDSHAKE_MS,
       pskCallback: (_socket, identity) => keys.ofConnection(identity) ?? null,
     });
     this.#entrance = new Entrance(server, { identityOf: () => KNOWN, plain: PLAIN_REFUSED, take });

@@ -1,5 +1,6 @@
 import { NetError, type NetErrorCode } from '../net.ts';
 import { CertificateError } from './certificate-faults.ts';
+import { errorOf } from './error-of.ts';
 
 const CODES: Readonly<Record<string, NetErrorCode>> = {
   EADDRINUSE: 'address-in-use',
@@ -51,9 +52,10 @@ function codeOf(error: Error): NetErrorCode {
 
 /** A name with several addresses fails with one error per address. That a family is not there says less than what became of the other one. */
 function mostTelling(cause: unknown): Error {
-  if (cause instanceof AggregateError && cause.errors.length > 0) {
-    const errors = (cause.errors as unknown[]).map(mostTelling);
+  const { errors: all } = errorOf(cause) as Partial<AggregateError>;
+  if (Array.isArray(all) && all.length > 0) {
+    const errors = (all as unknown[]).map(mostTelling);
     return errors.find((error) => !['unreachable', 'address-not-available'].includes(codeOf(error))) ?? errors[0]!;
   }
-  return cause instanceof Error ? cause : new Error(String(cause));
+  return errorOf(cause);
 }

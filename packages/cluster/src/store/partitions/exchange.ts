@@ -285,7 +285,7 @@ export class Exchange implements Disposable {
   async #ask(member: string, asked: number, place: Place, body: Uint8Array): Promise<Uint8Array> {
     const { line, pace } = this.#options;
     const timeoutMs = ASK_MS + carryingMs(body.length);
-    const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, timeoutMs));
+    const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, timeoutMs, true));
     if (answer.kind === 'done') return answer.body;
     throw new Interrupted(answer.kind === 'moved' ? 'the partition is moving' : answer.why);
   }

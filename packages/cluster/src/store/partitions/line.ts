@@ -96,8 +96,15 @@ export class Line {
     return this.#options.suspicions.ascertain(this.#idOf(member));
   }
 
-  /** Never rejects. */
-  async ask(member: string, asked: number, place: Place, body: Uint8Array, timeoutMs: number): Promise<Answer> {
+  /** Never rejects. `isPatient`: as for the transport's `request`. */
+  async ask(
+    member: string,
+    asked: number,
+    place: Place,
+    body: Uint8Array,
+    timeoutMs: number,
+    isPatient: boolean = false,
+  ): Promise<Answer> {
     const writer = new ByteWriter(128 + body.length);
     writer.u8(asked);
     writer.uint(place.replicas);
@@ -105,21 +112,33 @@ export class Line {
     writer.bytes(this.#options.ring.at(place)?.bytes ?? NOTHING);
     writer.raw(body);
     const over = this.#options.suspicions.expect(this.#idOf(member));
-    const answer = await this.request(member, writer.take(), timeoutMs);
+    const answer = await this.request(member, writer.take(), timeoutMs, isPatient);
     over();
     return answer instanceof Uint8Array ? this.#read(place, answer) : answer;
   }
 
-  request(member: string, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array | Answer> {
+  request(
+    member: string,
+    payload: Uint8Array,
+    timeoutMs: number,
+    isPatient: boolean = false,
+  ): Promise<Uint8Array | Answer> {
     const { transport, suspicions } = this.#options;
     const peer = this.#idOf(member);
     return new Promise((resolve) =>
-      transport.request(peer, Channels.partitions, payload, timeoutMs, (error, reply) => {
-        if (reply !== undefined) suspicions.heard(peer);
-        const outcome = error instanceof TransportError ? error.outcome : 'unknown';
-        // Its number means nothing to an operator.
-        resolve(reply ?? { kind: 'failed', outcome, why: error?.message.replace(`node ${peer}`, member) ?? '' });
-      }),
+      transport.request(
+        peer,
+        Channels.partitions,
+        payload,
+        timeoutMs,
+        (error, reply) => {
+          if (reply !== undefined) suspicions.heard(peer);
+          const outcome = error instanceof TransportError ? error.outcome : 'unknown';
+          // Its number means nothing to an operator.
+          resolve(reply ?? { kind: 'failed', outcome, why: error?.message.replace(`node ${peer}`, member) ?? '' });
+        },
+        isPatient,
+      ),
     );
   }
 

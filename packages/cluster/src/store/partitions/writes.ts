@@ -215,7 +215,15 @@ export class Writes {
         for (const member of to) if (!asked.has(member)) void give(member);
         const isDone = isSloppy ? has.size >= copies : placement.isWritten(has, copies);
         if (isDone) resolve();
-        else if (waiting === 0) reject(uncertain(target, `${has.size} of ${copies} processes have it`));
+        else if (waiting === 0)
+          reject(
+            uncertain(
+              target,
+              has.size < copies
+                ? `${has.size} of ${copies} processes have it`
+                : 'its partition is moving, and too few of those who keep it have it',
+            ),
+          );
       };
       if (written !== undefined) void keep(written);
       look();
