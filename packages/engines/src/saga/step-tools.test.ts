@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { simulated } from '../simulated.fixture.ts';
-import { pause } from '../world.ts';
+import { pause, wait } from '../world.ts';
 import type { Step } from './steps.ts';
 
 test.each([
@@ -69,4 +69,37 @@ test('the text of an error is cut, so that every engine can keep it', () =>
     const run = (): Promise<never> => Promise.reject(new Error('x'.repeat(20_000)));
     const end = await shared.sagas('order', [{ name: 'pay', attemptsMax: 1, run }]).run('1', 0);
     expect(end).toMatchObject({ kind: 'stuck', why: `${'x'.repeat(10_000)}…` });
+  }));
+
+test('a step that is cut off by one deployment after another uses up no attempt', () =>
+  simulated(async (shared, env, engine) => {
+    const keys: string[] = [];
+    const step: Step = {
+      name: 'reserve',
+      attemptsMax: 1,
+      async run(_scope, { key, signal }) {
+        keys.push(key);
+        await wait(env, 60_000, signal);
+      },
+      compensate: () => keys.push('undone'),
+    };
+    for (const _ of [1, 2, 3]) {
+      const instance = new Coordinator(engine, env);
+      const ended = Promise.allSettled([instance.sagas('order', [step]).run('1', 0)]);
+      await pause(env, 1000);
+      await instance.close();
+      await ended;
+    }
+    expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind: 'completed' });
+    expect(keys).toEqual(Array(4).fill(keys[0]));
+  }));
+
+test('each call of a step has a signal of its own', () =>
+  simulated(async (shared, env) => {
+    const signals = new Set<AbortSignal>();
+    const sagas = shared.sagas('order', [
+      { name: 'pay', run: (_scope, { signal }) => signals.add(signal) && pause(env, 100) },
+    ]);
+    await Promise.all(['1', '2', '3'].map((id) => sagas.run(id, 0)));
+    expect(signals.size).toBe(3);
   }));

@@ -1,3 +1,4 @@
+import { offAbort, onAbort } from '@quorate/patterns/base';
 import { NAME_MAX_BYTES } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
@@ -53,12 +54,17 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, not
   let first: unknown;
   let hasEnded = false;
   const begun: Promise<unknown>[] = [];
+  // The lease is that of all sagas of this instance, and may last for days: what listens to a call goes with it.
+  const own = new AbortController();
+  const abort = { handleEvent: () => own.abort(held.signal.reason) };
+  if (held.signal.aborted) abort.handleEvent();
+  else onAbort(held.signal, abort);
   return {
-    signal: held.signal,
+    signal: own.signal,
     mayHaveWritten: () => first !== undefined,
     end() {
       hasEnded = true;
-      return Promise.allSettled(begun);
+      return Promise.allSettled(begun).finally(() => offAbort(held.signal, abort));
     },
     failed(error) {
       notes.error = error;

@@ -182,6 +182,7 @@ export class SagaWorker<Tx, I, R> {
     const world = {
       log: { read: async () => records, append },
       pause: (starts: number) => rest(place.env, pauseMs(starts), this.#held.signal),
+      isStopping: () => this.isOver && place.lines.closing.aborted,
     };
     const end = await runSaga(this.planFor(id, begun as Begun<I>, notes), world, { id: log, input: begun.input });
     if (isReplaced) return this.#run(id);

@@ -35,6 +35,8 @@ export type SagaRecord<I, R> =
       readonly direction: SagaDirection;
       readonly isFinal: boolean;
       readonly why: string;
+      /** Its runner had to stop, which is no fault of the step: that start does not count. */
+      readonly isInterrupted?: true;
     }
   /** `undoes`: what is compensated, in this order; with the step whose outcome is unknown first, if there is one. */
   | { readonly kind: 'turned'; readonly undoes: readonly string[]; readonly why: string }
@@ -90,8 +92,10 @@ export function advanceSaga<I, R>(state: SagaState<I, R>, record: SagaRecord<I, 
       return { ...state, ...FRESH, results, done: [...state.done, record.step] };
     }
     case 'failed':
-    case 'unknown':
-      return { ...state, last: record.kind, isFinal: record.isFinal, why: record.why };
+    case 'unknown': {
+      const starts = record.kind === 'unknown' && record.isInterrupted === true ? state.starts - 1 : state.starts;
+      return { ...state, last: record.kind, isFinal: record.isFinal, why: record.why, starts };
+    }
     case 'turned':
       return { ...state, ...FRESH, phase: 'back', undoes: record.undoes, reason: record.why };
     case 'stuck':

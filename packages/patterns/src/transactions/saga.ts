@@ -34,6 +34,8 @@ export interface SagaWorld<I, R> {
   readonly log: SagaLog<I, R>;
   /** Waits before the next start of something that was started `starts` times before, 1 or more. A `Backoff` of `resilience` says how long. */
   readonly pause: (starts: number) => Promise<void>;
+  /** This runner has told its steps to stop. One that fails now has used up no attempt; the log must refuse its next start. */
+  readonly isStopping?: () => boolean;
 }
 
 export interface SagaRequest<I> {
@@ -158,6 +160,8 @@ class SagaRun<I, R> {
       // Anything may be thrown, and nothing too.
       const { outcome, retryable } = (error ?? {}) as { outcome?: unknown; retryable?: unknown };
       const why = reasonOf(error);
+      if (this.#world.isStopping?.() === true)
+        return { kind: 'unknown', step: step.name, direction, isFinal: false, why, isInterrupted: true };
       const isFinal = retryable === false;
       // That a repetition was refused says nothing of the request that it repeats.
       const isCertain = outcome === 'not-applied' && (isFinal || !action.isRepeat);
