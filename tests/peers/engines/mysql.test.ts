@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { outboxStoreOf } from './outbox-store.fixture.ts';
+import { testUnusedLimits } from './unused-limits.fixture.ts';
 
 const programs = mysqlPrograms();
 const PACKAGES = { MariaDB: 'Debian: mariadb-server-core', MySQL: 'conda-forge: mysql-server' };
@@ -374,5 +375,19 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const quota = shared.limit('x', { max: 1, windowMs: 1000 });
     await expect(quota.take()).rejects.toMatchObject({ code: 'not-prepared' });
     await Promise.all([own.end(), pool.end()]);
+  });
+
+  test('rows of limits that nobody has used for an hour go when others are added', async () => {
+    await prepare('tidy');
+    const pool = createPromisePool(settings(server.port));
+    await testUnusedLimits(() => mysql(pool, { database: 'tidy' }), {
+      age: (table, time) => pool.query(`update tidy.${table} set ${time} = ${time} - 7200000000`),
+      names: async (table) => (await pool.query<RowDataPacket[]>(`select distinct name from tidy.${table}`))[0],
+    });
+    // As when its last place was taken while the others were removed.
+    await pool.query(`delete from tidy.quorate_quota where place < 2`);
+    const quota = mysql(pool, { database: 'tidy' }).limit('daily', { max: 3, windowMs: 86_400_000 });
+    expect(await quota.tryTake({ amount: 2 })).toMatchObject({ taken: true });
+    await pool.end();
   });
 });

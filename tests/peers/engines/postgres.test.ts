@@ -8,6 +8,7 @@ import { whileAwake } from './awake.fixture.ts';
 import { outboxStoreOf } from './outbox-store.fixture.ts';
 import { asked as askedOf, drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { testUnusedLimits } from './unused-limits.fixture.ts';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
@@ -297,6 +298,31 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         await limit.take({ amount: 4 });
       }),
     ));
+
+  test('rows of limits that nobody has used for an hour go when others are added', () =>
+    asked(async (client) => {
+      const open = () => postgres(client, { schema: 'tidy' });
+      await open().prepare();
+      await testUnusedLimits(open, {
+        age: (table, time) => client.query(`update tidy.${table} set ${time} = ${time} - interval '2 hours'`),
+        names: async (table) => (await client.query(`select distinct name from tidy.${table}`)).rows,
+      });
+    }));
+
+  test('work that is asked for twice at once within one transaction is done once', () =>
+    asked(async (tx) => {
+      const shared = postgres(tx, { schema: 'twice' });
+      await shared.prepare();
+      let count = 0;
+      await tx.query('begin');
+      const ask = (): Promise<number> => shared.once('event', () => ++count, { tx });
+      expect(await Promise.allSettled([ask(), ask()])).toMatchObject([
+        { value: 1 },
+        { reason: { code: 'in-progress' } },
+      ]);
+      expect(await ask()).toBe(1);
+      await tx.query('commit');
+    }));
 
   test('a name that comes again goes on from the highest token that was removed, whatever the clock says', () =>
     asked(async (client) => {

@@ -1,4 +1,5 @@
 /** What parsers have made of a body, as something that can be compared. Plain JSON stays as it is. */
+import { isBytes } from '@quorate/patterns/base';
 import { fingerprintOf } from '../once/fingerprint.ts';
 
 type Members = Readonly<Record<string, unknown>>;
@@ -21,7 +22,7 @@ interface UploadedFile {
 const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 
 export async function comparable(body: unknown): Promise<unknown> {
-  if (!isObject(body) || body instanceof Uint8Array) return typeof body === 'bigint' ? String(body) : body;
+  if (!isObject(body) || isBytes(body)) return typeof body === 'bigint' ? String(body) : body;
   const blobs: Blob[] = [];
   const text = JSON.stringify(partsOf(body) ?? body, (_name, value: unknown) => {
     if (value instanceof Blob) blobs.push(value);
@@ -60,7 +61,7 @@ export function withFiles(body: unknown, files: unknown): Promise<unknown> {
 function fileOf(file: UploadedFile): unknown {
   const { fieldname, mimetype, size, md5 } = file;
   const name = file.originalname ?? file.originalFilename ?? file.filename ?? file.name;
-  const bytes = [file.buffer, file.data, file._buf].find((each) => each instanceof Uint8Array);
+  const bytes = [file.buffer, file.data, file._buf].find(isBytes);
   return [fieldname, name, mimetype, size, md5, bytes && fingerprintOf([bytes])];
 }
 

@@ -1,5 +1,7 @@
 /** Answers on Node.js's own response, which Express and Fastify write on as well. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isBytes } from '@quorate/patterns/base';
 import { Leaving } from './leaving.ts';
 import {
   type Answer,
@@ -125,7 +127,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
 function bytesOf([chunk, encoding]: readonly unknown[]): Uint8Array[] {
   if (typeof chunk === 'string')
     return [Buffer.from(chunk, typeof encoding === 'string' ? (encoding as BufferEncoding) : 'utf8')];
-  return chunk instanceof Uint8Array ? [new Uint8Array(chunk)] : [];
+  return isBytes(chunk) ? [new Uint8Array(chunk)] : [];
 }
 
 /** As `end` takes it: also nothing, or only a callback. */

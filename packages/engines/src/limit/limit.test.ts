@@ -20,6 +20,32 @@ async function simulated(work: Work): Promise<void> {
   await world.settle(run, 600_000);
 }
 
+describe('a quota whose engine takes 1.2 s to answer', () => {
+  const slow = (work: (shared: Coordinator, env: EngineEnv) => Promise<void>): Promise<void> =>
+    simulated((shared, env, { meters }) => {
+      const spendWithin = meters.spendWithin!.bind(meters);
+      meters.spendWithin = (...asked) => spendWithin(...asked).finally(() => pause(env, 1200));
+      return work(shared, env);
+    });
+
+  test('counts a call once when its window is a day', () =>
+    slow(async (shared) => {
+      const limit = shared.limit('x', { max: 100, windowMs: 86_400_000 });
+      expect([await limit.tryTake({ amount: 60 }), await limit.left()]).toMatchObject([{ taken: true }, 40]);
+    }));
+
+  test('lets one pass in each window, from the second on', () =>
+    slow(async (shared, env) => {
+      const limit = shared.limit('x', { max: 1, windowMs: 3000 });
+      const times = [env.clock.monotonic()];
+      for (const _ of [1, 2, 3]) await limit.take().then(() => times.push(env.clock.monotonic()));
+      for (const i of [1, 2, 3]) {
+        expect(times[i]! - times[i - 1]!).toBeGreaterThanOrEqual(3000);
+        expect(times[i]! - times[i - 1]!).toBeLessThan(9000);
+      }
+    }));
+});
+
 describe('a limit', () => {
   test.each([1, 10])('serves who waits for %d while another process takes all that comes', (amount) =>
     simulated(async (shared, env, engine) => {

@@ -57,8 +57,10 @@ const TAKE = new Operation('limit.take');
 const MAX = 10_000;
 /** Somebody may have reset it. */
 const KNOWN_MAX_MS = 1000;
-/** A call that a quota has counted longer ago would go out too close to those of the next window: it is counted anew. Only once, or a slow engine would let nothing pass. */
+/** A call that a quota has counted longer ago would go out too close to those of the next window: it is counted anew. */
 const LATE_MS = 1000;
+/** Or that part of the window: of a long one, a second count takes much and makes up for little. */
+const LATE_PART = 0.01;
 const NOTHING_KNOWN = {
   until: Number.NEGATIVE_INFINITY,
   isKnownUntil: Number.NEGATIVE_INFINITY,
@@ -88,6 +90,8 @@ export class Limit {
   readonly #crowd: Crowd;
   /** As the engine has said last: until then, there is less than that. */
   #empty = NOTHING_KNOWN;
+  /** Asking again was late as well. An engine that is always so delays all windows alike, and would otherwise let nothing pass. */
+  #isSlow = false;
 
   /** `lines`: those of limits alone. */
   constructor(engine: Engine<never>, env: EngineEnv, lines: Lines, name: string, options: LimitOptions) {
@@ -304,8 +308,10 @@ export class Limit {
     const askedAt = this.#env.clock.monotonic();
     const spend = (): Promise<Spent> => this.#spend(amount, ahead);
     const spent = await limited(this.#env, this.#timeoutMs, `asking for ${this.name}`, spend);
-    const isLate = this.#isWhole && spent.waitMs === 0 && this.#env.clock.monotonic() - askedAt > LATE_MS;
-    if (isLate && !isAgain) return this.#request(amount, ahead, true);
+    const tookMs = this.#env.clock.monotonic() - askedAt;
+    const isLate = 'windowMs' in this.#rule && tookMs > Math.max(LATE_MS, LATE_PART * this.#rule.windowMs);
+    if (isAgain || !isLate) this.#isSlow = isLate;
+    if (isLate && spent.waitMs === 0 && !this.#isSlow) return this.#request(amount, ahead, true);
     if (spent.waitMs > 0 && spent.isAhead !== true) {
       const isKnownUntil = askedAt + Math.min(spent.waitMs, KNOWN_MAX_MS);
       this.#empty = { until: askedAt + spent.waitMs, isKnownUntil, from: amount };

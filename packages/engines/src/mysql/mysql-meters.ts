@@ -1,5 +1,6 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it allows. */
 import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
 import { bytes, microseconds, NOW, NUMBERS } from './expressions.ts';
 
@@ -17,13 +18,32 @@ export const meterStatements = ({ meter, quota }: MeterTables): string[] => [
 /** How often a statement is repeated that took nothing though there is enough: others were just making the rows, or had them locked. */
 const RACES_MAX = 10;
 
+/** Of new rows: free, and not yet taken for unused. */
+const A_WHILE_AGO = `${NOW} - ${microseconds(UNUSED_MS / 2)}`;
+
+/** A row whose time has passed says no more than one that is not there. One name at a time, so that no other is locked. */
+function unusedIn(query: Query, table: string, time: string): UnusedNames {
+  const isOld = (column: string): string => `${column} < ${NOW} - ${microseconds(UNUSED_MS)}`;
+  const look = `select name, ${isOld(`max(${time})`)} as is_unused from ${table} where name > ? group by name order by name limit ?`;
+  return new UnusedNames(async (after) => {
+    const { rows } = await query(look, [bytes(after), LIMITS_LOOK_AT]);
+    for (const { name, is_unused } of rows)
+      if (Number(is_unused) === 1) await query(`delete from ${table} where name = ? and ${isOld(time)}`, [name]);
+    return rows.length < LIMITS_LOOK_AT ? undefined : String(rows.at(-1)!['name']);
+  }, LIMITS_LOOK_AT);
+}
+
 export class MysqlMeters implements Meters {
   readonly #query: Query;
   readonly #tables: MeterTables;
+  readonly #unusedRates: UnusedNames;
+  readonly #unusedQuotas: UnusedNames;
 
   constructor(query: Query, tables: MeterTables) {
     this.#query = query;
     this.#tables = tables;
+    this.#unusedRates = unusedIn(query, tables.meter, 'tat');
+    this.#unusedQuotas = unusedIn(query, tables.quota, 'free_at');
   }
 
   /**
@@ -47,7 +67,8 @@ export class MysqlMeters implements Meters {
       if (count > 0) return ahead && aheadMs > 0 ? { waitMs: aheadMs, isAhead: true } : { waitMs: 0 };
       const [row] = (await this.#query(`select ${spent} as spent from ${meter} where name = ?`, [key])).rows;
       if (row === undefined) {
-        await this.#query(`insert ignore into ${meter} values (?, 0)`, [key]);
+        await this.#query(`insert ignore into ${meter} values (?, ${A_WHILE_AGO})`, [key]);
+        this.#unusedRates.addedNow(name);
         continue;
       }
       if (Number(row['spent']) + Math.floor(cost) <= Math.ceil(most) && races++ < RACES_MAX) continue;
@@ -72,13 +93,13 @@ export class MysqlMeters implements Meters {
     select place from ${quota} force index (free) where name = ? and place < ? and free_at <= ${NOW}
     order by free_at limit ? for update skip locked) f
 ) s join ${quota} q on q.name = ? and q.place = s.place set q.free_at = ${NOW} + ? where s.found = ?`;
-    const wait = `select exists (select 1 from ${quota} where name = ? and place = ? - 1) as is_whole, max(free_at) - ${NOW} as wait
+    const wait = `select (select count(*) from ${quota} where name = ? and place < ?) as places, max(free_at) - ${NOW} as wait
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let isKnown = false, races = 0; ; isKnown = true) {
       const { count } = await this.#query(take, [key, max, amount, key, window, amount]);
       if (count > 0) return { waitMs: 0 };
       const [row] = (await this.#query(wait, [key, max, key, max, amount])).rows;
-      if (isKnown || Number(row?.['is_whole']) === 1) {
+      if (isKnown || Number(row?.['places']) === max) {
         if (Number(row?.['wait'] ?? 0) <= 0 && races++ < RACES_MAX) continue;
         const waitMs = Math.max(1, Number(row?.['wait'] ?? 0) / 1000);
         // The server's clock was set back, or the window was longer before.
@@ -86,9 +107,10 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
         return { waitMs: Math.min(waitMs, Math.max(1, windowMs)) };
       }
       await this.#query(
-        `insert ignore into ${quota} (name, place, free_at) select ?, i, 0 from ${NUMBERS} where i < ?`,
+        `insert ignore into ${quota} (name, place, free_at) select ?, i, ${A_WHILE_AGO} from ${NUMBERS} where i < ?`,
         [key, max],
       );
+      this.#unusedQuotas.addedNow(name);
     }
   }
 

@@ -1,3 +1,4 @@
+import { isBytes } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { warnOfLoss } from '../json.ts';
@@ -97,7 +98,7 @@ async function answered<Tx, T>(
   if (transactions !== undefined) {
     const within = (joined: Tx, isNew: boolean, begin: (tx: Tx) => unknown): Promise<string> =>
       onceWithin({ place, transactions, tx: joined, isNew }, key, fingerprint, begin, keepMs);
-    if (tx !== undefined) return answerIn<T>(key, await within(tx, false, fn));
+    if (tx !== undefined) return answerIn<T>(key, await aloneIn(engine, tx, key, () => within(tx, false, fn)));
     if (transactions.client !== undefined) warnOfOnly(transactions.client, place.holdings);
     const limit = timeLimit(place.env, timeoutMs ?? TRANSACTION_TIMEOUT_MS, key);
     const first = (own: Tx): T | Promise<T> => {
@@ -129,6 +130,23 @@ async function answered<Tx, T>(
     throw error;
   }
   return answerIn<T>(key, await kept(engine, claimed, key, answer));
+}
+
+/** The keys that are in progress, by engine and transaction: a server lets a transaction claim again what it has. */
+const begun = new WeakMap<object, WeakMap<object, Set<string>>>();
+
+async function aloneIn(engine: object, tx: unknown, key: string, work: () => Promise<string>): Promise<string> {
+  // What is no transaction is refused by the work.
+  if (Object(tx) !== tx) return work();
+  const byTx = begun.get(engine) ?? new WeakMap<object, Set<string>>();
+  const keys = byTx.get(tx as object) ?? new Set();
+  if (keys.has(key)) throw inProgress(key);
+  begun.set(engine, byTx.set(tx as object, keys.add(key)));
+  try {
+    return await work();
+  } finally {
+    keys.delete(key);
+  }
 }
 
 /** The work is done, and must not be done again because its answer cannot be kept. */
@@ -188,8 +206,7 @@ const endedItself =
   };
 
 function checkBody(body: unknown): unknown {
-  if (typeof body !== 'string' && !(body instanceof Uint8Array))
-    throw invalid(`body must be text or bytes, not ${shown(body)}`);
+  if (typeof body !== 'string' && !isBytes(body)) throw invalid(`body must be text or bytes, not ${shown(body)}`);
   return body;
 }
 

@@ -1,6 +1,7 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it allows. */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
 import { END, FORGETFUL } from './expressions.ts';
 import type { Tables } from './schema.ts';
@@ -11,6 +12,7 @@ interface Statements {
   readonly spend: string;
   readonly insert: string;
   readonly correct: string;
+  readonly unused: UnusedNames;
 }
 
 /** More limits than that forget where they were. */
@@ -18,6 +20,25 @@ const PLACES_MAX = 1024;
 
 /** Times are kept in whole microseconds. A cost that is rounded up to one must still fit into a burst that is as large. */
 const ROUNDING_MS = 0.001;
+
+/** Of new rows: free, and not yet taken for unused. */
+const A_WHILE_AGO = END(`(${-UNUSED_MS / 2})`);
+
+/** A row whose time has passed says no more than one that is not there. */
+function unusedIn(query: Query, table: string, time: string): UnusedNames {
+  const remove = `with looked as materialized (
+  select name, max(${time}) as used from ${table} where name > $1 group by name order by name limit $2::int
+), removed as (
+  delete from ${table} where ctid = any (array(
+    select ctid from ${table} where name = any (array(select name from looked where used < ${END('$3')})) and ${time} < ${END('$3')} for update skip locked
+  ))
+)
+select max(name) as last from looked having count(*) = $2::int`;
+  return new UnusedNames(async (after) => {
+    const [row] = await query(remove, [after, LIMITS_LOOK_AT, -UNUSED_MS]);
+    return row?.['last'] as string | undefined;
+  }, LIMITS_LOOK_AT);
+}
 
 const msUntil = (time: string): string => `extract(epoch from ${time} - clock_timestamp())::float8 * 1000`;
 
@@ -49,11 +70,12 @@ export class PostgresMeters implements Meters {
 )
 select true as spent, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
 union all select false, greatest(1, ${wait})::float8 from ${meter} where name = $1 and not exists (select from spent)`,
-      insert: `insert into ${meter} (name) values ($1) on conflict do nothing`,
+      insert: `insert into ${meter} (name, tat) values ($1, ${A_WHILE_AGO}) on conflict do nothing`,
+      unused: unusedIn(query, meter, 'tat'),
       correct: `update ${meter} set tat = ${END('$2')} where name = $1 and tat > ${END('2 * $2')}`,
     };
     // Each place counts one call at a time, for the length of the window: so it does not matter where a window begins.
-    // One that was never taken has been free since -infinity, from which some versions cannot subtract: others may be just taking it.
+    // One that was reset has been free since -infinity, from which some versions cannot subtract: others may be just taking it.
     // No join with those that are free: for a name that the statistics do not know, it would go through all places for each.
     const places = `from ${quota} where name = $1 and place < $3::int`;
     this.#quota = {
@@ -68,7 +90,8 @@ where name = $1 and place = $2::int and free_at <= clock_timestamp() returning 1
 select 0::float8 as wait, $3::int as places, max(place) + 1 as next from spent having count(*) > 0
 union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${places}), (array_agg(place order by free_at))[1]
 from (select place, free_at ${places} order by free_at limit $2::int) as first where not exists (select from spent)`,
-      insert: `insert into ${quota} (name, place) select $1, generate_series(0, $2::int - 1) on conflict do nothing`,
+      insert: `insert into ${quota} (name, place, free_at) select $1, generate_series(0, $2::int - 1), ${A_WHILE_AGO} on conflict do nothing`,
+      unused: unusedIn(query, quota, 'free_at'),
       correct: `update ${quota} set free_at = ${END('$2')} where name = $1 and free_at > ${END('$2')}`,
     };
   }
@@ -86,6 +109,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     if (answer === undefined) {
       await this.#query(this.#rate.insert, [name]);
       answer = await ask();
+      this.#rate.unused.addedNow(name);
     } else if (answer.waitMs > costMs + burstMs + 1) {
       await this.#query(this.#rate.correct, [name, burstMs]);
       answer = await ask();
@@ -106,6 +130,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     if (answer.waitMs > 0 && answer.places < max) {
       await this.#query(this.#quota.insert, [name, max]);
       answer = await ask();
+      this.#quota.unused.addedNow(name);
     }
     // The server's clock was set back, or the window was longer before.
     if (answer.waitMs > windowMs + 1) await this.#query(this.#quota.correct, [name, windowMs]);

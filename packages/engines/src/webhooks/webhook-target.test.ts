@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import type { Delivery } from '../outbox/delivery.ts';
 import { webhookTarget } from './index.ts';
@@ -63,6 +64,16 @@ test('a receiver that cannot be reached is told with the reason, which fetch kee
   const fetch = () => Promise.reject(new TypeError('fetch failed', { cause: new Error('no route') }));
   const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
   await expect(delivered).rejects.toThrow('a.example did not take the message: fetch failed: no route');
+});
+
+test('2xx counts also when its body has been read, or is a stream of Node.js', async () => {
+  const [read, body] = [new Response('fine'), Readable.from(['fine'])];
+  await read.text();
+  for (const answer of [read, { status: 200, body: body as never }])
+    await expect(
+      webhookTarget({ url: 'https://a.example', secret, fetch: async () => answer })(message),
+    ).resolves.toBeUndefined();
+  expect(body.destroyed).toBe(true);
 });
 
 test('what cannot be used is refused at once, and no secret is told', () => {

@@ -58,7 +58,7 @@ export function webhookTarget<M = unknown>(
       const answer = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
       status = answer.status;
       pauseMs = retryAfterMs(answer, () => ownEnv().clock.wall());
-      await answer.body?.cancel();
+      await dropBody(answer);
     } catch (cause) {
       throw new EngineError('unavailable', `${host} did not take the message: ${reasonOf(cause)}`, { cause });
     }
@@ -68,13 +68,22 @@ export function webhookTarget<M = unknown>(
   };
 }
 
+/** So that the connection is free. The status counts, whatever has become of the body: it may have been read, or be a stream of Node.js. */
+async function dropBody({ body }: Awaited<ReturnType<WebhookFetch>>): Promise<void> {
+  const { destroy } = (body ?? {}) as { destroy?: () => void };
+  try {
+    if (destroy === undefined) await body?.cancel();
+    else destroy.call(body);
+  } catch {}
+}
+
 export const signature = (key: Uint8Array, id: string, timestamp: string, text: string): string =>
   `v1,${createHmac('sha256', key).update(`${id}.${timestamp}.${text}`).digest('base64')}`;
 
 function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetch: WebhookFetch } {
   checkKnown('webhookTarget', receiver, RECEIVER);
   const { url, secret, fetch = globalThis.fetch as WebhookFetch } = receiver ?? {};
-  if (!URL.canParse(url) || !/^https?:/.test(url))
+  if (!URL.canParse(url) || !/^https?:/i.test(url))
     throw invalid(`url must be an address of http or https, not ${shown(url)}`);
   checkFunction('fetch', fetch);
   const keys = [secret].flat().map(keyOf);
