@@ -47,6 +47,9 @@ export function queryOf(client: MysqlClient, what: string): Query {
   // It has a `query` too, and would answer each statement with a syntax error.
   if ('escapeIdentifier' in client || 'totalCount' in client)
     throw invalid(`${what} is one of PostgreSQL: hand it to postgres() of quorate/engines/postgres`);
+  // It has a `query` too, which answers in another shape.
+  if ('importFile' in client)
+    throw invalid(`${what} is one of the package mariadb: take mysql2, which works with MariaDB too`);
   const ask = (sql: string, values?: readonly unknown[]): Promise<[unknown, unknown]> =>
     (asking as MysqlPromiseClient).query({ sql, values, ...ROWS } as unknown as string);
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.
@@ -145,7 +148,11 @@ function translated(error: unknown): EngineError {
   // What is no answer of the server is a connection that broke, or was never made.
   if (typeof sqlState !== 'string') return new EngineError('unavailable', `MySQL: ${message}`, details);
   if (errno === 1146 || errno === 1049)
-    return new EngineError('not-prepared', `${message}: call prepare() once, or run the text of migration`, details);
+    return new EngineError(
+      'not-prepared',
+      `${message}: call prepare() once, or run the text of migration; where connections change their database, say { database }`,
+      details,
+    );
   if (ONLY_READS.has(errno))
     return new EngineError('unavailable', `MySQL: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(errno))

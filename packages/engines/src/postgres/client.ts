@@ -234,7 +234,11 @@ function translated(error: unknown): EngineError {
   // Codes of the operating system have no digit: EPIPE.
   const state = typeof code === 'string' && /^(?=.*\d)[0-9A-Z]{5}$/.test(code) ? code : undefined;
   if (state === '42P01')
-    return new EngineError('not-prepared', `${message}: call prepare() once, or run the text of migration`, details);
+    return new EngineError(
+      'not-prepared',
+      `${message}: call prepare() once, or run the text of migration; where connections change their search_path, say { schema }`,
+      details,
+    );
   const fault = state === undefined ? certificateFault('PostgreSQL', 'the server', error, 'ssl') : undefined;
   if (fault !== undefined) return fault;
   if (state === undefined && /password must be a/.test(message))

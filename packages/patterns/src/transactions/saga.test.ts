@@ -55,6 +55,12 @@ describe('a saga (Garcia-Molina and Salem 1987)', () => {
       'ended',
     ]);
   });
+  test('counts no start that ends because its runner has to stop', async () => {
+    const bench = new Bench({ c0: ['lost-request', 'lost-request', 'lost-request'] }, 'cp');
+    const world = { ...bench.world, isStopping: () => true };
+    expect(await runSaga(bench.plan, world, { id: 's', input: 'in' })).toMatchObject({ kind: 'completed' });
+    expect([bench.effects, bench.pauses]).toEqual(['c0 p1', []]);
+  });
   test('undoes what was done, last first, when a step is refused', async () => {
     const bench = new Bench({ p2: ['refused'] });
     expect(await bench.run()).toEqual({ kind: 'compensated', why: 'p2 is refused' });
