@@ -128,5 +128,6 @@ function refusalFor({ code, message }: CoreError, what: string): Refusal {
 
 function refuse(error: unknown): Promise<Caller> {
   if (!(error instanceof CoreError)) throw error;
+  if (error.code === 'too-many-requests') throw new Refusal(`ERR ${error.message.replace(/^etcdserver: /, '')}`);
   throw new Refusal(`WRONGPASS invalid username-password pair or user is disabled.`);
 }

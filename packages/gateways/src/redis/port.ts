@@ -27,6 +27,7 @@ export interface Client {
   readonly heldBytes: number;
   readonly owedBytes: number;
   tell(reply: Reply): void;
+  overhear(line: Reply): void;
   leave(): void;
 }
 
@@ -99,7 +100,7 @@ export class Port implements Disposable {
     if (isOpen === true) return;
     const words = [name, ...args.map(nameOf)].map((word) => JSON.stringify(word)).join(' ');
     const line = new Status(`${(this.nowMs / 1000).toFixed(6)} [0 ${client.address}] ${words}`);
-    for (const monitor of [...this.monitors]) if (monitor !== client) monitor.tell(line);
+    for (const monitor of [...this.monitors]) if (monitor !== client) monitor.overhear(line);
   }
 
   [Symbol.dispose](): void {

@@ -123,6 +123,34 @@ test('where the cluster has users, each does what its permissions say, and what 
   expect(ann).toMatch(/\$4\r\nsave\r\n\$0\r\n\r\n$/);
 });
 
+test('MONITOR ends with the permission for it, and a crowd at the login is no wrong password', async () => {
+  let mayWatch = true;
+  const users = {
+    enabled: true,
+    async authenticate(name: string) {
+      if (name === 'late') throw new CoreError('too-many-requests', 'etcdserver: too many requests');
+      return { name, generation: 1 };
+    },
+    as: () => ({
+      users: { objectionToAdministration: () => (mayWatch ? undefined : denied), objectionToReading: () => undefined },
+    }),
+  } as unknown as CoreUsers;
+  const client = await connected({ users });
+  expect(await client.says('AUTH late x', 'AUTH ann x')).toBe('-ERR too many requests\r\n+OK\r\n');
+  const watcher = connect(port, '127.0.0.1').setEncoding('latin1');
+  let heard = '';
+  watcher.on('data', (text) => {
+    heard += text;
+  });
+  watcher.write('AUTH bob x\r\nMONITOR\r\n');
+  await expect.poll(() => heard).toBe('+OK\r\n+OK\r\n');
+  await client.says('GET public');
+  mayWatch = false;
+  await client.says('GET secret');
+  await expect.poll(() => watcher.readableEnded).toBe(true);
+  expect([heard.includes('public'), heard.includes('secret')]).toEqual([true, false]);
+});
+
 test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', async () => {
   const client = await connected({ users: USERS });
   const root = await client.says('AUTH root "of root"', 'SET a 1', 'SET ann:1 1 EX 100', 'INFO');

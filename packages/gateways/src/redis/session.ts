@@ -195,6 +195,12 @@ export class Session implements ConnectionHandler, Caller, Client {
     else this.leave();
   }
 
+  /** What another has asked, as long as he may watch. */
+  overhear(line: Reply): void {
+    if (this.login.objectionTo('MONITOR', []) === undefined) this.tell(line);
+    else this.leave();
+  }
+
   /** A message, as long as he may hear it. */
   hear(kind: Kind, name: string, message: Reply): void {
     const demand: Demand = kind === 'pattern' ? underPattern(name) : { access: 'read', name, isPrefix: false };

@@ -22,9 +22,9 @@ export function binary(operator: string, left: ScriptValue, right: ScriptValue, 
     case '>':
       return isLess(right, left, line);
     case '<=':
-      return !isLess(right, left, line);
+      return isLess(left, right, line) || left === right;
     case '>=':
-      return !isLess(left, right, line);
+      return isLess(right, left, line) || left === right;
   }
   return computed(operator, numberIn(left, line), numberIn(right, line));
 }

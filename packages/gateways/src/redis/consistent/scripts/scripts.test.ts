@@ -39,6 +39,7 @@ test.each([
   ['return {unpack(KEYS), (unpack(ARGV))}', ['a', '7']],
   ['redis.log(redis.LOG_NOTICE, "hello") return unpack(KEYS)', 'a'],
   ['return {tonumber("-0x10"), tostring(-math.huge), tonumber("inf") == math.huge}', [-16, '-inf', 1]],
+  ['return {1 <= 1, "a" >= "a", 0 / 0 <= 1, 0 / 0 >= 1}', [1, 1, null, null]],
   ['return', null],
 ])('%s', async (source, expected) => {
   expect(await run(source)).toEqual(expected);
