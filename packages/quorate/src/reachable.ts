@@ -19,7 +19,7 @@ export function reachableHost(place: Place, addresses: () => readonly string[] =
 }
 
 /** Networks within one machine, which has the same address there as every other. */
-const BRIDGE = /^(docker|podman|virbr|lx[cd]br|cni)\d|^br-[\da-f]{12}$/;
+const BRIDGE = /^(docker|podman|virbr|lx[cd]br|cni)\d|^docker_gwbridge$|^br-[\da-f]{12}$/;
 
 /** This machine's, as others see it; IPv4 first. */
 export function outerAddresses(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]> = networkInterfaces()): string[] {

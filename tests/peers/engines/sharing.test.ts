@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type SharingSubject, sharingConformance } from '@quorate/engines/conformance';
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { createNodeEnv } from '@quorate/env/node';
@@ -210,6 +211,50 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     expect(readings).toBe(untilEnded);
     expect(readings).toBeLessThan(50);
     await Promise.all([shared.close(), other.close()]);
+    subscriber.disconnect();
+  });
+
+  test('a loop over a room that the server refuses says so', async () => {
+    const refusing = sendingBy(() => own.call('eval', 'return redis.error_reply("NOPERM no")', 0));
+    const loop = redis(refusing).presence('lobby')[Symbol.asyncIterator]();
+    await expect(loop.next()).rejects.toMatchObject({ code: 'refused' });
+  });
+
+  test('entries that were lost come back in their order, and renewals do not pile up meanwhile', async () => {
+    let isSilent = false;
+    const waiting: (() => void)[] = [];
+    const held = sendingBy(async (...command) => {
+      if (isSilent) await new Promise<void>((resolve) => waiting.push(resolve));
+      return own.call(...command);
+    });
+    const prefix = `case ${++count}`;
+    const [first, second] = [redis(held, { prefix }), redis(own, { prefix })];
+    await first.presence('room').join('ann', 'away');
+    await sleep(10);
+    await second.presence('room').join('ann', 'online');
+    isSilent = true;
+    await own.del(await own.keys(`{${prefix}/*:room*`));
+    await sleep(6500);
+    expect(waiting).toHaveLength(1);
+    isSilent = false;
+    waiting[0]!();
+    await sleep(10).then(() => own.ping());
+    await expect.poll(() => second.presence('room').list(), { timeout: 5000 }).toEqual([{ id: 'ann', data: 'online' }]);
+    await Promise.all([first.close(), second.close()]);
+  });
+
+  test('a key that has ended is named also when it is deleted before a sweep', async () => {
+    const [prefix, subscriber] = [`case ${++count}`, own.duplicate()];
+    const told: string[] = [];
+    await subscriber.psubscribe(`${prefix}:*`);
+    subscriber.on('pmessage', (_pattern, _channel, key) => told.push(key));
+    const shared = redis(own, { prefix });
+    const store = shared.store('s', { type: 'expiring' });
+    await store.set('a', 1, { ttlMs: 1 });
+    await sleep(10);
+    expect(await store.delete('a')).toBe(false);
+    await expect.poll(() => told).toEqual(['a', 'a']);
+    await shared.close();
     subscriber.disconnect();
   });
 

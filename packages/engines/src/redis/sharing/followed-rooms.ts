@@ -1,6 +1,7 @@
 /** Reads the rooms that this process follows. A reading is of the whole room, so there is one at a time, for all its loops and all that has changed meanwhile. */
 import { Instant } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
+import { EngineError } from '../../engine-error.ts';
 import type { EngineEnv } from '../../world.ts';
 import type { Ears } from './ears.ts';
 
@@ -11,7 +12,7 @@ const REST_FACTOR = 2;
 
 /** Data by id. */
 export type View = ReadonlyMap<string, Json>;
-type See = (view: View) => void;
+type See = (view: View | EngineError) => void;
 
 export class FollowedRooms {
   readonly #env: EngineEnv;
@@ -89,7 +90,7 @@ class FollowedRoom {
     this.stop();
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
     // One that fails is made again a moment later.
-    const view = await this.#read().catch(() => undefined);
+    const view = await this.#read().catch((error: unknown) => (error instanceof EngineError ? error : undefined));
     for (const see of followers) if (view !== undefined && this.followers.has(see)) see(view);
     if (this.followers.size === 0) return;
     const restMs = Math.min(LOOK_MS, REST_FACTOR * (this.#env.clock.monotonic() - began));

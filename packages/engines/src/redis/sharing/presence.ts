@@ -17,7 +17,7 @@ const NOW = `
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)`;
 
-/** KEYS data by entry, ends of entries; ARGV channel, room, ttl, entry, data, and '1' when only its end is put off. */
+/** KEYS data by entry, ends of entries; ARGV channel, room, ttl, entry, data, '1' when only its end is put off, and then when it was said, if that is known. Gives the time. */
 const JOIN = orderedScriptOf(`${NOW}
 for _, over in ipairs(redis.call('zrangebyscore', KEYS[2], '-inf', now)) do
   redis.call('zrem', KEYS[2], over)
@@ -27,11 +27,11 @@ end
 if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
 redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
 if ARGV[6] ~= '1' or redis.call('hexists', KEYS[1], ARGV[4]) == 0 then
-  redis.call('hset', KEYS[1], ARGV[4], string.format('%.0f', now) .. ' ' .. ARGV[5])
+  redis.call('hset', KEYS[1], ARGV[4], string.format('%.0f', tonumber(ARGV[7]) or now) .. ' ' .. ARGV[5])
   redis.pcall('publish', ARGV[1], ARGV[2])
 end
 for _, key in ipairs(KEYS) do redis.call('pexpire', key, ARGV[3]) end
-return 1`);
+return now`);
 
 /** KEYS as above; ARGV channel, room, entry. */
 const LEAVE = orderedScriptOf(`
@@ -50,7 +50,10 @@ return found`);
 
 interface Said {
   readonly data: string;
+  /** By the server's clock. An entry that was lost comes back with it, and so replaces nothing that was said later. */
+  at?: string;
   isRefused?: boolean;
+  isRenewing?: boolean;
 }
 
 export class RedisPresences {
@@ -82,7 +85,7 @@ export class RedisPresences {
     this.#own.set(room, own.set(id, said));
     this.#timer ??= this.#renewLater();
     try {
-      await this.#say(room, id, data, '');
+      said.at = await this.#say(room, id, said, '');
     } catch (error) {
       // Else the next renewal would make it true, and nobody would take it back.
       said.isRefused = error instanceof EngineError && error.outcome === 'not-applied';
@@ -134,15 +137,21 @@ export class RedisPresences {
   #renewLater(): Disposable {
     return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), RENEW_MS), () => {
       this.#timer = this.#renewLater();
-      // Should the server be away, the next time does it.
-      for (const [room, own] of this.#own)
-        for (const [id, { data }] of own) this.#say(room, id, data, '1').catch(() => {});
+      for (const [room, own] of this.#own) for (const [id, said] of own) void this.#renew(room, id, said);
     });
   }
 
-  async #say(room: string, id: string, data: string, isRenewal: '' | '1'): Promise<void> {
-    const args = [this.#places.channel, room, String(TTL_MS), this.#entryOf(id), data, isRenewal];
-    await this.#run(JOIN, this.#keysOf(room), args);
+  /** One at a time, or they would pile up before a server that is slow. Should it be away, the next time does it. */
+  async #renew(room: string, id: string, said: Said): Promise<void> {
+    if (said.isRenewing === true) return;
+    said.isRenewing = true;
+    await this.#say(room, id, said, '1').catch(() => {});
+    said.isRenewing = false;
+  }
+
+  async #say(room: string, id: string, { data, at = '' }: Said, isRenewal: '' | '1'): Promise<string> {
+    const args = [this.#places.channel, room, String(TTL_MS), this.#entryOf(id), data, isRenewal, at];
+    return String(await this.#run(JOIN, this.#keysOf(room), args));
   }
 
   #keysOf(room: string): string[] {
@@ -182,6 +191,11 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
     return this.#presences.ears.feed(`presence "${this.name}"`, (feed) => {
       let told: View | undefined;
       return this.#presences.followed.follow(this.name, (now) => {
+        if (now instanceof EngineError) {
+          // A loop that runs waits for better times, as when a password is being changed.
+          if (told === undefined && now.code === 'refused') feed.fail(now);
+          return;
+        }
         const change = changeOf<T>(told ?? new Map(), now);
         const isNews = told === undefined || Object.values(change).some((who) => who.length > 0);
         told = now;

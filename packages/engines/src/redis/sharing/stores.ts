@@ -46,8 +46,9 @@ const MAP_SET = changeOf(`redis.call('hset', KEYS[1], ARGV[3], ARGV[4])
 kept()`);
 const MAP_REMOVE = changeOf(`redis.call('hdel', KEYS[1], ARGV[3])
 gone()`);
+/** Also tells of a value that has ended, of which no sweep will once its name is gone. */
 const DELETE = changeOf(`result = redis.call('del', KEYS[1])
-gone()`);
+if redis.call('zrem', KEYS[2], ARGV[2]) > result then redis.pcall('publish', ARGV[1], ARGV[2]) end`);
 /** Redis takes away what has ended by itself, and this its name, of which it tells. */
 const SET_UNTIL = changeOf(`${tellEnded('KEYS[2]')}
 if ARGV[4] == '' then
