@@ -143,8 +143,11 @@ export interface Meters {
    * else has: so that who needs much is not overtaken for ever by those who need little. An engine may leave that out.
    */
   spend(name: string, amount: number, limit: MeterLimit, ahead?: boolean): Promise<Spent>;
-  /** The same for never more than `max` in any `windowMs`, wherever that begins. Without it, only smooth rates can be had. */
-  spendWithin?(name: string, amount: number, quota: Quota): Promise<{ readonly waitMs: number }>;
+  /**
+   * The same for never more than `max` in any `windowMs`, wherever that begins. Without it, only smooth rates can be had. `again`: called by an engine that has
+   * counted nothing so far, and asks once more.
+   */
+  spendWithin?(name: string, amount: number, quota: Quota, again?: () => void): Promise<{ readonly waitMs: number }>;
   /** How much could be spent now; may be a fraction, or below 0. Changes nothing. */
   left?(name: string, limit: MeterLimit | Quota): Promise<number>;
   /** As if nobody had spent anything. */

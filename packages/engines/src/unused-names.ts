@@ -15,6 +15,7 @@ export class UnusedNames {
   readonly #every: number;
   #added = 0;
   #isDue = false;
+  #isTidying = false;
   #isAt: string | undefined;
 
   /** `remove` looks at the names after that one, and gives the last it has seen; undefined when there were no more. */
@@ -38,8 +39,12 @@ export class UnusedNames {
 
   /** To be called when nobody is in a hurry, as after a lease has been given back: a client may have only one connection. What fails is left to the next one. */
   async tidy(): Promise<void> {
-    if (!this.#isDue) return;
-    this.#isDue = false;
-    this.#isAt = (await this.#remove(this.#isAt ?? '').catch(() => undefined)) ?? '';
+    if (!this.#isDue || this.#isTidying) return;
+    [this.#isDue, this.#isTidying] = [false, true];
+    const removeAfter = (name: string): Promise<string | undefined> => this.#remove(name).catch(() => '');
+    const from = this.#isAt ?? '';
+    // Names may grow, as dates do, and a process may end before it looks a second time.
+    this.#isAt = (await removeAfter(from)) ?? (from === '' ? undefined : await removeAfter('')) ?? '';
+    this.#isTidying = false;
   }
 }

@@ -96,6 +96,7 @@ describe('a request that is never answered', () => {
   test.each<[string, (response: ServerResponse) => void]>([
     ['its handler stopped for that', (response) => void response.on('close', () => response.end())],
     ['a stream stopped for that', (response) => void new PassThrough().pipe(response)],
+    ['a write failed', (response) => void closed.then(() => response.write('id', () => response.end()))],
     ['its handler said so', (response) => void response.on('close', () => response.end('stopped'))],
     ['its handler asked the response', (response) => void writeRows(response, () => response.destroyed)],
     ['its handler asked the socket', (response) => void writeRows(response, () => response.req.socket.destroyed)],
@@ -105,6 +106,11 @@ describe('a request that is never answered', () => {
       handle(response);
     });
     expect([again.status, await again.text()]).toEqual([500, expect.stringContaining('The first request broke off')]);
+  });
+
+  test('has broken off when its handler stopped before the first piece', async () => {
+    const again = await askedAgain((response) => response.on('close', () => response.end()).flushHeaders());
+    expect(again.status).toBe(500);
   });
 
   test('is answered in full when its handler went on after its client had left in the middle', async () => {

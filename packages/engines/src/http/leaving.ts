@@ -56,6 +56,11 @@ export class Leaving {
     return this.#isKnown;
   }
 
+  /** It has asked in another way. */
+  tell(): void {
+    this.#isKnown = true;
+  }
+
   /** For calls of Node.js, which asks for itself. */
   overlooking<T>(call: () => T): T {
     const before = this.#isOverlooking;

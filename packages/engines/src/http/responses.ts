@@ -54,6 +54,8 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   /** How many there were when the client left. */
   let chunksSeen: number | undefined;
   let isAnswered = response.headersSent;
+  /** Its head had left before the client did. */
+  let hadBegun = false;
   let head: Head | undefined;
   let isSettled = false;
   const settle = (): boolean => {
@@ -70,6 +72,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   response.prependOnceListener('close', () => {
     if (isSettled) return;
     chunksSeen = chunks.length;
+    hadBegun = isAnswered;
     if (isAnswered && !hasClientLeft(request)) abandon();
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
@@ -94,13 +97,16 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   own.write = (...parameters) => {
     if (isSettled) return false;
     chunks.push(...bytesOf(parameters));
+    // Its callback gets an error.
+    if (chunksSeen !== undefined && typeof parameters.at(-1) === 'function') leaving.tell();
     return leaving.overlooking(() => write.apply(response, parameters));
   };
   own.end = (...parameters) => {
     if (isSettled) return response;
     // What is refused is refused now, to the handler, which may still answer otherwise.
     if (!isBody(parameters[0])) return end.apply(response, parameters);
-    const mayHaveStopped = chunks.length > 0 && leaving.isKnown;
+    const isStreamed = chunks.length > 0 || hadBegun;
+    const mayHaveStopped = isStreamed && leaving.isKnown;
     const all = [...chunks, ...bytesOf(parameters)];
     const body = Buffer.concat(all);
     // From here on nobody can change them, as after any other end.

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { MemoryEngine } from '../memory/index.ts';
-import type { Spent } from '../ports.ts';
+import type { Meters, Spent } from '../ports.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { limitFetch } from './limit-fetch.ts';
 
@@ -20,11 +20,12 @@ async function simulated(work: Work): Promise<void> {
   await world.settle(run, 600_000);
 }
 
-describe('a quota whose engine takes 1.2 s to answer', () => {
+describe('a quota whose engine takes 1.2 s to count', () => {
   const slow = (work: (shared: Coordinator, env: EngineEnv) => Promise<void>): Promise<void> =>
     simulated((shared, env, { meters }) => {
       const spendWithin = meters.spendWithin!.bind(meters);
-      meters.spendWithin = (...asked) => spendWithin(...asked).finally(() => pause(env, 1200));
+      meters.spendWithin = (...asked) =>
+        spendWithin(...asked).then((spent) => pause(env, spent.waitMs === 0 ? 1200 : 0).then(() => spent));
       return work(shared, env);
     });
 
@@ -45,6 +46,18 @@ describe('a quota whose engine takes 1.2 s to answer', () => {
       }
     }));
 });
+
+test('a quota is not late for the statements before the one that counts', () =>
+  simulated(async (shared, env, engine) => {
+    const meters: Meters = engine.meters;
+    const spendWithin = meters.spendWithin!.bind(meters);
+    meters.spendWithin = async (name, amount, quota, again) => {
+      await pause(env, 1200);
+      again?.();
+      return spendWithin(name, amount, quota);
+    };
+    expect(await shared.limit('x', { max: 1, windowMs: 60_000 }).tryTake()).toMatchObject({ taken: true });
+  }));
 
 describe('a limit', () => {
   test.each([1, 10])('serves who waits for %d while another process takes all that comes', (amount) =>

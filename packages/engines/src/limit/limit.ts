@@ -82,7 +82,7 @@ export class Limit {
   readonly #timeoutMs: number;
   readonly #isOpen: boolean;
   readonly #most: number;
-  readonly #spend: (amount: number, ahead: boolean) => Promise<Spent>;
+  readonly #spend: Spending[1];
   readonly #meters: Meters;
   readonly #rule: MeterLimit | Quota;
   /** A quota counts calls. */
@@ -90,7 +90,7 @@ export class Limit {
   readonly #crowd: Crowd;
   /** As the engine has said last: until then, there is less than that. */
   #empty = NOTHING_KNOWN;
-  /** Asking again was late as well. An engine that is always so delays all windows alike, and would otherwise let nothing pass. */
+  /** Asking again was late as well, or in vain, and nothing was granted in time since. An engine that is always so delays all windows alike, and would otherwise let nothing pass. */
   #isSlow = false;
 
   /** `lines`: those of limits alone. */
@@ -305,12 +305,17 @@ export class Limit {
   }
 
   async #request(amount: number, ahead: boolean, isAgain = false): Promise<Spent> {
-    const askedAt = this.#env.clock.monotonic();
-    const spend = (): Promise<Spent> => this.#spend(amount, ahead);
+    let askedAt = this.#env.clock.monotonic();
+    const again = (): void => {
+      askedAt = this.#env.clock.monotonic();
+    };
+    const spend = (): Promise<Spent> => this.#spend(amount, ahead, again);
     const spent = await limited(this.#env, this.#timeoutMs, `asking for ${this.name}`, spend);
     const tookMs = this.#env.clock.monotonic() - askedAt;
     const isLate = 'windowMs' in this.#rule && tookMs > Math.max(LATE_MS, LATE_PART * this.#rule.windowMs);
-    if (isAgain || !isLate) this.#isSlow = isLate;
+    // A refusal writes nothing, and may be quick where counting is not.
+    if (isAgain) this.#isSlow = isLate || spent.waitMs > 0;
+    else if (spent.waitMs === 0 && !isLate) this.#isSlow = false;
     if (isLate && spent.waitMs === 0 && !this.#isSlow) return this.#request(amount, ahead, true);
     if (spent.waitMs > 0 && spent.isAhead !== true) {
       const isKnownUntil = askedAt + Math.min(spent.waitMs, KNOWN_MAX_MS);
@@ -322,7 +327,7 @@ export class Limit {
 
 type Spending = readonly [
   most: number,
-  spend: (amount: number, ahead: boolean) => Promise<Spent>,
+  spend: (amount: number, ahead: boolean, again: () => void) => Promise<Spent>,
   meters: Meters,
   rule: MeterLimit | Quota,
 ];
@@ -343,7 +348,7 @@ function spendingOf(engine: Engine<never>, name: string, options: LimitOptions):
     throw invalid(`max must be a whole number from 1 to ${MAX}, not ${shown(max)}: for more, give perSecond`);
   if (meters.spendWithin === undefined) throw unsupported(`${engine.name} has no quotas, only limits with perSecond`);
   const quota = { max: max!, windowMs: checkAbove('windowMs', windowMs!, 0) };
-  return [quota.max, (amount) => meters.spendWithin!(name, amount, quota), meters, quota];
+  return [quota.max, (amount, _ahead, again) => meters.spendWithin!(name, amount, quota, again), meters, quota];
 }
 
 const unsupported = (why: string): EngineError => new EngineError('unsupported', `${why}: keep this in another engine`);

@@ -85,7 +85,12 @@ export class MysqlMeters implements Meters {
    * Each place counts one call at a time, for the length of the window: so it does not matter where a window begins. Takes as many as are wanted or none, and waits for nobody: what
    * others are just taking is not there.
    */
-  async spendWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
+  async spendWithin(
+    name: string,
+    amount: number,
+    { max, windowMs }: Quota,
+    again?: () => void,
+  ): Promise<{ waitMs: number }> {
     const { quota } = this.#tables;
     const [key, window] = [bytes(name), microseconds(windowMs)];
     const take = `update (
@@ -96,6 +101,7 @@ export class MysqlMeters implements Meters {
     const wait = `select (select count(*) from ${quota} where name = ? and place < ?) as places, max(free_at) - ${NOW} as wait
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let isKnown = false, races = 0; ; isKnown = true) {
+      again?.();
       const { count } = await this.#query(take, [key, max, amount, key, window, amount]);
       if (count > 0) return { waitMs: 0 };
       const [row] = (await this.#query(wait, [key, max, key, max, amount])).rows;

@@ -119,9 +119,15 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     return ahead && waitMs > 0 ? { waitMs, isAhead: true } : { waitMs: 0 };
   }
 
-  async spendWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
+  async spendWithin(
+    name: string,
+    amount: number,
+    { max, windowMs }: Quota,
+    again?: () => void,
+  ): Promise<{ waitMs: number }> {
     if (amount === 1 && (await this.#takePlace(name, max, windowMs))) return { waitMs: 0 };
     const ask = async (): Promise<{ waitMs: number; places: number }> => {
+      again?.();
       const [row] = await this.#query(this.#quota.spend, [name, amount, max, windowMs]);
       if (typeof row?.['next'] === 'number') this.#places.set(name, row['next']);
       return { waitMs: Number(row?.['wait'] ?? 1), places: Number(row?.['places'] ?? 0) };

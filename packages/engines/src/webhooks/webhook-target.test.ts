@@ -66,10 +66,10 @@ test('a receiver that cannot be reached is told with the reason, which fetch kee
   await expect(delivered).rejects.toThrow('a.example did not take the message: fetch failed: no route');
 });
 
-test('2xx counts also when its body has been read, or is a stream of Node.js', async () => {
+test('2xx counts also when its body has been read or cloned, or is a stream of Node.js', async () => {
   const [read, body] = [new Response('fine'), Readable.from(['fine'])];
   await read.text();
-  for (const answer of [read, { status: 200, body: body as never }])
+  for (const answer of [read, new Response(new ReadableStream()).clone(), { status: 200, body: body as never }])
     await expect(
       webhookTarget({ url: 'https://a.example', secret, fetch: async () => answer })(message),
     ).resolves.toBeUndefined();

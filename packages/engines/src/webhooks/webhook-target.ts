@@ -58,7 +58,8 @@ export function webhookTarget<M = unknown>(
       const answer = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
       status = answer.status;
       pauseMs = retryAfterMs(answer, () => ownEnv().clock.wall());
-      await dropBody(answer);
+      // Cancelling waits for a clone that nobody may read.
+      void dropBody(answer);
     } catch (cause) {
       throw new EngineError('unavailable', `${host} did not take the message: ${reasonOf(cause)}`, { cause });
     }

@@ -24,7 +24,9 @@ export async function withIoredis(library: Module, url: URL, timeoutMs: number):
   const redisOptions = { username, password, connectTimeout, ...(tls && { tls: {} }) };
   // Certificates are made out to names, which it would otherwise replace by their addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
-  return ready(new library.Cluster([{ host, port }], { redisOptions, dnsLookup, clusterRetryStrategy: () => null }));
+  // The ready check asks any node, also one that is down and has nothing of ours.
+  const options = { redisOptions, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: () => null };
+  return ready(new library.Cluster([{ host, port }], options));
 }
 
 async function ready(client: Module): Promise<Connected> {
