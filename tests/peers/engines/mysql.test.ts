@@ -378,15 +378,15 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   });
 
   test('rows of limits that nobody has used for an hour go when others are added', async () => {
-    await prepare('tidy');
+    await prepare('limits');
     const pool = createPromisePool(settings(server.port));
-    await testUnusedLimits(() => mysql(pool, { database: 'tidy' }), {
-      age: (table, time) => pool.query(`update tidy.${table} set ${time} = ${time} - 7200000000`),
-      names: async (table) => (await pool.query<RowDataPacket[]>(`select distinct name from tidy.${table}`))[0],
+    await testUnusedLimits(() => mysql(pool, { database: 'limits' }), {
+      age: (table, time) => pool.query(`update limits.${table} set ${time} = ${time} - 7200000000`),
+      names: async (table) => (await pool.query<RowDataPacket[]>(`select distinct name from limits.${table}`))[0],
     });
     // As when its last place was taken while the others were removed.
-    await pool.query(`delete from tidy.quorate_quota where place < 2`);
-    const quota = mysql(pool, { database: 'tidy' }).limit('daily', { max: 3, windowMs: 86_400_000 });
+    await pool.query(`delete from limits.quorate_quota where place < 2`);
+    const quota = mysql(pool, { database: 'limits' }).limit('daily', { max: 3, windowMs: 86_400_000 });
     expect(await quota.tryTake({ amount: 2 })).toMatchObject({ taken: true });
     await pool.end();
   });
