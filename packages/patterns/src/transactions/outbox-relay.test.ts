@@ -25,3 +25,34 @@ test.each(['each', 'up-to'] as const)(
     expect(limitAfter({ kind: 'delivered', position: 1 })).toBe(1);
   },
 );
+
+test.each([{ aheadMax: 200, aheadSize: { max: 1e9, of: () => 1 } }, { aheadSize: { max: 200, of: () => 1 } }])(
+  'a key that is delivered faster than it is read holds up no other: %j',
+  (ahead) => {
+    const keys = [...Array<string>(2000).fill('busy'), 'other'];
+    const all = keys.map((key, at) => ({ position: at + 1, id: at + 1, key, message: 0 }));
+    const relay = new OutboxRelay<number>({ sendMs: 1000, acknowledges: 'each', sendingMax: 8, ...ahead });
+    const out: OutboxRelayEffect<number>[] = [];
+    const step = (input: OutboxRelayInput<number>): void => relay.step(input, Instant.of(0), out);
+    const next = <K extends 'read' | 'send'>(kind: K) => {
+      const at = out.findIndex((effect) => effect.kind === kind);
+      return (at === -1 ? undefined : out.splice(at, 1)[0]) as (OutboxRelayEffect<number> & { kind: K }) | undefined;
+    };
+    step({ kind: 'start', acknowledgedTo: 0 });
+    const delivered: string[] = [];
+    for (let round = 0; round < 5000 && !delivered.includes('other'); round++) {
+      const read = next('read');
+      for (const _ of [1, 2, 3]) {
+        const { entry } = next('send') ?? {};
+        if (entry === undefined) break;
+        delivered.push(entry.key);
+        step({ kind: 'delivered', position: entry.position });
+      }
+      if (read === undefined) continue;
+      const found = all.filter(({ position, key }) => position > read.after && key === (read.key ?? key));
+      step({ kind: 'entries', id: read.id, entries: found.slice(0, read.limit) });
+    }
+    expect(delivered.indexOf('other')).toBeGreaterThan(0);
+    expect(delivered.length).toBeLessThan(200);
+  },
+);

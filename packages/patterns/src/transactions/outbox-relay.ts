@@ -110,6 +110,8 @@ const KEYS_READ_MAX = 1000;
 /** While nothing is known of their size. */
 const FIRST_READ_MAX = 16;
 
+const NEARLY = 0.875;
+
 const defaultDelayMs = (attempt: number): number => Math.min(30_000, 100 * 2 ** (attempt - 1));
 
 export class OutboxRelay<M> {
@@ -214,7 +216,7 @@ export class OutboxRelay<M> {
 
   #read(now: Instant, out: OutboxRelayEffect<M>[]): void {
     if (this.#reading !== undefined) return;
-    if (this.#isEach && this.#room <= 0) this.#makeRoom();
+    if (this.#isEach && (this.#room <= 0 || (this.#hasMore && this.#isNearlyFull))) this.#makeRoom();
     const room = this.#room;
     if (room <= 0) return;
     // In turn: many keys that catch up must not keep new ones waiting.
@@ -252,6 +254,15 @@ export class OutboxRelay<M> {
     return Math.min(room, this.#readMax, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
   }
 
+  /** A key that is delivered faster than it is read leaves a little room all the time, and takes that again. */
+  get #isNearlyFull(): boolean {
+    return this.#items.size > NEARLY * this.#aheadMax || this.#isNearlyFullBySize;
+  }
+
+  get #isNearlyFullBySize(): boolean {
+    return this.#size > NEARLY * (this.#aheadSize?.max ?? Number.POSITIVE_INFINITY);
+  }
+
   #sizeOf({ message }: OutboxEntry<M>): number {
     return this.#aheadSize?.of(message) ?? 0;
   }
@@ -261,13 +272,14 @@ export class OutboxRelay<M> {
     this.#size -= this.#sizeOf(entry);
   }
 
-  /** The messages of a few slow keys must not fill the room while more could be sent. Leaves at most half of it to those that wait behind others. */
+  /** The messages of a few slow keys must not fill the room while more could be sent. Those that wait behind others get at most half of what the first of each key leave. */
   #makeRoom(): void {
     const behind = this.#items.size - this.#queues.size;
     if (this.#sending >= this.#sendingMax || behind === 0) return;
-    const isFullBySize = this.#items.size < this.#aheadMax;
-    if (!isFullBySize && 2 * behind <= this.#aheadMax) return;
-    const keep = isFullBySize ? 1 : Math.max(1, Math.floor(this.#aheadMax / (2 * this.#sendingMax)));
+    const isFullBySize = this.#items.size < this.#aheadMax && (this.#room <= 0 || this.#isNearlyFullBySize);
+    const left = this.#aheadMax - this.#queues.size;
+    if (!isFullBySize && 2 * behind <= left) return;
+    const keep = isFullBySize ? 1 : Math.max(1, Math.floor(left / (2 * this.#sendingMax)));
     for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 

@@ -244,9 +244,9 @@ describe('a relay', () => {
   test('told to acknowledge each, keeps one message of a key that fails, and reads the rest when that is taken', () => {
     const bench = new Bench({ acknowledges: 'each', aheadMax: 3, attemptsMax: 9 });
     bench.put('a1', 'a2', 'a3', 'a4', 'b1', 'b2', 'c1');
-    expect([bench.start().sent, bench.failed(1, 1).sent]).toEqual(['a1 b1', '']);
+    expect([bench.start().sent, bench.failed(1, 1).sent]).toEqual(['a1 b1 c1', '']);
     expect([bench.delivered(2, 5).sent, bench.delivered(3, 6).sent, bench.delivered(4, 7).sent]).toEqual([
-      'b2 c1',
+      'b2',
       '',
       '',
     ]);
