@@ -1,8 +1,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { ConsulClient } from './consul/client.ts';
 import { Endpoints } from './endpoints.ts';
+import { JsonCalls } from './etcd/json-calls.ts';
 
 test('what waits for a connection to a silent address goes to the next one, and is not sent there later', async () => {
   let unanswered = 0;
@@ -14,4 +16,22 @@ test('what waits for a connection to a silent address goes to the next one, and 
   expect((await Promise.all(asked)).map(({ text }) => text)).toEqual(asked.map(() => 'here'));
   expect(unanswered).toBe(2);
   for (const server of servers) server.close().closeAllConnections();
+});
+
+test.each([200, 404, 429])('an address whose proxy answers %i is passed over', async (status) => {
+  const servers = [
+    createServer((_request, response) => response.writeHead(status).end(`{"code":${status}}`)),
+    createServer((_request, response) => response.end('{"Results":[],"header":{}}')),
+  ];
+  await Promise.all(servers.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+  const endpoints = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  expect(await new JsonCalls(endpoints).ask('/v3/kv/range', {})).toHaveProperty('header');
+  expect(await new ConsulClient({ endpoints }).readAll('a')).toEqual([]);
+  for (const server of servers) server.close().closeAllConnections();
+});
+
+test('tls with an address that does not use it is a warning', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  for (const address of ['https://a:1', 'b:2']) new Endpoints('it', [address], 'example', {});
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('say https://b:2'), { code: 'QUORATE_WITHOUT_TLS' }]]);
 });

@@ -64,11 +64,17 @@ export class Endpoints {
     const isList = Array.isArray(endpoints) && endpoints.length > 0;
     if (!isList) throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shown(endpoints)}`);
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
+    const plain = this.#urls.find(({ protocol }) => protocol === 'http:');
+    if (tls !== undefined && plain !== undefined) {
+      const warning = `${service}: ${plain.host} is spoken to without TLS, although tls is given: say https://${plain.host}`;
+      process.emitWarning(warning, { code: 'QUORATE_WITHOUT_TLS' });
+    }
     const options = { keepAlive: true, maxSockets: socketsMax };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }
 
-  async ask(question: Question): Promise<Answer> {
+  /** `isOwn`: whether an answer is of the service, and not of a proxy that has lost it: then another address may do better. */
+  async ask(question: Question, isOwn: (answer: Answer) => boolean = () => true): Promise<Answer> {
     const first = this.#at;
     let answer: Answer | undefined;
     let failure: unknown;
@@ -77,7 +83,7 @@ export class Endpoints {
       try {
         answer = await this.#send(this.#urls[at]!, question);
         // Alive, but perhaps without the rest of its cluster.
-        if (answer.status < 500) {
+        if (answer.status < 500 && isOwn(answer)) {
           this.#at = at;
           return answer;
         }

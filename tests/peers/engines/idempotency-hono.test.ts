@@ -28,6 +28,16 @@ test('events leave as they come, and are kept when the last has', async () => {
   expect(await (await post()).text()).toBe('data: first\n\ndata: last\n\n');
 });
 
+test('a stream of texts, which servers of Node.js send, is kept', async () => {
+  const start = (controller: ReadableStreamDefaultController): void => {
+    for (const text of ['1,', 'ä']) controller.enqueue(text);
+    controller.close();
+  };
+  const post = served((c) => c.body(new ReadableStream({ start })));
+  await post();
+  expect(await (await post()).text()).toBe('1,ä');
+});
+
 test.each([
   ['stops', 500],
   ['goes on', 200],

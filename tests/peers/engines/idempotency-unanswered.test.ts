@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { PassThrough, pipeline } from 'node:stream';
+import { PassThrough, pipeline, Readable } from 'node:stream';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -84,6 +84,63 @@ describe('a request that is never answered', () => {
     await setImmediate();
     return fetch(url, { method: 'POST', headers });
   }
+
+  test('is whole when its client left with the last of the bytes that it was told', async () => {
+    const again = await askedAgain((response) => {
+      const file = new PassThrough();
+      file.pipe(response.setHeader('content-length', 4));
+      file.write('paid');
+    });
+    expect([again.status, await again.text()]).toEqual([200, 'paid']);
+  });
+
+  test.each([
+    [200, 500],
+    [201, 201],
+    [204, 204],
+  ])('that is ended with %d and nothing else when its client has left is repeated as %d', async (status, repeated) => {
+    const client = new AbortController();
+    const url = await served((response) => {
+      response.statusCode = status;
+      response.on('close', () => {
+        // As express-session does.
+        if (status === 204) response.write('');
+        response.end();
+      });
+      client.abort();
+    });
+    await expect(fetch(url, { method: 'POST', headers, signal: client.signal })).rejects.toThrow();
+    await closed;
+    await setImmediate();
+    expect((await fetch(url, { method: 'POST', headers })).status).toBe(repeated);
+  });
+
+  test.each<[string, number, (response: ServerResponse) => void]>([
+    ['stands still', 500, (response) => void Readable.from(['pa', 'i', 'd']).pipe(response)],
+    ['is destroyed, as by sendFile', 500, (response) => void new PassThrough().destroy().pipe(response)],
+    [
+      'has all that it said in one piece',
+      200,
+      (response) => void new PassThrough().end('paid').pipe(response.setHeader('content-length', 4)),
+    ],
+  ])(
+    'is not left in progress by a stream that is piped after its client has left, and %s',
+    async (_how, status, pipe) => {
+      const client = new AbortController();
+      // Not to be collected.
+      const kept: ServerResponse[] = [];
+      const url = await served((response) => {
+        kept.push(response);
+        void closed.then(() => pipe(response));
+        client.abort();
+      });
+      await expect(fetch(url, { method: 'POST', headers, signal: client.signal })).rejects.toThrow();
+      await expect
+        .poll(async () => (await fetch(url, { method: 'POST', headers })).status, { timeout: 10_000 })
+        .toBe(status);
+      expect(kept).toHaveLength(1);
+    },
+  );
 
   /** The client leaves while the second is waited for. */
   async function writeRows(response: ServerResponse, hasLeft: () => boolean): Promise<void> {

@@ -365,6 +365,10 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const shared = mysql(own, { database: 'owned' });
     const refusal = { code: 'refused', message: expect.stringContaining('grant this user select, insert') };
     await expect(shared.lock('x').take()).rejects.toMatchObject(refusal);
+    await pool.query('grant select on owned.* to app');
+    let mails = 0;
+    await expect(shared.once('x', () => ++mails)).rejects.toMatchObject(refusal);
+    expect(mails).toBe(0);
     await pool.query('grant select, insert, update, delete on owned.* to app');
     await shared.prepare();
     expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');

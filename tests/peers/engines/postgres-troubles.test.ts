@@ -78,6 +78,10 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     const shared = postgres(open({ user: 'app', database: 'postgres' }));
     const refusal = { code: 'refused', message: expect.stringContaining('grant this user select, insert') };
     await expect(shared.lock('x').take()).rejects.toMatchObject(refusal);
+    await admin.query('grant select on all tables in schema public to app');
+    let mails = 0;
+    await expect(shared.once('x', () => ++mails)).rejects.toMatchObject(refusal);
+    expect(mails).toBe(0);
     await admin.query('grant select, insert, update, delete on all tables in schema public to app');
     await admin.query('grant usage on sequence quorate_outbox_number to app');
     await shared.prepare();
@@ -98,10 +102,12 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     while (!(await isReadOnly())) await pause(10);
     const shared = postgres(pool);
     await shared.prepare();
-    await expect(shared.once('read only', () => 'never')).rejects.toMatchObject({
+    let mails = 0;
+    await expect(shared.once('read only', () => ++mails)).rejects.toMatchObject({
       code: 'unavailable',
       retryable: true,
     });
+    expect(mails).toBe(0);
     const locked = shared.lock('read only', { timeoutMs: 60_000 }).run(() => 'done');
     await turn('off');
     expect(await locked).toBe('done');

@@ -226,6 +226,15 @@ function testServer(program: string): void {
     await small.stop();
   });
 
+  test('a server that may delete any key is refused to a user who has the keys of stores alone, too', async () => {
+    const user = ['--user', 'default', 'on', 'nopass', '~{quorate/*', '+@all'];
+    const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru', ...user);
+    const { client, close } = await drivers['ioredis']!(small.port);
+    await expect(redis(client).store('carts').set('ann', 1)).rejects.toThrow('set its maxmemory-policy to noeviction');
+    close();
+    await small.stop();
+  });
+
   describe('as a cluster of three', () => {
     let cluster: RedisCluster;
     beforeAll(async () => {

@@ -139,6 +139,62 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     subscriber.disconnect();
   });
 
+  test('so do joining and leaving, and of two joins the later one counts, however soon it comes', async () => {
+    const sent: [string, ...(string | number)[]][] = [];
+    const kept = sendingBy(async (...command) => {
+      sent.push(command);
+      return own.call(...command);
+    });
+    const prefix = `case ${++count}`;
+    const [shared, other] = [redis(kept, { prefix }), redis(own, { prefix })];
+    const rooms = [shared.presence('room'), other.presence('room')];
+    await rooms[0]!.leave('ben');
+    await rooms[0]!.join('ben', 'later');
+    for (let i = 0; i < 200; i++) {
+      await rooms[i % 2]!.join(`user ${i}`, 'earlier');
+      await rooms[1 - (i % 2)]!.join(`user ${i}`, 'later');
+    }
+    for (const command of sent.splice(0)) await own.call(...command);
+    expect((await rooms[0]!.list()).map(({ data }) => data)).toEqual(Array(201).fill('later'));
+    await Promise.all([shared.close(), other.close()]);
+  });
+
+  test('the later join counts also when the clock of the server has been set back', async () => {
+    const prefix = `case ${++count}`;
+    const ahead = sendingBy((command, script, ...rest) =>
+      own.call(command, String(script).replace('local now =', 'local now = 3000 +'), ...rest),
+    );
+    const [before, after] = [redis(ahead, { prefix }), redis(own, { prefix })];
+    await before.presence('room').join('ann', 'away');
+    await after.presence('room').join('ann', 'online');
+    expect(await after.presence('room').list()).toEqual([{ id: 'ann', data: 'online' }]);
+    await Promise.all([before.close(), after.close()]);
+  });
+
+  test('where commands overtake each other, messages and joins keep their order, and messages go together', async () => {
+    let commands = 0;
+    const several = sendingBy(async (...command) => {
+      await sleep(commands++ % 2 === 0 ? 20 : 0);
+      return own.call(...command);
+    });
+    const [prefix, subscriber] = [`case ${++count}`, own.duplicate()];
+    const shared = redis(Object.assign(several, { isCluster: true }), { prefix, subscriber });
+    const [room, channel] = [shared.presence('room'), shared.channel<number>('c')];
+    for (const [earlier, later] of ['ab', 'cd']) {
+      await Promise.all([room.join('ann', earlier), room.join('ann', later), room.join('ben'), room.leave('ben')]);
+      expect(await room.list()).toEqual([{ id: 'ann', data: later }]);
+    }
+    const messages = channel[Symbol.asyncIterator]();
+    await subscriber.ping().then(() => subscriber.ping());
+    const [numbers, before] = [Array.from({ length: 1500 }, (_, number) => number), commands];
+    const heard = Promise.all(numbers.map(async () => (await messages.next()).value));
+    await Promise.all(numbers.map((number) => channel.publish(number)));
+    expect(commands - before).toBeLessThan(10);
+    expect(await heard).toEqual(numbers);
+    await shared.close();
+    subscriber.disconnect();
+  });
+
   test('a channel is subscribed to for as long as somebody listens by that connection', async () => {
     const prefix = `case ${++count}`;
     const [one, other] = [0, 1].map(() => redis(opened.client, { prefix, subscriber: opened.subscriber }));
@@ -157,6 +213,17 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     expect((await again).value).toBe('again');
     await Promise.all([one!.close(), other!.close()]);
     await expect.poll(subscribed).toBe(0);
+  });
+
+  test('what another program publishes that is no JSON arrives as its text', async () => {
+    const prefix = `case ${++count}`;
+    const shared = redis(opened.client, { prefix, subscriber: opened.subscriber });
+    const heard = shared.channel('c')[Symbol.asyncIterator]().next();
+    const channels = (): Promise<unknown[]> => own.pubsub('CHANNELS', `${prefix}:*`);
+    await expect.poll(channels).toHaveLength(1);
+    await own.publish(String((await channels())[0]), 'hello');
+    expect((await heard).value).toBe('hello');
+    await shared.close();
   });
 
   test('who follows values that end hears once of each that has, and the store says what it promises', async () => {

@@ -265,6 +265,11 @@ export const sharingConformance: readonly SharingCase[] = [
       expectEqual((await room.list())[0]?.id, '7', 'who is there');
       await room.leave('7');
       expectEqual(await room.list(), [], 'who is left');
+      const [carts, counts] = [here.store('carts', { type: 'set' }), here.store('counts', { type: 'map' })];
+      await Promise.all([carts.add('ann', seven), counts.set('ann', seven, 1)]);
+      expectEqual(await carts.has('ann', seven), true, 'whether it is in the set');
+      await Promise.all([carts.remove('ann', seven), counts.remove('ann', seven)]);
+      expectEqual([await carts.get('ann'), await counts.get('ann')], [[], {}], 'what is left in set and map');
     }),
   },
   {

@@ -40,9 +40,24 @@ const SOCKETS_MAX = 12;
 /** Consul grants no more. */
 const LOCK_DELAY_MAX_MS = 60_000;
 
+/** Whether that is how Consul answers a question: whatever stands before it may have the same status, and JSON too. */
+type Expected = (answer: Answer) => boolean;
+const saying =
+  (texts: Readonly<Record<number, RegExp>>): Expected =>
+  ({ status, text }) =>
+    texts[status]?.test(text) === true;
+const OUTCOME = /^\s*\{\s*"(?:Results|Errors)"/;
+const OF_TRANSACTION = saying({ 200: OUTCOME, 409: OUTCOME });
+const OF_CREATION = saying({ 200: /^\s*\{\s*"ID"/ });
+const OF_RENEWAL = saying({ 200: /^\s*\[\s*\{.*"TTL"/s, 404: /^Session id / });
+const OF_END = saying({ 200: /^\s*(?:true|false)\s*$/ });
+const OF_CHANGE: Expected = ({ status, headers }) => [200, 404].includes(status) && 'x-consul-index' in headers;
+
 export class ConsulClient {
   readonly #endpoints: Endpoints;
   readonly #headers: Readonly<Record<string, string>>;
+  /** As Consul does: so the address is right. */
+  #hasAnswered = false;
 
   constructor({ endpoints, token, tls }: ConsulAccess) {
     this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls, SOCKETS_MAX);
@@ -54,7 +69,7 @@ export class ConsulClient {
     const body = JSON.stringify(operations.map((KV) => ({ KV })));
     // Without `consistent` a leader that has been replaced may answer, and does not know it.
     const path = isRead ? '/v1/txn?consistent' : '/v1/txn';
-    const answer = await this.#ask({ method: 'PUT', path, body, isRepeatable: isRead }, [200, 409]);
+    const answer = await this.#ask({ method: 'PUT', path, body, isRepeatable: isRead }, OF_TRANSACTION);
     const { Results, Errors } = JSON.parse(answer.text) as {
       Results: { KV: ConsulKey }[] | null;
       Errors: { OpIndex: number; What: string }[] | null;
@@ -82,37 +97,45 @@ export class ConsulClient {
     const LockDelay = `${Math.min(delayMs, LOCK_DELAY_MAX_MS)}ms`;
     const session = { TTL: `${ttlMs}ms`, Behavior: 'delete', LockDelay, NodeChecks: [], Name: 'quorate' };
     const question = { method: 'PUT', path: '/v1/session/create', body: JSON.stringify(session) } as const;
-    return (JSON.parse((await this.#ask(question)).text) as { ID: string }).ID;
+    return (JSON.parse((await this.#ask(question, OF_CREATION)).text) as { ID: string }).ID;
   }
 
   /** Gives the time for which it was made, and now is again; undefined when it is over. */
   async renewSession(id: string, patienceMs: number): Promise<number | undefined> {
     const question = { method: 'PUT', path: `/v1/session/renew/${id}`, isRepeatable: true, patienceMs } as const;
-    const { status, text } = await this.#ask(question, [200, 404]);
+    const { status, text } = await this.#ask(question, OF_RENEWAL);
     return status === 404 ? undefined : Number.parseInt((JSON.parse(text) as [{ TTL: string }])[0].TTL, 10);
   }
 
   async destroySession(id: string): Promise<void> {
-    await this.#ask({ method: 'PUT', path: `/v1/session/destroy/${id}`, isRepeatable: true });
+    await this.#ask({ method: 'PUT', path: `/v1/session/destroy/${id}`, isRepeatable: true }, OF_END);
   }
 
   /** Resolves when the key is another than at `index`, or after a while, with its present index and whether it is there. */
   async change(key: string, index: string, signal: AbortSignal): Promise<{ index: string; isThere: boolean }> {
     const path = `/v1/kv/${encodeURIComponent(key)}?index=${index}&wait=${WAIT_MS}ms`;
     const question = { method: 'GET', path, signal, patienceMs: WAIT_MS + WAIT_LATE_MS } as const;
-    const { status, headers } = await this.#ask(question, [200, 404]);
+    const { status, headers } = await this.#ask(question, OF_CHANGE);
     return { index: String(headers['x-consul-index'] ?? '0'), isThere: status === 200 };
   }
 
-  async #ask(question: Question, expected: readonly number[] = [200]): Promise<Answer> {
-    const answer = await this.#endpoints.ask({ ...question, headers: this.#headers });
-    if (!expected.includes(answer.status)) throw refusal(answer);
-    // Whatever else serves pages knows none of these.
-    if (answer.status === 404 && !('x-consul-index' in answer.headers) && !/session/i.test(answer.text))
-      throw refusal(answer);
-    return answer;
+  async #ask(question: Question, isExpected: Expected): Promise<Answer> {
+    const isOwn = (answer: Answer): boolean =>
+      isExpected(answer) || !(isOfProxy(answer.status) || answer.status === 429);
+    const answer = await this.#endpoints.ask({ ...question, headers: this.#headers }, isOwn);
+    if (isExpected(answer)) {
+      this.#hasAnswered = true;
+      return answer;
+    }
+    const { status } = answer;
+    if (this.#hasAnswered && isOfProxy(status))
+      throw new EngineError('unavailable', `Consul: status ${status}, from what stands before it`);
+    throw refusal(answer);
   }
 }
+
+/** Of an answer that is not as expected: a proxy that finds no agent, or shows its page for times of maintenance. */
+const isOfProxy = (status: number): boolean => status < 400 || status === 404;
 
 function refusal({ status, text }: Answer): EngineError {
   const said = `Consul: ${text.trim().slice(0, 200) || `status ${status}`}`;

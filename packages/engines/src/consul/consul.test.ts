@@ -14,8 +14,10 @@ test('what cannot be used is refused with what to give instead', () => {
 
 test.each([
   [404, 'no such page', 'refused', 'is this the HTTP address of Consul?'],
+  [200, '<p>Back soon', 'refused', 'is this the HTTP address of Consul?'],
   [403, 'Permission denied', 'refused', 'give a token that may write the keys of the prefix, and sessions'],
   [409, '{"Errors":[{"OpIndex":0,"What":"Permission denied"}]}', 'refused', 'give a token that may write'],
+  [409, '<p>Conflict', 'refused', 'is this the HTTP address of Consul?'],
   [413, 'Request body too large', 'refused', 'Request body too large: keep less in one record'],
   [500, 'No cluster leader', 'unavailable', 'No cluster leader'],
 ])('an answer of %i is %s', async (status, text, code, message) => {
@@ -24,5 +26,24 @@ test.each([
   const { port } = server.address() as AddressInfo;
   const asked = consul({ endpoints: [`127.0.0.1:${port}`] }).engine.records.get('x');
   await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) });
+  server.close();
+});
+
+test.each([
+  [200, '<p>Back soon'],
+  [200, '{"status":"maintenance"}'],
+  [204, ''],
+  [302, '<p>Back soon'],
+  [404, '<p>No session here'],
+])('%i with %s where Consul has answered before is an outage', async (status, text) => {
+  const answers: [number, string][] = [
+    [200, '{"Results":[]}'],
+    [status, text],
+  ];
+  const server = createServer((_request, response) => response.writeHead(answers[0]![0]).end(answers.shift()![1]));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
+  await records.get('x');
+  await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
   server.close();
 });

@@ -89,7 +89,7 @@ describe('with users', () => {
       const path = request.url!;
       const said = path === '/v3/auth/authenticate' ? undefined : refusal(Number(request.headers.authorization), path);
       const found = { header: { revision: '1' }, responses: [{ response_range: {} }, { response_range: {} }] };
-      const well = path === '/v3/auth/authenticate' ? { token: String(++tokens) } : found;
+      const well = path === '/v3/auth/authenticate' ? { header: {}, token: String(++tokens) } : found;
       request.resume().on('end', () => response.writeHead(said ? 400 : 200).end(JSON.stringify(said ?? well)));
     });
     const endpoints = [`127.0.0.1:${await listen(server)}`];

@@ -1,5 +1,7 @@
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { Refusal, translated } from './json-calls.ts';
+import { JsonCalls, Refusal, translated } from './json-calls.ts';
 
 test.each([
   [1, 'grpc: the client connection is closing', 'unavailable'],
@@ -8,4 +10,35 @@ test.each([
   [3, 'etcdserver: key is not provided', 'refused'],
 ])('what etcd says with the code %i, "%s", is %s', (grpcCode, message, code) => {
   expect(translated(new Refusal(grpcCode, message))).toMatchObject({ code });
+});
+
+test('what a proxy says is an outage; that it knows no such page, only once etcd has answered', async () => {
+  const answers: [number, string][] = [
+    [404, 'no'],
+    [429, 'later'],
+    [500, '{"message":"no member"}'],
+    [503, '{"code":503,"message":"no member"}'],
+    [200, '{"status":"maintenance"}'],
+    [200, '{"header":{}}'],
+    [404, 'no'],
+    [404, '{"error":{"code":404}}'],
+    [200, '<p>Back soon'],
+    [200, '{"status":"maintenance"}'],
+    [302, '{}'],
+    [503, 'null'],
+  ];
+  const server = createServer((_request, response) => {
+    const [status, text] = answers.shift()!;
+    response.writeHead(status).end(text);
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const calls = new JsonCalls([`127.0.0.1:${(server.address() as AddressInfo).port}`]);
+  const seen: unknown[] = [];
+  while (answers.length > 0) seen.push(await calls.ask('/v3/kv/range', {}).catch(({ code }) => code));
+  expect(seen).toEqual([
+    ...['refused', 'unavailable', 'unavailable', 'unavailable', 'refused'],
+    { header: {} },
+    ...Array<string>(6).fill('unavailable'),
+  ]);
+  server.close();
 });

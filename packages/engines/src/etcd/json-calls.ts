@@ -1,6 +1,6 @@
 /** Calls of etcd's JSON gateway: which member, who asks, and what a refusal means. */
 import type { ConnectionOptions } from 'node:tls';
-import { type Answer, Endpoints } from '../endpoints.ts';
+import { type Answer, Endpoints, type Question } from '../endpoints.ts';
 import { EngineError } from '../engine-error.ts';
 
 export interface EtcdCredentials {
@@ -51,6 +51,8 @@ export class JsonCalls {
   readonly #endpoints: Endpoints;
   readonly #credentials: EtcdCredentials | undefined;
   #authorization: Promise<string> | undefined;
+  /** As etcd does: so the address is right. */
+  #hasAnswered = false;
 
   constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
     this.#endpoints = new Endpoints('etcd', endpoints, 'http://127.0.0.1:2379', tls);
@@ -77,7 +79,7 @@ export class JsonCalls {
         ...(patienceMs && { patienceMs }),
       } as const;
       try {
-        return answerIn(await this.#endpoints.ask(question));
+        return await this.#answerTo(question);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
         if (isExpected(error)) return undefined;
@@ -94,6 +96,12 @@ export class JsonCalls {
     yield* this.#endpoints.follow({ method: 'POST', path, body: JSON.stringify(request), headers }, quietMs, signal);
   }
 
+  async #answerTo(question: Question): Promise<unknown> {
+    const answer = answerIn(await this.#endpoints.ask(question, looksOwn), this.#hasAnswered);
+    this.#hasAnswered = true;
+    return answer;
+  }
+
   async #headers(): Promise<Record<string, string>> {
     if (this.#credentials === undefined) return {};
     this.#authorization ??= this.#authenticate(this.#credentials).catch((error: unknown) => {
@@ -107,33 +115,46 @@ export class JsonCalls {
     const body = JSON.stringify({ name: username, password });
     try {
       const question = { method: 'POST', path: '/v3/auth/authenticate', body, isRepeatable: true } as const;
-      return (answerIn(await this.#endpoints.ask(question)) as { token: string }).token;
+      return ((await this.#answerTo(question)) as { token: string }).token;
     } catch (error) {
       throw error instanceof Refusal ? translated(error) : error;
     }
   }
 }
 
-function answerIn({ status, text }: Answer): unknown {
-  let answer: Told & { error?: unknown };
-  try {
-    answer = JSON.parse(text) as typeof answer;
-  } catch {
-    const said = `etcd: status ${status} and '${text.trim().slice(0, 80)}'`;
-    // Of a load balancer that finds no member.
-    if (status >= 502 && status <= 504) throw new EngineError('unavailable', said);
-    // What etcd says of it sounds as if all was well.
-    const advice = /^CommonName of client/.test(text)
-      ? 'with users, etcd takes JSON calls only with a certificate that has no common name: make one (openssl req -subj /O=copy)'
-      : 'expected the JSON of etcd 3.4 or later: give the address for clients';
-    throw new EngineError('refused', `${said}: ${advice}`);
-  }
-  if (status === 200 && answer.error === undefined) return answer;
+function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
+  const answer = objectIn(text);
+  if (status === 200 && ('header' in answer || 'result' in answer) && answer.error === undefined) return answer;
   // Where an answer has several parts, as that of a keep-alive, the error is in one of them.
   const told: Told = typeof answer.error === 'object' && answer.error !== null ? answer.error : answer;
   const { message = String(answer.error), code = 0, grpc_code = code } = told;
-  throw new Refusal(grpc_code, message);
+  // Gateways put their status there.
+  if (grpc_code >= 1 && grpc_code <= Code.unauthenticated) throw new Refusal(grpc_code, message);
+  const said = `etcd: status ${status} and '${text.trim().slice(0, 80)}'`;
+  if (isOfProxy(status, hasAnswered)) throw new EngineError('unavailable', said);
+  // What etcd says of it sounds as if all was well.
+  const advice = /^CommonName of client/.test(text)
+    ? 'with users, etcd takes JSON calls only with a certificate that has no common name: make one (openssl req -subj /O=copy)'
+    : 'expected the JSON of etcd 3.4 or later: give the address for clients';
+  throw new EngineError('refused', `${said}: ${advice}`);
 }
+
+/** Empty for whatever is none. */
+function objectIn(text: string): Told & { readonly error?: unknown } {
+  try {
+    return Object(JSON.parse(text)) as Told;
+  } catch {
+    return {};
+  }
+}
+
+/** Of a load balancer that finds no member, or has too much to do. Some say that they know no such page, or have one for that case. */
+const isOfProxy = (status: number, hasAnswered: boolean): boolean =>
+  status >= 500 || status === 429 || (hasAnswered && (status === 404 || status < 400));
+
+/** At a glance, for the choice of an address. */
+const looksOwn = ({ status, text }: Answer): boolean =>
+  !isOfProxy(status, true) || /"(?:header|result)"\s*:|code"\s*:\s*(?:\d|1[0-6])\b/.test(text);
 
 interface Told {
   readonly code?: number;
@@ -165,8 +186,10 @@ export function translated(error: Refusal): EngineError {
   const advice =
     grpcCode === Code.permissionDenied
       ? ': this user must read and write all keys that begin with the prefix'
-      : isLogin
-        ? ': give the username and password of a user that etcd knows'
-        : '';
+      : /authentication is not enabled/.test(message)
+        ? ': leave out username and password'
+        : isLogin
+          ? ': give the username and password of a user that etcd knows'
+          : '';
   return new EngineError('refused', `etcd: ${message}${advice}`, details);
 }

@@ -69,7 +69,8 @@ export class FollowedResponse {
     if (left.aborted) noteLeaving();
     else left.addEventListener('abort', noteLeaving);
     try {
-      for (let read = await reader.read(); !read.done; read = await reader.read()) chunks.push(read.value);
+      // Copies, for a handler may fill its buffer anew; and servers also send texts.
+      for (let read = await reader.read(); !read.done; read = await reader.read()) chunks.push(Buffer.from(read.value));
     } finally {
       clearTimeout(turn);
       left.removeEventListener('abort', noteLeaving);

@@ -38,7 +38,9 @@ export class Leaving {
 
   /** `stream`: in HTTP/2 the socket is that of many requests. */
   constructor(request: IncomingMessage & { readonly stream?: EventEmitter }, response: ServerResponse) {
-    this.#parties = [request, response, request.httpVersionMajor > 1 ? request.stream! : request.socket];
+    const connection = request.httpVersionMajor > 1 ? request.stream : request.socket;
+    // Adapters for serverless functions make up a socket, which tells nothing.
+    this.#parties = [request, response, ...(typeof connection?.listeners === 'function' ? [connection] : [])];
     this.#earlier = this.#listeners();
   }
 

@@ -1,7 +1,10 @@
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
 import { observe } from '../operations/observe.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
 import { type Answer, judge, keepAnswer } from './requests.ts';
 
 const payment = () => ({ method: 'POST', url: '/payments', key: 'a', body: '', exchange: {}, request: undefined });
@@ -55,3 +58,26 @@ test.each<[string, string | undefined, string, Uint8Array]>([
     how === 'decoded' ? { headers: [replayed], body: Buffer.from('paid') } : { headers: [coded, replayed], body };
   expect(await judge(shared, { ...payment(), accepted }, {})).toEqual({ answer: { status: 201, ...expected } });
 });
+
+test('a write that never shows is looked for ever more seldom', () =>
+  simulated(async (shared, env, engine) => {
+    const lost = new EngineError('unavailable', 'the connection broke', { outcome: 'unknown' });
+    const put = vi.spyOn(engine.records, 'put').mockRejectedValueOnce(lost);
+    await expect(judge(shared, payment(), {})).rejects.toMatchObject({ status: 503 });
+    await pause(env, 900_000);
+    expect(put.mock.calls.length).toBeLessThan(30);
+  }));
+
+test('a request that was not begun can be repeated, however late the write shows that was to say so', () =>
+  simulated(async (shared, env, engine) => {
+    const put = engine.records.put.bind(engine.records);
+    engine.records.put = (key, value, revision) => {
+      engine.records.put = put;
+      void pause(env, 3000).then(() => put(key, value, revision));
+      return Promise.reject(new EngineError('unavailable', 'Query read timeout', { outcome: 'unknown' }));
+    };
+    await expect(judge(shared, payment(), {})).rejects.toMatchObject({ status: 503 });
+    await pause(env, 5000);
+    expect(await judge(shared, payment(), {})).toHaveProperty('claim');
+    await shared.close({ timeoutMs: 1 });
+  }));

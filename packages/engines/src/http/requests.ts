@@ -136,7 +136,10 @@ async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Pro
 function comeAgain(error: EngineError): EngineError {
   const headers = { 'retry-after': '1' };
   const getResponse = (): Response => new Response('Service Unavailable', { status: 503, headers });
-  return Object.assign(error, { status: 503, statusCode: 503, headers, getResponse });
+  // A copy: the same error may reach a handler that has done some of its work, whose 503 would give its key back.
+  const { code, message, retryable, outcome, retryAfterMs, cause } = error;
+  const details = { retryable, outcome, cause, ...(retryAfterMs !== undefined && { retryAfterMs }) };
+  return Object.assign(new EngineError(code, message, details), { status: 503, statusCode: 503, headers, getResponse });
 }
 
 /** To be called before the answer is sent, so that whoever has seen it can rely on it. */

@@ -1,6 +1,7 @@
 /** Answers on Node.js's own response, which Express and Fastify write on as well. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Readable } from 'node:stream';
 import { isBytes } from '@quorate/patterns/base';
 import { Leaving } from './leaving.ts';
 import {
@@ -64,8 +65,16 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     lost.unregister(claim);
     return true;
   };
+  const answerOf = (body: Uint8Array): Answer => {
+    return { status: response.statusCode, headers: headersOf(response.getHeaders()), ...head, body };
+  };
+  const keep = (answer: Answer, isCut: boolean): Promise<void> =>
+    keepAnswer(claim, isCut || (goesOn(request) && invitesRepeat(answer)) ? BROKEN_OFF : answer);
   const abandon = (): void => {
-    if (settle()) giveUp(claim);
+    if (!settle()) return;
+    // A client that was told the length may leave with the last byte, before the source has read its own end.
+    const answer = answerOf(Buffer.concat(chunks));
+    void keep(answer, answer.body.length === 0 || answer.body.length !== Number(lengthOf(answer)));
   };
   lost.register(response, claim, claim);
   // A client that has gone is no reason by itself: the work may go on.
@@ -77,6 +86,10 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
     leaving.happen();
+  });
+  // So does one that is piped into it later, as by `sendFile`.
+  response.on('pipe', (source) => {
+    if (response.destroyed || chunksSeen !== undefined) whenStalled(source, abandon);
   });
   const leaving = new Leaving(request, response);
   if (response.destroyed) leaving.happen();
@@ -106,18 +119,19 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     // What is refused is refused now, to the handler, which may still answer otherwise.
     if (!isBody(parameters[0])) return end.apply(response, parameters);
     const isStreamed = chunks.length > 0 || hadBegun;
-    const mayHaveStopped = isStreamed && leaving.isKnown;
+    const isKnown = leaving.isKnown;
     const all = [...chunks, ...bytesOf(parameters)];
     const body = Buffer.concat(all);
     // From here on nobody can change them, as after any other end.
     if (!response.headersSent) writeOwnHead(response, chunks.length === 0 ? body.length : 0);
     settle();
     Object.defineProperty(response, 'writableEnded', { value: true, configurable: true });
-    const answer = { status: response.statusCode, headers: headersOf(response.getHeaders()), ...head, body };
+    const answer = answerOf(body);
     // Who adds nothing after its client has left in the middle has most likely been told by other middleware.
     const hasStopped = all.length > 0 && all.length === chunksSeen;
+    const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
     const isCut = lengthOf(answer) === undefined ? mayHaveStopped || hasStopped : isShort(answer);
-    void keepAnswer(claim, isCut || (goesOn(request) && invitesRepeat(answer)) ? BROKEN_OFF : answer)
+    void keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;
         own.write = write;
@@ -127,6 +141,20 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     return response;
   };
   return () => (response.destroyed || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
+}
+
+/** Within which a source that was paused at its last chunk ends, or one that a compression holds up goes on. */
+const STALLED_MS = 1000;
+
+function whenStalled(source: Readable, stalled: () => void): void {
+  const look = (): void => {
+    if (!source.readableEnded && (source.destroyed || source.readableFlowing === false)) stalled();
+  };
+  let timer: NodeJS.Timeout | undefined;
+  for (const event of ['pause', 'close'])
+    source.on(event, () => {
+      timer = timer?.refresh() ?? setTimeout(look, STALLED_MS).unref();
+    });
 }
 
 /** Of what `write` or `end` gets: one, or none. */
@@ -155,12 +183,17 @@ function writeOwnHead(response: ServerResponse, length: number): void {
   }
 }
 
+/** As tRPC and Koa end an answer that they do not write, since nobody would read it. */
+const lacksBody = ({ status, headers, body }: Answer): boolean =>
+  body.length === 0 && (status === 200 || headers.some(([name]) => name.toLowerCase() === 'content-type'));
+
+const HAVE_NO_BODY = [204, 205, 304];
+
 const lengthOf = ({ headers }: Head): string | undefined =>
   headers.find(([name]) => name.toLowerCase() === 'content-length')?.[1];
 
 /** Less than it says, which its client has noticed. Who gets it again would be told the length that it has, and notice nothing. */
-const isShort = (answer: Answer): boolean =>
-  ![204, 304].includes(answer.status) && answer.body.length < Number(lengthOf(answer) ?? 0);
+const isShort = (answer: Answer): boolean => answer.body.length < Number(lengthOf(answer) ?? 0);
 
 /** Its side of the connection has ended or failed. Otherwise it was this one that cut it, as Express does when a handler fails within its answer. */
 function hasClientLeft({ httpVersionMajor, socket }: IncomingMessage): boolean {

@@ -1,6 +1,7 @@
 import { WallTime } from '@quorate/patterns/base';
 import type { WorkerIdRegistry } from '@quorate/patterns/ids';
 import { inTime } from '../in-time.ts';
+import { owe, releaseOwed } from '../lock/owed.ts';
 import type { Leases, Records } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 
@@ -51,6 +52,7 @@ export class Numbers implements WorkerIdRegistry {
     const own = this.#own.get(worker) ?? { attempt: drawId(this.#env), token: 0n, ordinal: 0 };
     this.#own.set(worker, own);
     const taken = await this.#leases.take({ name: key, attempt: own.attempt, ttlMs, waits: false });
+    releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') {
       this.#own.delete(worker);
       return undefined;
@@ -86,9 +88,13 @@ export class Numbers implements WorkerIdRegistry {
     await this.#leases.release(key, own.attempt);
   }
 
-  /** To be told when the time is up: the next claim is another attempt. */
+  /** To be told when the time is up: the next claim is another attempt. An engine that keeps leases by its own time may have this one for long still. */
   forget(worker: number): void {
+    const own = this.#own.get(worker);
     this.#own.delete(worker);
+    if (own === undefined || this.#leases.isTimeFixed !== true) return;
+    const until = this.#env.clock.monotonic() + 2 * this.#ttlMs;
+    owe(this.#leases, { name: this.#key(worker), attempt: own.attempt, until });
   }
 
   /** Never less than was reserved before, by whoever: that is what it gives. */

@@ -5,6 +5,9 @@ import type { Spent } from '../ports.ts';
 /** Nothing here waits for a time. */
 const WHENEVER: Instant = Instant.of(0);
 
+/** `isSum`: of several callers, none of whom is told how long that would take. */
+type Spend = (amount: number, isSum: boolean) => Promise<Spent>;
+
 interface Caller {
   readonly amount: number;
   resolve(spent: Spent): void;
@@ -16,12 +19,12 @@ interface Caller {
  * alone is asked for at once. When there is not enough for all, those who came first are served.
  */
 export class Crowd {
-  readonly #spend: (amount: number) => Promise<Spent>;
+  readonly #spend: Spend;
   readonly #waiting: RequestBatch<Caller>;
   #isAsking = false;
 
   /** `most`: that can be had at once. */
-  constructor(most: number, spend: (amount: number) => Promise<Spent>) {
+  constructor(most: number, spend: Spend) {
     this.#spend = spend;
     const unbounded = { itemsMax: Number.POSITIVE_INFINITY, queuedMax: Number.POSITIVE_INFINITY };
     this.#waiting = new RequestBatch({ ...unbounded, bytesMax: most });
@@ -48,7 +51,10 @@ export class Crowd {
   async #serve(callers: readonly Caller[]): Promise<void> {
     let spent: Spent;
     try {
-      spent = await this.#spend(callers.reduce((sum, { amount }) => sum + amount, 0));
+      spent = await this.#spend(
+        callers.reduce((sum, { amount }) => sum + amount, 0),
+        callers.length > 1,
+      );
     } catch (error) {
       for (const caller of callers) caller.reject(error);
       // They have waited for the same silence.

@@ -20,6 +20,19 @@ async function simulated(work: Work): Promise<void> {
   await world.settle(run, 600_000);
 }
 
+test.each([
+  { perSecond: 1, burst: 3 },
+  { max: 3, windowMs: 10_000 },
+])('who is refused more than another was is told his own time: %o', (options) =>
+  simulated(async (shared, env) => {
+    const limit = shared.limit('x', options);
+    for (const _ of [1, 2, 3]) await pause(env, 100).then(() => limit.take());
+    expect(await limit.tryTake()).toMatchObject({ taken: false });
+    await pause(env, (await limit.tryTake({ amount: 3 })).retryAfterMs);
+    expect(await limit.tryTake({ amount: 3 })).toMatchObject({ taken: true });
+  }),
+);
+
 describe('a quota whose engine takes 1.2 s to count', () => {
   const slow = (work: (shared: Coordinator, env: EngineEnv) => Promise<void>): Promise<void> =>
     simulated((shared, env, { meters }) => {
@@ -33,6 +46,13 @@ describe('a quota whose engine takes 1.2 s to count', () => {
     slow(async (shared) => {
       const limit = shared.limit('x', { max: 100, windowMs: 86_400_000 });
       expect([await limit.tryTake({ amount: 60 }), await limit.left()]).toMatchObject([{ taken: true }, 40]);
+    }));
+
+  test('lets each customer pass, from the second on', () =>
+    slow(async (shared) => {
+      const taken: boolean[] = [];
+      for (const name of 'abcd') taken.push((await shared.limit(name, { max: 1, windowMs: 60_000 }).tryTake()).taken);
+      expect(taken).toEqual([false, true, true, true]);
     }));
 
   test('lets one pass in each window, from the second on', () =>

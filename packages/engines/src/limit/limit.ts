@@ -73,6 +73,12 @@ const IMPATIENT_TURNS = 10;
 /** A question that comes at the very moment may find a debt that is nothing but rounding. */
 const ROUNDING_MS = 0.01;
 
+/**
+ * By their lines, the engines at which asking again was late as well, or in vain, and nothing was granted in time since. One that is always so delays all windows alike, and would
+ * otherwise let nothing pass. Not in a `Limit`, of which a program may make one for each call or customer.
+ */
+const slow = new WeakSet<Lines>();
+
 /** What all instances together may do in a time. */
 export class Limit {
   readonly name: string;
@@ -90,8 +96,6 @@ export class Limit {
   readonly #crowd: Crowd;
   /** As the engine has said last: until then, there is less than that. */
   #empty = NOTHING_KNOWN;
-  /** Asking again was late as well, or in vain, and nothing was granted in time since. An engine that is always so delays all windows alike, and would otherwise let nothing pass. */
-  #isSlow = false;
 
   /** `lines`: those of limits alone. */
   constructor(engine: Engine<never>, env: EngineEnv, lines: Lines, name: string, options: LimitOptions) {
@@ -106,7 +110,10 @@ export class Limit {
     this.#lines = lines;
     [this.#most, this.#spend, this.#meters, this.#rule] = spendingOf(engine, name, options);
     this.#isWhole = options?.max !== undefined;
-    this.#crowd = new Crowd(this.#most, async (amount) => this.#known(amount) ?? this.#request(amount, false));
+    this.#crowd = new Crowd(
+      this.#most,
+      async (amount, isSum) => this.#known(amount, isSum) ?? this.#request(amount, false),
+    );
   }
 
   /** Takes it if it is there, and never waits. Rejects only when the engine cannot be asked. */
@@ -298,10 +305,13 @@ export class Limit {
   }
 
   /** What was not enough for as much is hardly enough a moment later. So a crowd that is refused costs the engine next to nothing. */
-  #known(amount: number): Spent | undefined {
+  #known(amount: number, isSum = false): Spent | undefined {
     const { until, isKnownUntil, from } = this.#empty;
     const now = this.#env.clock.monotonic();
-    return amount >= from && now < isKnownUntil ? { waitMs: until - now } : undefined;
+    if (amount < from || now >= isKnownUntil) return undefined;
+    if ('perSecond' in this.#rule) return { waitMs: until - now + ((amount - from) / this.#rule.perSecond) * 1000 };
+    // When a quota has more, only the engine knows.
+    return amount === from || isSum ? { waitMs: until - now } : undefined;
   }
 
   async #request(amount: number, ahead: boolean, isAgain = false): Promise<Spent> {
@@ -314,9 +324,9 @@ export class Limit {
     const tookMs = this.#env.clock.monotonic() - askedAt;
     const isLate = 'windowMs' in this.#rule && tookMs > Math.max(LATE_MS, LATE_PART * this.#rule.windowMs);
     // A refusal writes nothing, and may be quick where counting is not.
-    if (isAgain) this.#isSlow = isLate || spent.waitMs > 0;
-    else if (spent.waitMs === 0 && !isLate) this.#isSlow = false;
-    if (isLate && spent.waitMs === 0 && !this.#isSlow) return this.#request(amount, ahead, true);
+    if (isAgain && (isLate || spent.waitMs > 0)) slow.add(this.#lines);
+    else if (spent.waitMs === 0 && tookMs <= LATE_MS) slow.delete(this.#lines);
+    if (isLate && spent.waitMs === 0 && !slow.has(this.#lines)) return this.#request(amount, ahead, true);
     if (spent.waitMs > 0 && spent.isAhead !== true) {
       const isKnownUntil = askedAt + Math.min(spent.waitMs, KNOWN_MAX_MS);
       this.#empty = { until: askedAt + spent.waitMs, isKnownUntil, from: amount };

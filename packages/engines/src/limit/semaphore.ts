@@ -4,6 +4,7 @@ import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { type LockTakeOptions, patiently, type TakeOptions } from '../lock/patience.ts';
 import { heldAround, runAndRelease } from '../lock/scopes.ts';
+import { Operation } from '../operations/operation.ts';
 import { Permits } from './permits.ts';
 
 export interface SemaphoreOptions extends LockOptions {
@@ -13,6 +14,8 @@ export interface SemaphoreOptions extends LockOptions {
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
 const TRY: Names<TakeOptions> = { signal: true };
+
+const OPERATION = new Operation('lock.take');
 
 /** Each permit is a lease, and who waits asks for all of them. */
 const SIZE_MAX = 100;
@@ -36,7 +39,7 @@ export class Semaphore<Tx = never> {
     this.name = name;
     this.size = size;
     this.#place = place;
-    this.#locks = Array.from({ length: size }, (_, i) => new Lock(place, `semaphore/${i}/${name}`, options));
+    this.#locks = Array.from({ length: size }, (_, i) => Lock.permit(place, `semaphore/${i}/${name}`, options));
     this.#permits = new Permits(this.#locks);
   }
 
@@ -69,12 +72,18 @@ export class Semaphore<Tx = never> {
 
   /** Resolves when each permit has been free once. @internal */
   async untilFree(signal: AbortSignal): Promise<void> {
-    await Promise.all(this.#locks.map(async (lock) => (await lock.take({ signal }))[Symbol.asyncDispose]()));
+    const free = async (lock: Lock<Tx>): Promise<void> => (await lock.take({ signal }))[Symbol.asyncDispose]();
+    await this.#observed(true, () => Promise.all(this.#locks.map(free)));
   }
 
   #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
     const first = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
-    return this.#permits.take({ first, waits, signal });
+    return this.#observed(waits, () => this.#permits.take({ first, waits, signal }));
+  }
+
+  #observed<T>(waits: boolean, work: () => Promise<T>): Promise<T> {
+    const call = { engine: this.#place.engine.name, name: this.name, waits };
+    return OPERATION.isObserved ? OPERATION.trace(call, work) : work();
   }
 
   /** It would wait for itself, for ever. */

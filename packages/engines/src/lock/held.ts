@@ -8,6 +8,8 @@ interface Parts<Tx> {
   /** It was entered by the token of another hold. */
   readonly isGuest?: boolean;
   end(): Promise<void>;
+  /** In place of `end`: it was lost, and now its holder has stopped. */
+  abandon?(): void;
   leave(): void;
 }
 
@@ -25,6 +27,8 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   /** Why the holder is to stop, once it is. */
   #why: (() => unknown) | undefined;
   #ending: Promise<void> | undefined;
+  /** Until its holder has released it. */
+  #isLost = false;
   #onOver: (() => void) | undefined;
 
   constructor(parts: Parts<Tx>) {
@@ -58,6 +62,8 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   /** Idempotent, and no error when it was lost before. Rejects when the engine cannot be told: then others wait until the lease ends. */
   release(): Promise<void> {
     const why = (): EngineError => new EngineError('lease-lost', `${this.name} was released by its holder`);
+    if (this.#isLost) this.#parts.abandon?.();
+    this.#isLost = false;
     this.#ending ??= this.#end(why, () => this.#parts.end());
     return this.#ending;
   }
@@ -89,6 +95,7 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
 
   /** @internal */
   lose(reason: EngineError): void {
+    if (this.#ending === undefined) this.#isLost = true;
     this.#ending ??= this.#end(
       () => reason,
       () => Promise.resolve(),

@@ -22,7 +22,7 @@ export interface LockOptions {
    * 10,000.
    */
   readonly ttlMs?: number;
-  /** How long the engine may be silent before the first answer. Who has been told to wait waits on. Default 5,000. */
+  /** How long the engine may be silent before the first answer. Who has been told to wait waits on. Callers of one process ask one after the other, each for so long: `waitMaxMs` bounds the whole. Default 5,000. */
   readonly timeoutMs?: number;
 }
 
@@ -47,6 +47,7 @@ export class Lock<Tx = never> {
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
   readonly #mayOverlap: boolean;
+  #isPermit = false;
 
   /** `mayOverlap`: see `TakeRequest`. */
   constructor(place: Place<Tx>, name: string, options: LockOptions = {}, mayOverlap: boolean = false) {
@@ -58,6 +59,13 @@ export class Lock<Tx = never> {
     const { ttlMinMs } = place.engine.guarantees;
     if (this.#ttlMs < ttlMinMs)
       throw invalid(`ttlMs must be at least ${ttlMinMs} on ${place.engine.name}, not ${this.#ttlMs}`);
+  }
+
+  /** Who waits for it waits for any of several: their semaphore tells those who look on. @internal */
+  static permit<Tx>(place: Place<Tx>, name: string, options: LockOptions): Lock<Tx> {
+    const lock = new Lock(place, name, options);
+    lock.#isPermit = true;
+    return lock;
   }
 
   /** Waits until it is this caller's turn. */
@@ -89,7 +97,7 @@ export class Lock<Tx = never> {
   }
 
   #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
-    if (!TAKE.isObserved) return this.#enter(waits, signal);
+    if (this.#isPermit || !TAKE.isObserved) return this.#enter(waits, signal);
     const call = { engine: this.#place.engine.name, name: this.name, waits };
     return TAKE.trace(call, () => this.#enter(waits, signal));
   }
@@ -137,7 +145,7 @@ export class Lock<Tx = never> {
               isOverdue = ended !== undefined && !tenure.isHeld;
               return tenure.end();
             };
-            held = new Held({ name: this.name, token, engine, end, leave: out });
+            held = new Held({ name: this.name, token, engine, end, abandon: () => tenure.abandon(), leave: out });
             holdings.add(held);
             resolve(held);
           },

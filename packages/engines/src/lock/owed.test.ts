@@ -20,3 +20,35 @@ test.each(['asks for it again', 'renews another'])(
       await shared.close({ timeoutMs: 1 });
     }),
 );
+
+test.each([0, 60_000])(
+  'a lost lease that the engine still has is given back once its work has ended, %i ms later too',
+  (awayMs) =>
+    simulated(async (shared, env, { leases }) => {
+      const take = leases.take.bind(leases);
+      const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
+      Object.assign(leases, { isTimeFixed: true, renew: away });
+      leases.take = (request) => take({ ...request, ttlMs: 600_000 });
+      const lock = shared.lock('x');
+      const held = await lock.take();
+      await pause(env, 10_000);
+      await shared.lock('other').run(() => {});
+      expect([held.signal.aborted, (await shared.locks('x')).length]).toEqual([true, 1]);
+      await held.release();
+      await pause(env, awayMs);
+      expect(await lock.run(() => 'again', { waitMaxMs: 1000 })).toBe('again');
+    }),
+);
+
+test('a lost number of ids that the engine still has is given back, so that it can be had again', () =>
+  simulated(async (shared, env, { leases }) => {
+    const [take, renew] = [leases.take.bind(leases), leases.renew.bind(leases)];
+    const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
+    Object.assign(leases, { isTimeFixed: true, renew: away });
+    leases.take = (request) => take({ ...request, ttlMs: 600_000 });
+    await using ids = await shared.ids('orders', { ttlMs: 10_000, processesMax: 1 });
+    while (ids.worker !== undefined) await pause(env, 100);
+    leases.renew = renew;
+    await pause(env, 10_000);
+    expect(ids.next()).toMatch(/^\d+$/);
+  }));

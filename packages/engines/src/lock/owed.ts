@@ -10,7 +10,7 @@ const OWED_MAX = 1000;
 export interface Owed {
   readonly name: string;
   readonly attempt: string;
-  /** By the monotonic clock: then it is free anyway. */
+  /** By the monotonic clock. Later it is tried only once more: it is free, unless the engine has begun its time anew after an outage. */
   readonly until: number;
 }
 
@@ -29,5 +29,8 @@ export function releaseOwed(env: EngineEnv, leases: Leases): void {
   const all = owed.get(leases);
   if (all === undefined) return;
   owed.delete(leases);
-  for (const release of all) if (env.clock.monotonic() < release.until) void releaseOrOwe(leases, release);
+  for (const release of all) {
+    if (env.clock.monotonic() < release.until) void releaseOrOwe(leases, release);
+    else leases.release(release.name, release.attempt).catch(() => {});
+  }
 }

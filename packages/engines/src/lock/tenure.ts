@@ -132,6 +132,14 @@ export class Tenure {
     }
   }
 
+  /**
+   * After `lost`, when nothing is done under it any more. Engines that keep a lease by their own time may have it for long still: Consul for three times that, and all
+   * begin it anew after an outage.
+   */
+  abandon(): void {
+    if (this.#leases.isTimeFixed === true) owe(this.#leases, this.#owed);
+  }
+
   /** Some engines keep a lease for twice its time. */
   get #owed(): Owed {
     const { name, ttlMs } = this.#options;

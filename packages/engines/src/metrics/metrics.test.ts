@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
 import { memory } from '../memory/index.ts';
@@ -35,6 +36,28 @@ test('can be stopped and begun again with the same registry', async () => {
   expect(await registry.metrics()).toContain('quorate_engine_operation_seconds_count');
 });
 
+test('counts again into a registry that was cleared', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  registry.clear();
+  using __ = measureOperations(registry);
+  await memory().once('a', () => 1);
+  expect(await registry.metrics()).toContain('_count{engine="memory",operation="once",name="",outcome="done"} 1');
+});
+
+test.each(['quorate_engine_operation_seconds', 'quorate_engine_operations_running'])(
+  'counts once after %s was removed and made again',
+  async (name) => {
+    const registry = new Registry();
+    using _ = measureOperations(registry);
+    registry.removeSingleMetric(name);
+    using __ = measureOperations(registry);
+    const seen = await memory().once('a', () => registry.metrics());
+    expect(seen).toContain('_running{engine="memory",operation="once",name=""} 1');
+    expect(await registry.metrics()).toContain('_count{engine="memory",operation="once",name="",outcome="done"} 1');
+  },
+);
+
 test('counts once what two parts of a program measure into the same registry, until both have ended', async () => {
   const registry = new Registry();
   const shared = memory();
@@ -61,6 +84,33 @@ test('somebody who waited for a lock as long as he wanted to has not failed', as
   await using __ = await lock.take();
   await expect(lock.take({ waitMaxMs: 1 })).rejects.toMatchObject({ code: 'timed-out' });
   expect(await registry.metrics()).toMatch(/_count{engine="memory",operation="lock.take",name="",outcome="refused"} 1/);
+});
+
+test.each([1, 7])('%i who wait for a semaphore are counted as so many', async (count) => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  await using shared = memory();
+  const calls = shared.semaphore('calls', { size: 2 });
+  const held = [await calls.take(), await calls.take()];
+  const waiting = Array.from({ length: count }, () => calls.run(() => {}));
+  await sleep(20);
+  expect(await registry.metrics()).toContain(`running{engine="memory",operation="lock.take",name=""} ${count}\n`);
+  await Promise.all([...held.map((each) => each.release()), ...waiting]);
+});
+
+test('a job and a step that hand their signal on have not failed when they are cut off', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  const shared = memory();
+  let begun = 0;
+  const work = ({ signal }: { readonly signal: AbortSignal }): Promise<number> => sleep(60_000, ++begun, { signal });
+  await (await shared.job('report', { cron: '0 0 1 1 *' }, work)).runNow();
+  const order = shared.sagas('orders', [{ name: 'pay', run: (_order, tools) => work(tools) }]).run('7', {});
+  await expect.poll(() => begun, { timeout: 10_000 }).toBe(2);
+  await Promise.allSettled([order, shared.close({ timeoutMs: 1000 })]);
+  const text = await registry.metrics();
+  expect(text).toContain('_count{engine="memory",operation="job.run",name="report",outcome="refused"} 1');
+  expect(text).toContain('_count{engine="memory",operation="saga.step",name="orders",outcome="refused"} 1');
 });
 
 test('lost locks are counted from 0 on, also one whose holder gave it back before any timer had run', async () => {

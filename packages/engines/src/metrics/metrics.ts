@@ -9,6 +9,9 @@ const NAMED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'saga.step
 const ALARMING: readonly OperationKind[] = ['lock.hold', 'job.run'];
 const zeroed = new WeakMap<Histogram, Set<string>>();
 
+/** What a registry has now: it may have been cleared since it was first measured into. */
+const present = new WeakMap<Registry, { readonly seconds: Histogram; readonly running: Gauge }>();
+
 /** From a lock in memory to a job that takes hours. */
 const BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3600];
 
@@ -35,7 +38,9 @@ export function measureOperations(registry: Registry): Disposable {
       labelNames: about,
       registers: [registry],
     });
+  present.set(registry, { seconds, running });
   return observeOnce(registry, (kind, { engine, name }) => {
+    const { seconds, running } = present.get(registry)!;
     const labels = { engine, operation: kind, name: NAMED.includes(kind) ? name : '' };
     if (ALARMING.includes(kind)) beginAtZero(seconds, { ...labels, outcome: 'failed' });
     const startedAt = performance.now();

@@ -128,12 +128,12 @@ const PASSING = new Set<unknown>([
   // Of MySQL Router, ProxySQL and RDS Proxy: no server can be reached, or none is free.
   ...[2002, 2003, 9001, 9002, 9501],
 ]);
-/** As after a failover. */
-const ONLY_READS = new Set<unknown>([1290, 1792, 1836]);
+/** The server, as after a failover; or its tables, or the database. */
+const ONLY_READS = new Set<unknown>([1036, 1290, 1792, 1836, 3989]);
 const READ_ONLY =
   'if the primary is elsewhere, the client must connect anew: end its connections on this server, or make a new pool';
-/** A commit that was cut off, and a server that went away from a proxy in the middle of a statement. */
-const CUT_OFF = new Set<unknown>([1180, 2006, 2013]);
+/** A network that fails, as the server sees it; a commit that was cut off; and a server that went away from a proxy in the middle of a statement. */
+const CUT_OFF = new Set<unknown>([1043, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 2006, 2013]);
 /** To a database, to do something there, to a table or to a column of it. */
 const DENIED = new Set([1044, 1142, 1143, 1227]);
 const SYNTAX = 1064;

@@ -21,14 +21,21 @@ const RACES_MAX = 10;
 /** Of new rows: free, and not yet taken for unused. */
 const A_WHILE_AGO = `${NOW} - ${microseconds(UNUSED_MS / 2)}`;
 
-/** A row whose time has passed says no more than one that is not there. One name at a time, so that no other is locked. */
+/** Each statement waits its turn in a busy pool, while as many names may be added as there are callers. */
+const REMOVED_AT_ONCE = 25;
+
+/** A row whose time has passed says no more than one that is not there. By their key, so that no other name is locked. */
 function unusedIn(query: Query, table: string, time: string): UnusedNames {
   const isOld = (column: string): string => `${column} < ${NOW} - ${microseconds(UNUSED_MS)}`;
   const look = `select name, ${isOld(`max(${time})`)} as is_unused from ${table} where name > ? group by name order by name limit ?`;
   return new UnusedNames(async (after) => {
     const { rows } = await query(look, [bytes(after), LIMITS_LOOK_AT]);
-    for (const { name, is_unused } of rows)
-      if (Number(is_unused) === 1) await query(`delete from ${table} where name = ? and ${isOld(time)}`, [name]);
+    const unused = rows.filter(({ is_unused }) => Number(is_unused) === 1).map(({ name }) => name);
+    while (unused.length > 0) {
+      const names = unused.splice(0, REMOVED_AT_ONCE);
+      const theirs = `name in (${names.map(() => '?').join(', ')})`;
+      await query(`delete ${table} from ${table} force index (primary) where ${theirs} and ${isOld(time)}`, names);
+    }
     return rows.length < LIMITS_LOOK_AT ? undefined : String(rows.at(-1)!['name']);
   }, LIMITS_LOOK_AT);
 }

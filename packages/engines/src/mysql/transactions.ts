@@ -37,6 +37,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly client: MysqlClient;
   readonly #record: string;
   readonly #claim: string;
+  #mayInsert = false;
 
   constructor(client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
     this.client = client;
@@ -83,9 +84,13 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
 
   /** Only a row that is there can be read as it is now: looking for one that is not would lock the gap in which others insert theirs. So one is tried. */
   async latest(tx: MysqlClient, name: string, isNew: boolean): Promise<Stored | undefined> {
+    const query = queryWithin(tx);
+    // MariaDB gives a claim to a user who may only read. This inserts nothing, and refuses him before the work.
+    if (!this.#mayInsert)
+      await query(`insert into ${this.#record} (name, value, rev) select '', '', 0 from dual where false`);
+    this.#mayInsert = true;
     // A claim is no look.
     if (isNew) return undefined;
-    const query = queryWithin(tx);
     const key = [bytes(name)];
     const { count } = await query(`insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`, key);
     if (count > 0) {

@@ -10,6 +10,9 @@ import { begunBy, encodeAnswer } from './answers.ts';
 import { againMs, mayPass, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
+/** Some 25 looks in ten minutes. */
+const LATER = 1.3;
+const BETWEEN_MAX_MS = 60_000;
 
 export class Begun<Tx> {
   readonly #place: Place<Tx>;
@@ -38,10 +41,7 @@ export class Begun<Tx> {
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
       if (!isLate && !mayPass(error)) throw error;
-      const takeBack = (): Promise<void> => this.#later(undefined);
-      // At once, for it may never be answered; and when it is, for a server that stalls shows it only then.
-      if ((error as EngineError).code === 'timed-out') void takeBack();
-      void writing.then(takeBack, takeBack);
+      this.#takeBack(writing, error as EngineError);
       const message = `${name}: the engine has taken longer than ttlMs to begin it`;
       throw isLate ? new EngineError('unavailable', message, { outcome: 'not-applied', cause: error }) : error;
     }
@@ -51,7 +51,7 @@ export class Begun<Tx> {
   async end(answer: Uint8Array | undefined): Promise<void> {
     for (let attempt = 0; ; attempt++) {
       try {
-        return await this.#ask(() => this.#replace(answer));
+        return void (await this.#ask(() => this.#replace(answer)));
       } catch (error) {
         if (!mayPass(error)) throw error;
         if (this.#held.signal.aborted) {
@@ -63,23 +63,50 @@ export class Begun<Tx> {
     }
   }
 
+  /** A write of which nobody knows the outcome may show long after it was given up, as when its commit waits for a standby. So it is looked for until it does, ever more seldom. */
+  #takeBack(writing: Promise<void>, error: EngineError): void {
+    const isOpen = (reason: unknown): boolean => mayPass(reason) && (reason as EngineError).outcome !== 'not-applied';
+    let mayCome = isOpen(error);
+    const { clock } = this.#place.env;
+    const since = clock.monotonic();
+    let dueMs = 0;
+    void tellLate(this.#place, async () => {
+      const [isAwaited, ageMs] = [mayCome, clock.monotonic() - since];
+      if (ageMs < dueMs) throw error;
+      if ((await this.#ask(() => this.#replace(undefined))) || !isAwaited) return;
+      dueMs = Math.min(LATER * ageMs, ageMs + BETWEEN_MAX_MS);
+      throw error;
+    });
+    const written = (): Promise<void> => {
+      mayCome = false;
+      return this.#later(undefined);
+    };
+    void writing.then(written, (reason: unknown) => {
+      mayCome = isOpen(reason);
+    });
+  }
+
   #later(answer: Uint8Array | undefined): Promise<void> {
     return tellLate(this.#place, () => this.#ask(() => this.#replace(answer)));
   }
 
-  async #replace(answer: Uint8Array | undefined): Promise<void> {
+  /** Whether there was a record. */
+  async #replace(answer: Uint8Array | undefined): Promise<boolean> {
     const { name, token } = this.#held;
     const { records } = this.#place.engine;
+    let isOfAnother = false;
     // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
     while (!(await records.put(name, answer, this.#revision)).stored) {
       const stored = await records.get(name);
-      if (stored !== undefined && begunBy(stored) !== token) break;
+      isOfAnother = stored !== undefined && begunBy(stored) !== token;
+      if (isOfAnother) break;
       this.#revision = stored?.revision ?? 0n;
     }
     if (answer !== undefined && this.#keepMs !== undefined) await records.expire!(name, this.#keepMs);
+    return isOfAnother || this.#revision !== 0n;
   }
 
-  #ask(question: () => Promise<void>): Promise<void> {
+  #ask<T>(question: () => Promise<T>): Promise<T> {
     return limited(this.#place.env, TIMEOUT_MS, `keeping the answer of ${this.#held.name}`, question);
   }
 }

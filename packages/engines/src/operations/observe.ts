@@ -10,7 +10,10 @@ export type Observer = (kind: OperationKind, call: OperationCall) => (outcome: O
 const REFUSALS = ['rate-limited', 'in-progress', 'mismatch', 'closed'];
 
 function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
-  const { result, error } = call;
+  const { result } = call;
+  // Node.js hands on the reason of a signal within an error of its own.
+  const { name, cause } = Object(call.error) as Partial<Error>;
+  const error = name === 'AbortError' && cause instanceof EngineError ? cause : call.error;
   const takes = kind === 'lock.take' || kind === 'limit.take';
   if (error !== undefined) {
     if (error instanceof EngineError) {
@@ -19,7 +22,7 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
       return hasGivenUp || REFUSALS.includes(error.code) ? 'refused' : 'failed';
     }
     // The reason of a signal, or what a step was refused with.
-    return takes || (error as { name?: unknown } | null)?.name === 'SagaRefusal' ? 'refused' : 'failed';
+    return takes || name === 'SagaRefusal' ? 'refused' : 'failed';
   }
   if ((call as Partial<OperationCall<'once'>>).isPutOff === true) return 'refused';
   const isTaken = kind === 'lock.take' ? result !== undefined : (result as { taken?: boolean } | undefined)?.taken;

@@ -116,3 +116,60 @@ test('a slow key with large messages holds up no other, however many small ones 
     expect(hasCome).toBe(true);
     await shared.close();
   }));
+
+test.each([0, 200, 700, 5000])(
+  'when the answer to parking is lost and the key is retried %i ms later, its messages come in order',
+  (retryMs) =>
+    simulated(async (env) => {
+      const engine = new MemoryEngine(env);
+      const park = engine.outboxes.park.bind(engine.outboxes);
+      engine.outboxes.park = async (...asked) => {
+        engine.outboxes.park = park;
+        await park(...asked);
+        throw new EngineError('unavailable', 'the connection broke');
+      };
+      const shared = new Coordinator(engine, env);
+      const outbox = shared.outbox<number>();
+      const send = (body: number): Promise<unknown> => outbox.send(undefined, { key: 'k', body });
+      for (const body of [1, 2, 3]) await send(body);
+      const bodies: number[] = [];
+      let isAway = true;
+      const deliver = ({ body }: { body: number }): void => {
+        if (isAway) throw new Error('away');
+        bodies.push(body);
+      };
+      void outbox.relay(deliver, { attemptsMax: 1, delayMs: () => 3000 });
+      while ((await outbox.parked()).length === 0) await pause(env, 10);
+      await pause(env, retryMs);
+      await outbox.retry('k');
+      await pause(env, 10_000);
+      expect(await outbox.parked()).toMatchObject([{ body: 1 }]);
+      isAway = false;
+      await send(4);
+      await pause(env, 10_000);
+      expect(bodies).toEqual([]);
+      await outbox.retry('k');
+      await pause(env, 10_000);
+      expect(bodies).toEqual([1, 2, 3, 4]);
+      await shared.close();
+    }),
+);
+
+test.each([2600, 4900])('a slow key holds up no other while %i keys fail', (failing) =>
+  simulated(async (env) => {
+    const shared = memory(env);
+    const outbox = shared.outbox<string>();
+    const away = Array.from({ length: failing }, (_, key) => ({ key: `${key}`, body: 'fails' }));
+    await outbox.send(undefined, ...away, ...Array.from({ length: 6000 }, () => ({ key: 'slow', body: 'lasts' })));
+    await outbox.send(undefined, { key: 'well', body: 'tea' });
+    let hasCome = false;
+    void outbox.relay(async ({ body }) => {
+      if (body === 'fails') throw new Error('away');
+      if (body === 'lasts') await pause(env, 50);
+      else hasCome = true;
+    });
+    await pause(env, 900);
+    expect(hasCome).toBe(true);
+    await shared.close();
+  }),
+);

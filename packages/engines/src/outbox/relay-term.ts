@@ -171,11 +171,12 @@ export class RelayTerm<Tx, M> {
       keys === undefined
         ? store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key)
         : store.readOf!(outbox, after, limit, keys);
-    let found = await this.#ask('reading', read);
+    const ask = (): Promise<readonly NumberedMessage[] | undefined> => this.#inTurn(() => this.#ask('reading', read));
+    let found = await ask();
     // No answer is not an empty one. The kernel asks anew when it has waited for too long.
     while (found === undefined && !this.#isStopping && id === this.#readId) {
       await rest(env, pollMs, this.#term.signal);
-      found = await this.#ask('reading', read);
+      found = await ask();
     }
     if (found === undefined || this.#isStopping) return;
     const entries = found.map((message) => {
@@ -187,23 +188,31 @@ export class RelayTerm<Tx, M> {
     this.#step({ kind: 'entries', entries, id });
   }
 
+  /** Until it is answered, and nothing is read meanwhile: the message may be parked already, and its key may have been let go on under other positions. */
   async #park({ position, holdsKey, why }: Effect<'park'>): Promise<void> {
-    const { store, outbox } = this.#parts;
+    const { env, store, outbox, pollMs } = this.#parts;
     const park = async (): Promise<true> => {
       await store.park(outbox, position, holdsKey, why, this.#term);
       return true;
     };
-    const isDone = (await this.#ask('parking', park)) === true;
-    if (!this.#isStopping) this.#step({ kind: 'parked', position, isDone });
+    await this.#inTurn(async () => {
+      while ((await this.#ask('parking', park)) === undefined && !this.#isStopping)
+        await rest(env, pollMs, this.#term.signal);
+      if (!this.#isStopping) this.#step({ kind: 'parked', position, isDone: true });
+    });
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#asking.then(work);
+    this.#asking = done.catch(() => {});
+    return done;
   }
 
   /** Undefined when there was no answer that could be used; what will not pass ends the relay. */
   async #ask<T>(what: string, call: () => Promise<T>): Promise<T | undefined> {
     const { env, outbox } = this.#parts;
-    const asked = this.#asking.then(() => limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call));
-    this.#asking = asked.catch(() => {});
     try {
-      return await asked;
+      return await limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call);
     } catch (error) {
       const { retryable = false, code = undefined } = error instanceof EngineError ? error : {};
       // The lease itself says when it is lost.

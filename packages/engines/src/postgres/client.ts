@@ -225,6 +225,9 @@ function isReadOnly(state: string | undefined, error: unknown): boolean {
 const READ_ONLY =
   "the server only reads; if the primary is elsewhere, the client must connect anew: give postgres.js { target_session_attrs: 'read-write', max_lifetime: 60 }";
 
+const LOCK_TABLE =
+  ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
+
 function translated(error: unknown): EngineError {
   const { code } = (error ?? {}) as { code?: unknown };
   const message = messageOf(error);
@@ -252,7 +255,8 @@ function translated(error: unknown): EngineError {
   if (state === undefined || isPassing(state, error)) {
     // A pooler may have lost the server in the middle of a statement.
     const outcome = state === undefined || /^(?:08|XX|58)/.test(state) ? 'unknown' : 'not-applied';
-    return new EngineError('unavailable', `PostgreSQL: ${message}`, { ...details, outcome });
+    const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : '';
+    return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome });
   }
   return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, details);
 }

@@ -19,8 +19,8 @@ interface PostgresJs extends PostgresJsClient {
 export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly client: PostgresClient;
   readonly #record: string;
-  /** Those that see for ever what there was when they began to look: `repeatable read` and `serializable`. */
-  readonly #fixed = new WeakSet<PostgresClient>();
+  /** Those that may not be let write an answer: they only read, lack the right, or see for ever what there was when they began to look. */
+  readonly #doubtful = new WeakSet<PostgresClient>();
 
   /** `record`: the table. Names in one are not those in another. */
   constructor(client: PostgresClient, record: string) {
@@ -39,16 +39,17 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   /** The server gives it back with the transaction, also behind a pooler. Two names with one hash exclude each other for a moment, no more. */
   async claim(tx: PostgresClient, name: string): Promise<boolean> {
     const statement = `select pg_try_advisory_xact_lock(hashtextextended($1, 0)) as done,
-  current_setting('transaction_isolation') in ('repeatable read', 'serializable') as fixed`;
-    const [row] = await queryWithin(tx)(statement, [`${this.#record} ${name}`]);
-    if (row?.['fixed'] === true) this.#fixed.add(tx);
-    else this.#fixed.delete(tx);
+  current_setting('transaction_isolation') in ('repeatable read', 'serializable')
+  or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful`;
+    const [row] = await queryWithin(tx)(statement, [`${this.#record} ${name}`, this.#record]);
+    if (row?.['doubtful'] === true) this.#doubtful.add(tx);
+    else this.#doubtful.delete(tx);
     return row?.['done'] === true;
   }
 
-  /** Also for a new transaction: it looks while it claims. The server refuses to write where there is something that it must not show. */
+  /** Also for a new transaction: it looks while it claims. The server refuses to write where there is something that it must not show, and when it or the user may only read: before the work. */
   async latest(tx: PostgresClient, name: string): Promise<undefined> {
-    if (!this.#fixed.has(tx)) return;
+    if (!this.#doubtful.has(tx)) return;
     const query = queryWithin(tx);
     await query(`insert into ${this.#record} (key, value, rev) values ($1, '', 0) on conflict do nothing`, [name]);
     await query(`delete from ${this.#record} where key = $1`, [name]);

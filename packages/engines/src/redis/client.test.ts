@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { EventEmitter } from 'node:events';
+import { expect, test, vi } from 'vitest';
 import { type NodeRedisClient, type RedisClient, redis } from './index.ts';
 
 const MEMORY = 'maxmemory:0\r\nmaxmemory_policy:noeviction\r\n';
@@ -40,6 +41,34 @@ test.each([
   const client = clientOf(MEMORY, () => Promise.reject(new Error(message)));
   await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code, outcome });
 });
+
+test.each(['one server', 'a cluster'])(
+  'a call that ioredis drops ends, but not one that waits for a connection: %s',
+  async (kind) => {
+    const call = vi.fn(async (): Promise<unknown> => MEMORY);
+    const options = { autoResendUnfulfilledCommands: false };
+    const connection = Object.assign(new EventEmitter(), { call, status: 'ready', options });
+    const cluster = {
+      call,
+      options: { redisOptions: options, clusterNodeRetryStrategy: () => 1 },
+      nodes: () => [connection],
+    };
+    const client = kind === 'a cluster' ? cluster : connection;
+    const { leases } = redis(client).engine;
+    await leases.renew('x', 1n, 1);
+    const answers: ((answer: number) => void)[] = [];
+    call.mockImplementation(() => new Promise((resolve) => answers.push(resolve)));
+    const dropped = leases.renew('x', 1n, 1);
+    await vi.waitFor(() => expect(answers).toHaveLength(1));
+    connection.emit('close');
+    await expect(dropped).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+    const waiting = leases.renew('x', 1n, 1);
+    await vi.waitFor(() => expect(answers).toHaveLength(2));
+    connection.emit('close');
+    answers[1]!(1);
+    expect(await waiting).toBe(true);
+  },
+);
 
 test('a script that the server does not know is sent in full', async () => {
   const sent: string[] = [];

@@ -89,7 +89,7 @@ const PASSING = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAI
 const READ_ONLY =
   "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
-function translated(error: unknown): EngineError {
+export function translated(error: unknown): EngineError {
   if (error instanceof EngineError) return error;
   const { name, constructor } = (error ?? {}) as Partial<Error>;
   const message = messageOf(error);

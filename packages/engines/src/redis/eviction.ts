@@ -8,15 +8,16 @@ const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
 /** What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. */
 async function askEviction(
   run: Run,
-  key: string,
+  keys: readonly string[],
 ): Promise<{ loses: 'nothing' | 'leases' | 'everything'; policy: string }> {
+  // This user may not ask.
+  if (keys.length === 0) return { loses: 'nothing', policy: 'unknown' };
   let memory: string;
   try {
-    memory = String(await run(MEMORY, [key]));
+    memory = String(await run(MEMORY, keys.slice(0, 1)));
   } catch (error) {
     if ((error as EngineError).retryable) throw error;
-    // This user may not ask.
-    return { loses: 'nothing', policy: 'unknown' };
+    return askEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';
   const isBounded = Number(/^maxmemory:(\d+)/m.exec(memory)?.[1] ?? 0) > 0;
@@ -26,10 +27,14 @@ async function askEviction(
 
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 
-/** Resolves when the server may be used. */
-export async function checkEviction(run: Run, key: string, reaction: OnEviction | undefined): Promise<void> {
+/** Resolves when the server may be used. It is asked by the first of `keys` that this user may name. */
+export async function checkEviction(
+  run: Run,
+  keys: readonly string[],
+  reaction: OnEviction | undefined,
+): Promise<void> {
   if (reaction === 'accept') return;
-  const { loses, policy } = await askEviction(run, key);
+  const { loses, policy } = await askEviction(run, keys);
   if (loses === 'nothing') return;
   const what = loses === 'leases' ? 'a lock while it is held, so that another gets it too' : 'locks, records and logs';
   const message = `Redis: when its memory is full, this server deletes ${what}: set its maxmemory-policy to noeviction, not ${policy}`;

@@ -1,14 +1,24 @@
 /** What keeps the application's client from its server: it tells that only to those who listen, and what is asked of it meanwhile ends late, with less to say. */
 import { errorMonitor } from 'node:events';
 import { certificateFault } from '../certificates.ts';
-import type { EngineError } from '../engine-error.ts';
+import { EngineError } from '../engine-error.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;
   /** Of ioredis, and of `redis`. */
   readonly status?: string;
   readonly isReady?: boolean;
-  readonly options?: Place & { readonly socket?: Place };
+  readonly options?: Place &
+    Resending & {
+      readonly socket?: Place;
+      readonly redisOptions?: Resending;
+      readonly clusterNodeRetryStrategy?: unknown;
+    };
+  /** Of a cluster of ioredis. */
+  nodes?(): readonly Listening[];
+}
+interface Resending {
+  readonly autoResendUnfulfilledCommands?: boolean;
 }
 interface Place {
   readonly host?: string;
@@ -21,6 +31,8 @@ const known = new WeakMap<object, Faults>();
 export class Faults {
   readonly #client: Listening;
   readonly #waiting = new Set<(fault: EngineError) => void>();
+  /** ioredis 5, when it is told not to send anything again, never ends the calls that a broken connection has not answered. */
+  readonly #dropsCalls: boolean;
   #fault: EngineError | undefined;
 
   static of(client: object): Faults {
@@ -31,17 +43,24 @@ export class Faults {
 
   private constructor(client: Listening) {
     this.#client = client;
+    const { autoResendUnfulfilledCommands } = client.options?.redisOptions ?? client.options ?? {};
+    // A cluster that does not connect its servers anew sends their calls again by itself.
+    const connectsAnew = client.nodes === undefined || Boolean(client.options?.clusterNodeRetryStrategy);
+    this.#dropsCalls = autoResendUnfulfilledCommands === false && connectsAnew;
     // Only looks on: an error that nobody hears must go on being one.
     client.on?.(errorMonitor, (error) => this.#told(error));
     client.on?.('ready', () => {
       this.#fault = undefined;
     });
+    if (!this.#dropsCalls) return;
+    for (const connection of client.nodes?.() ?? [client]) this.#watch(connection);
+    client.on?.('+node', (connection) => this.#watch(connection as Listening));
   }
 
-  /** What `call` gives, or what is wrong with a certificate. */
+  /** What `call` gives, or what is wrong with a certificate, or that the client has dropped it. */
   async during<T>(call: () => Promise<T>): Promise<T> {
     const { status, isReady } = this.#client;
-    if (status === 'ready' || isReady === true) return call();
+    if (!this.#dropsCalls && (status === 'ready' || isReady === true)) return call();
     if (this.#fault !== undefined) throw this.#fault;
     let fail: (fault: EngineError) => void = () => {};
     const fault = new Promise<never>((_, reject) => {
@@ -53,6 +72,21 @@ export class Faults {
     } finally {
       this.#waiting.delete(fail);
     }
+  }
+
+  /** In a cluster, calls to other servers end with it, of which then nobody knows the outcome either. */
+  #watch(connection: Listening): void {
+    let isConnected = connection.status === 'ready';
+    connection.on?.('ready', () => {
+      isConnected = true;
+    });
+    connection.on?.('close', () => {
+      // Also said of each attempt to connect, which loses nothing.
+      if (!isConnected) return;
+      isConnected = false;
+      for (const fail of this.#waiting)
+        fail(new EngineError('unavailable', 'Redis: the connection broke before the answer'));
+    });
   }
 
   #told(error: unknown): void {

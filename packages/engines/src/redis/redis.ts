@@ -69,7 +69,8 @@ export class RedisEngine implements Engine {
       throw invalid(`eviction must be 'refuse', 'warn' or 'accept', not ${shown(eviction)}`);
     const keys = keysIn(prefix);
     const ask = runOf(client);
-    this.#check = onceDone(() => checkEviction(ask, keys.last, eviction));
+    // Who only shares data may have rights for the keys of stores alone.
+    this.#check = onceDone(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction));
     const run: Run = async (...question) => {
       await this.#check();
       return ask(...question);

@@ -1,6 +1,8 @@
 /** The connections over which waiters hear of their turn, by their shapes. */
-import { invalid, shown } from '../engine-error.ts';
+import { type EventEmitter, errorMonitor } from 'node:events';
+import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Subscribe } from '../turns.ts';
+import { Faults } from './faults.ts';
 
 /** What `duplicate()` of ioredis gives. */
 export interface IoredisSubscriber {
@@ -32,7 +34,38 @@ export function listenBy(
       code: 'QUORATE_SUBSCRIBER',
     });
   }
-  return subscriber.subscribe(channel, hear);
+  const client = subscriber as Partial<Connecting>;
+  const isAway = client.isOpen === true && client.isReady === false && client.isPubSubActive === false;
+  if (!isAway) return subscriber.subscribe(channel, hear);
+  return whenBack(client as Connecting).then(() => subscriber.subscribe(channel, hear));
+}
+
+/** A client of `redis` with one connection. */
+interface Connecting extends EventEmitter {
+  readonly isOpen: boolean;
+  readonly isReady: boolean;
+  readonly isPubSubActive: boolean;
+}
+
+const awaited = new WeakMap<Connecting, Promise<void>>();
+
+/** With RESP2, one that gets its first subscription while it connects anew loses messages, or throws where nobody can catch it. */
+function whenBack(client: Connecting): Promise<void> {
+  const events = ['ready', 'end', errorMonitor];
+  const back =
+    awaited.get(client) ??
+    new Promise<void>((resolve, reject) => {
+      const look = (): void => {
+        if (client.isOpen && !client.isReady) return;
+        for (const event of events) client.off(event, look);
+        awaited.delete(client);
+        if (client.isReady) resolve();
+        else reject(new EngineError('unavailable', 'Redis: the subscriber was closed before it was connected again'));
+      };
+      for (const event of events) client.on(event, look);
+    });
+  awaited.set(client, back);
+  return back;
 }
 
 /** Both subscribe again by themselves when they have lost their connection. */
@@ -46,6 +79,6 @@ export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subsc
   return (hear) => {
     if (!isHeard) client.on('message', (from, attempt) => from === channel && hear(attempt));
     isHeard = true;
-    return client.subscribe(channel);
+    return Faults.of(client).during(() => client.subscribe(channel));
   };
 }

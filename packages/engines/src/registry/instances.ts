@@ -1,11 +1,12 @@
-import type { Instant } from '@quorate/patterns/base';
+import { Instant } from '@quorate/patterns/base';
 import { ServiceRegistry } from '@quorate/patterns/discovery';
 import { checkAbove } from '../arguments.ts';
+import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
-import type { EngineEnv } from '../world.ts';
+import { type EngineEnv, rest } from '../world.ts';
 import { follow, tell } from './follow.ts';
 import { checkService, type Registered, signsOf, valuesOf } from './registration.ts';
 
@@ -27,10 +28,17 @@ interface Seen<V> {
   readonly revision: bigint;
   readonly ttlMs: number;
   sign: bigint;
+  /** Since that sign. `excused`: the engine has taken no write. `hidden`: it is gone, and this process may not remove it. */
+  state?: 'excused' | 'hidden' | undefined;
 }
 
-/** Between two looks at `pollMs`, more than this was no looking: then nobody's silence counts. */
+/** More than so many times the usual time between two looks was no looking. */
 const SLACK = 2;
+/** So many slow looks in a row are the usual thing. */
+const LOOKS_KEPT = 3;
+/** In one look, side by side: the list stands still meanwhile. */
+const REMOVALS_MAX = 32;
+const LAST_SIGN = new TextEncoder().encode('{}');
 
 /**
  * All instances of a service that live. Who has shown no sign of life for its time is gone; no clock of another process plays a part in that, only how long this one has
@@ -52,6 +60,10 @@ export class Instances<V> implements AsyncDisposable {
     changesMax: 0,
   });
   #lookedAt: number | undefined;
+  /** How long the last looks took. */
+  #tookMs: readonly number[] = [];
+  /** The time of the registry: it stands still while this process cannot look. */
+  #looked = Instant.of(0);
   #hasNews = false;
   #all: readonly Instance<V>[] = [];
 
@@ -94,6 +106,7 @@ export class Instances<V> implements AsyncDisposable {
   }
 
   async #look(): Promise<void> {
+    const begunAt = this.#env.clock.monotonic();
     const [values, signs] = [valuesOf(this.service), signsOf(this.service)];
     const found = new Map(
       (await this.#records.list(values)).map(({ key, revision }) => [key.slice(values.length), revision]),
@@ -101,33 +114,62 @@ export class Instances<V> implements AsyncDisposable {
     const alive = new Map(
       (await this.#records.list(signs)).map(({ key, revision }) => [key.slice(signs.length), revision]),
     );
-    const now = this.#env.clock.monotonic();
-    const wasBlind = now - (this.#lookedAt ?? now) > SLACK * this.#pollMs;
-    this.#lookedAt = now;
+    const blindMs = this.#count(begunAt);
+    const now = this.#looked;
     for (const [id, revision] of found) {
+      const [before, sign] = [this.#seen.get(id), alive.get(id) ?? 0n];
+      if (before?.state === 'hidden' && (before.sign !== sign || before.revision !== revision)) this.#seen.delete(id);
       if (this.#seen.get(id)?.revision !== revision) await this.#read(id, revision, now);
       const seen = this.#seen.get(id);
-      if (seen === undefined) continue;
-      const sign = alive.get(id) ?? 0n;
-      if (seen.sign !== sign || wasBlind) this.#step('renew', id, now);
+      if (seen === undefined || seen.state === 'hidden') continue;
+      if (seen.sign !== sign) seen.state = undefined;
+      // After a long outage it may have lost its lease, and needs its whole time to show itself again.
+      if (seen.sign !== sign || blindMs > seen.ttlMs / 2) this.#step('renew', id, now);
       seen.sign = sign;
     }
     for (const id of this.#seen.keys()) if (!found.has(id)) this.#forget(id, now);
     this.#registry.step({ kind: 'tick' }, now, []);
-    for (const { id, isLost } of this.#registry.catalog.instancesOf(this.service)) {
-      if (!isLost) continue;
-      // Unless it shows itself at this moment: then the revision is another one.
-      const { sign, revision } = this.#seen.get(id)!;
-      const removal = await this.#records.put(signs + id, undefined, sign);
-      // It would not notice that its value is gone, as long as its sign is as it left it.
-      if (!removal.stored && removal.revision !== 0n) {
-        this.#step('renew', id, now);
-        continue;
-      }
-      await this.#records.put(values + id, undefined, revision);
-      this.#forget(id, now);
-    }
+    const lost = this.#registry.catalog.instancesOf(this.service).filter(({ isLost }) => isLost);
+    await Promise.all(lost.slice(0, REMOVALS_MAX).map(({ id }) => this.#giveUp(id, now)));
     this.#tell();
+  }
+
+  async #giveUp(id: string, now: Instant): Promise<void> {
+    const seen = this.#seen.get(id)!;
+    try {
+      if (await this.#remove(id, seen)) return this.#forget(id, now);
+    } catch (error) {
+      if (!(error instanceof EngineError)) throw error;
+      seen.state = error.code === 'refused' ? 'hidden' : 'excused';
+    }
+    this.#step(seen.state === 'hidden' ? 'deregister' : 'renew', id, now);
+  }
+
+  /** Unless it shows itself at this moment: then the revision is another one. It would not notice that its value is gone, as long as its sign is as it left it. */
+  async #remove(id: string, { sign, revision, state, ttlMs }: Seen<V>): Promise<boolean> {
+    const key = signsOf(this.service) + id;
+    const askedAt = this.#env.clock.monotonic();
+    // An etcd that is full takes no sign of life, and still removes them.
+    const proof = await this.#records.put(key, LAST_SIGN, sign);
+    // The engine may take writes again only since a moment: with that sign the count begins anew, for all who follow.
+    if (state === 'excused') return false;
+    // Where writes had to wait, so had its own.
+    await rest(this.#env, Math.min(this.#env.clock.monotonic() - askedAt, ttlMs / 2), this.#closing.signal);
+    const removal = proof.stored ? await this.#records.put(key, undefined, proof.revision) : proof;
+    if (!removal.stored && removal.revision !== 0n) return false;
+    await this.#records.put(valuesOf(this.service) + id, undefined, revision);
+    return true;
+  }
+
+  /** Adds the time up to a look that has been answered. Gives how much of it does not count. */
+  #count(begunAt: Instant): number {
+    const now = this.#env.clock.monotonic();
+    this.#tookMs = [...this.#tookMs, now - begunAt].slice(-LOOKS_KEPT);
+    const [sinceMs, usualMs] = [now - (this.#lookedAt ?? now), this.#pollMs + Math.min(...this.#tookMs)];
+    const lookedMs = sinceMs > SLACK * usualMs ? usualMs : sinceMs;
+    this.#lookedAt = now;
+    this.#looked = Instant.add(this.#looked, lookedMs);
+    return sinceMs - lookedMs;
   }
 
   /** What an instance says of itself is new, and as good as a sign of life. */

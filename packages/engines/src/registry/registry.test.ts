@@ -44,10 +44,11 @@ describe('an instance whose writes are refused', () => {
       const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       const put = records.put.bind(records);
       let isOver = true;
-      records.put = (key, value, ...more) =>
-        !isOver && value !== undefined && isRefused(value)
+      // The instance writes under its lease; who follows it has none.
+      records.put = (key, value, revision, under) =>
+        !isOver && under !== undefined && value !== undefined && isRefused(value)
           ? Promise.reject(new EngineError(code, 'no'))
-          : put(key, value, ...more);
+          : put(key, value, revision, under);
       const registration = await first.shared.register('web', 'small');
       const web = await second.shared.instances('web');
       isOver = false;

@@ -120,7 +120,8 @@ export class Settings<T extends object> implements AsyncDisposable {
     const known = this.#revision;
     const stored = await this.#records.get(this.#key);
     const revision = stored?.revision ?? 0n;
-    if (revision !== this.#revision) this.#take(stored === undefined ? {} : changedIn(stored), revision, known);
+    if (revision !== this.#revision)
+      this.#take(stored === undefined ? {} : changedIn(this.name, stored), revision, known);
   }
 
   /** `known`: the revision that was known here when the engine was asked. */
@@ -157,12 +158,14 @@ export class Settings<T extends object> implements AsyncDisposable {
   }
 }
 
-function changedIn({ value }: Stored): Changed {
+function changedIn(name: string, { value }: Stored): Changed {
   try {
     const found: unknown = JSON.parse(new TextDecoder().decode(value));
     return typeof found === 'object' && found !== null ? (found as Changed) : {};
   } catch {
     // Somebody has written it by hand.
+    const warning = `the record of settings ${name} is no JSON: all have their defaults, and the next set() replaces it`;
+    globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_SETTINGS' });
     return {};
   }
 }

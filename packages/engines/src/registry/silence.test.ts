@@ -1,8 +1,11 @@
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
+import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { MemoryEngine } from '../memory/index.ts';
 import type { Engine } from '../ports.ts';
+import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
 test('a question that is never answered ends in time, and settings and instances are followed again', async () => {
@@ -64,3 +67,102 @@ test('a question that is never answered ends in time, and settings and instances
   });
   await world.settle(called, 3_600_000);
 });
+
+test.each([
+  ['each look takes longer than pollMs', 100, (): number => 60],
+  ['looks were quick at first, and are slow now', 100, (atMs: number): number => (atMs < 500 ? 0 : 3000)],
+  ['the engine stalls again and again', 1000, (atMs: number): number => Math.max(0, 2200 - (atMs % 8000))],
+])('an instance that has died is gone in time, and one that lives is not, where %s', (_why, pollMs, delayAt) =>
+  simulated(async (shared, env, engine) => {
+    const list = engine.records.list.bind(engine.records);
+    engine.records.list = (prefix) => pause(env, delayAt(env.clock.monotonic())).then(() => list(prefix));
+    const link = new PortLink();
+    await new Coordinator(link.before<never>(engine), env).register('web', 'dies');
+    await shared.register('web', 'lives');
+    const changes: unknown[][] = [];
+    await shared.instances('web', { pollMs, onChange: (all) => changes.push(all.map(({ value }) => value).sort()) });
+    link.set('hold');
+    await pause(env, delayAt(1000) < 3000 ? 20_000 : 60_000);
+    expect(changes).toEqual([['dies', 'lives'], ['lives']]);
+    await shared.close();
+  }),
+);
+
+/** Fails the writes of values for which `errorFor` gives an error; those of instances are under a lease. */
+function failWrites({ records }: MemoryEngine, errorFor: (isOfInstance: boolean) => EngineError | undefined): void {
+  const put = records.put.bind(records);
+  records.put = (key, value, revision, under) => {
+    const error = value && errorFor(under !== undefined);
+    return error === undefined ? put(key, value, revision, under) : Promise.reject(error);
+  };
+}
+
+/** How many instances there were after each change. */
+async function countsOf(shared: Coordinator): Promise<number[]> {
+  const counts: number[] = [];
+  await shared.instances('web', { onChange: ({ length }) => counts.push(length) });
+  return counts;
+}
+
+test.each(Array.from({ length: 12 }, (_, at) => 20_000 + 1000 * at))(
+  'an instance stays when a full engine removes records, and takes its signs again only 3 seconds after others, at %i ms',
+  (untilMs) =>
+    simulated(async (shared, env, engine) => {
+      await shared.register('web', 1);
+      const counts = await countsOf(shared);
+      const full = new EngineError('unavailable', 'database space exceeded', { outcome: 'not-applied' });
+      const until = env.clock.monotonic() + untilMs;
+      await pause(env, 1000);
+      failWrites(engine, (isOfInstance) =>
+        env.clock.monotonic() < until + (isOfInstance ? 3000 : 0) ? full : undefined,
+      );
+      await pause(env, 80_000);
+      expect(counts).toEqual([1]);
+      await shared.close();
+    }),
+);
+
+test('who may only read sees an instance go, and come back', () =>
+  simulated(async (shared, env, engine) => {
+    const link = new PortLink();
+    const cut = new Coordinator(link.before<never>(engine), env);
+    failWrites(engine, (isOfInstance) => (isOfInstance ? undefined : new EngineError('refused', 'permission denied')));
+    await cut.register('web', 1);
+    const counts = await countsOf(shared);
+    link.set('hold');
+    await pause(env, 15_000);
+    expect(counts).toEqual([1, 0]);
+    await pause(env, 30_000);
+    link.set('pass');
+    await pause(env, 15_000);
+    expect(counts).toEqual([1, 0, 1]);
+    await Promise.all([shared.close(), cut.close()]);
+  }));
+
+test('an instance stays when all writes have waited, and that of who follows it comes first', () =>
+  simulated(async (shared, env, engine) => {
+    await shared.register('web', 1);
+    const counts = await countsOf(shared);
+    const [put, until] = [engine.records.put.bind(engine.records), env.clock.monotonic() + 15_000];
+    engine.records.put = async (key, value, revision, under) => {
+      await pause(env, Math.max(0, until + (under === undefined ? 0 : 500) - env.clock.monotonic()));
+      return put(key, value, revision, under);
+    };
+    await pause(env, 40_000);
+    expect(counts).toEqual([1]);
+    await shared.close();
+  }));
+
+test('many that die together are gone about as soon as one, also where writes take their time', () =>
+  simulated(async (shared, env, engine) => {
+    const link = new PortLink();
+    const cut = new Coordinator(link.before<never>(engine), env);
+    for (let count = 0; count < 40; count++) await cut.register('web', count);
+    const web = await shared.instances('web');
+    link.set('hold');
+    const put = engine.records.put.bind(engine.records);
+    engine.records.put = (...asked) => pause(env, 100).then(() => put(...asked));
+    await pause(env, 16_000);
+    expect(web.all).toEqual([]);
+    await shared.close();
+  }));

@@ -359,6 +359,44 @@ describe('sagas', () => {
       await shared.close();
     }));
 
+  test('who is cut off by a deployment is told that it may go on, and who comes after it that nothing was done', () =>
+    simulated(async (shared, env) => {
+      const sagas = shared.sagas(
+        's',
+        ['a', 'b'].map((name) => ({ name, run: () => pause(env, 1000) })),
+      );
+      const ends = [sagas.run('1', 0), pause(env, 100).then(() => sagas.retry('1'))];
+      const errors = Promise.all(ends.map((end) => end.catch((error: unknown) => error)));
+      await pause(env, 500);
+      await shared.close();
+      expect(await errors).toMatchObject(Array(2).fill({ code: 'closed', outcome: 'unknown' }));
+      await expect(sagas.run('2', 0)).rejects.toMatchObject({ code: 'closed', outcome: 'not-applied' });
+    }));
+
+  test.each([
+    ['before one', 0],
+    ['in the middle of one', 5500],
+  ])('a pause that a step has asked for %s outlasts deployments', (_when, stepMs) =>
+    simulated(async (first, env, engine) => {
+      const times: number[] = [];
+      const run = async (): Promise<void> => {
+        if (times.length === 0) await pause(env, stepMs);
+        if (times.push(env.clock.monotonic()) === 1) throw Object.assign(new Error('429'), { retryAfterMs: 20_000 });
+      };
+      const steps = [{ name: 'reserve', run, compensate: () => {} }];
+      const ends: Promise<unknown>[] = [];
+      for (const shared of [first, new Coordinator(engine, env), new Coordinator(engine, env)]) {
+        const sagas = shared.sagas('s', steps);
+        void sagas.recover({ pollMs: 100 });
+        ends.push(sagas.run('1', 0).then(shown, ({ code }: EngineError) => code));
+        await pause(env, ends.length < 3 ? 5000 : 30_000);
+        await shared.close();
+      }
+      expect(await Promise.all(ends)).toEqual(['closed', 'closed', [['reserve', undefined]]]);
+      expect(times[1]! - times[0]!).toBeGreaterThanOrEqual(20_000);
+    }),
+  );
+
   test('what a step gives must be something that can be kept, and bad arguments are refused by their names', async () => {
     const end = await simulated((shared) =>
       shared.sagas('big', [{ name: 'count', run: () => 1n, compensate: () => {} }]).run('1', 0),

@@ -104,7 +104,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
   /**
    * Begins the saga `id`, unless there is one, and gives its end, which is the same for all who ask. Should this process die, the saga goes on elsewhere, where `recover` is
-   * called. `signal` ends the waiting, not the saga.
+   * called. `signal` ends the waiting, not the saga; so does `close()`, at which this rejects with `closed` and `outcome: 'unknown'`.
    */
   async run(id: string, input: I, options: SagaRunOptions = {}): Promise<Ended<R>> {
     checkKnown('sagas.run', options, RUN);
@@ -112,11 +112,28 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.#checkId(id);
     // As it is now: the caller may go on changing it.
     const kept = input === undefined ? input : (JSON.parse(checkJson('input', input)) as I);
+    const { closing } = this.#place.lines;
+    const isTooLate = closing.aborted;
+    let mayHaveBegun = false;
+    const end = async (): Promise<Ended<R> | undefined> => {
+      const found = await orAborted(this.#endOf(id), signal);
+      mayHaveBegun = !isTooLate;
+      return found ?? orAborted(this.#go(id, kept), signal);
+    };
+    try {
+      return await this.#lookFor(end, signal);
+    } catch (error) {
+      const isCutOff = error instanceof EngineError && (error.retryable || error.code === 'closed');
+      throw mayHaveBegun && isCutOff ? mayGoOn(id, error) : error;
+    }
+  }
+
+  async #lookFor(look: () => Promise<Ended<R> | undefined>, signal: AbortSignal | undefined): Promise<Ended<R>> {
     let failures = 0;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       signal?.throwIfAborted();
       try {
-        const end = (await orAborted(this.#endOf(id), signal)) ?? (await orAborted(this.#go(id, kept), signal));
+        const end = await look();
         if (end !== undefined) return end;
         failures = 0;
       } catch (error) {
@@ -190,16 +207,20 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       const world = { log: journal, pause: async (): Promise<void> => {} };
       const resume = (): Promise<boolean> =>
         verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
-      // Of one that is not stuck somebody takes care already.
-      const end = (await worker.adoptOne(id, resume)) ? await worker.go(id) : undefined;
-      if (end !== undefined) return end;
-      for (;;) {
-        // That it was stuck stays written for a moment after another has let it go on.
-        const last = (await journal.read(log)).at(-1);
-        const found = await this.run(id, begun.input);
-        if (found.kind !== 'stuck' || last?.kind === 'stuck') return found;
-        await rest(this.#place.env, LOOK_MIN_MS, undefined);
-        this.#place.lines.closing.throwIfAborted();
+      try {
+        // Of one that is not stuck somebody takes care already.
+        const end = (await worker.adoptOne(id, resume)) ? await worker.go(id) : undefined;
+        if (end !== undefined) return end;
+        for (;;) {
+          // That it was stuck stays written for a moment after another has let it go on.
+          const last = (await journal.read(log)).at(-1);
+          const found = await this.run(id, begun.input);
+          if (found.kind !== 'stuck' || last?.kind === 'stuck') return found;
+          await rest(this.#place.env, LOOK_MIN_MS, undefined);
+          this.#place.lines.closing.throwIfAborted();
+        }
+      } catch (error) {
+        throw mayGoOn(id, error);
       }
     });
   }
@@ -236,15 +257,24 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
   async #begin(id: string, input: I): Promise<Ended<R> | undefined> {
     try {
-      return await this.#places.working(async (worker) =>
-        (await worker.begin(id, input)) ? await worker.go(id) : undefined,
-      );
+      return await this.#places.working(async (worker) => {
+        if (!(await worker.begin(id, input))) return undefined;
+        return worker.go(id).catch((error: unknown) => Promise.reject(mayGoOn(id, error)));
+      });
     } catch (error) {
       // Somebody else goes on with it.
       if (error instanceof EngineError && error.code === 'lease-lost') return undefined;
       throw error;
     }
   }
+}
+
+/** `not-applied` speaks of the last thing that was asked of the engine. Who believed it of the saga would order a second time. */
+function mayGoOn(id: string, error: unknown): unknown {
+  if (!(error instanceof EngineError) || error.outcome !== 'not-applied') return error;
+  const { code, message, retryable } = error;
+  const advice = `saga ${id} may go on, ask for it again under the same id`;
+  return new EngineError(code, `${message}: ${advice}`, { retryable, outcome: 'unknown', cause: error });
 }
 
 /** What is no verdict must not count as one: a payment that never was would be taken for done. */

@@ -102,8 +102,11 @@ async function outcome<Tx, R>(
       await end();
     }
   } catch (error) {
-    if (tools.signal.aborted) throw new Error('this instance had to stop', { cause: error });
     failed(error);
+    if (tools.signal.aborted)
+      throw Object.assign(new Error('this instance had to stop', { cause: tools.signal.reason }), {
+        name: 'AbortError',
+      });
     throw error instanceof EngineError || mayHaveWritten() ? ofWholeStep(error) : error;
   }
   try {

@@ -167,7 +167,11 @@ export class SagaWorker<Tx, I, R> {
     // Whoever let it go on leaves this to its runner, so that it is done also when he dies.
     if (records.some(({ kind }) => kind === 'resumed')) await this.#journal.forget(keys.stuck(id));
     let isReplaced = false;
-    const append = async (_log: string, position: number, record: SagaRecord<I, R>): Promise<boolean> => {
+    const notes: StepNotes = { keys: new Set() };
+    let last = records.at(-1);
+    const append = async (_log: string, position: number, given: SagaRecord<I, R>): Promise<boolean> => {
+      const record = withAskedPause(given, notes.error);
+      [last, notes.error] = [record, undefined];
       try {
         return await this.#journal.append(log, position, record);
       } catch (error) {
@@ -176,9 +180,13 @@ export class SagaWorker<Tx, I, R> {
         return false;
       }
     };
-    const notes: StepNotes = { keys: new Set() };
+    // A start that was cut off does not count, so that no pause may follow it.
+    if (last?.kind === 'unknown' && last.isInterrupted === true && 'retryAfterMs' in last) {
+      await rest(place.env, askedPauseMs(last, PAUSE_MAX_MS), this.#held.signal);
+      last = undefined;
+    }
     const pauseMs = (starts: number): number =>
-      Math.max(Math.min(PAUSE_MAX_MS, 1000 * 2 ** (starts - 1)), askedPauseMs(notes.error, PAUSE_MAX_MS));
+      Math.max(Math.min(PAUSE_MAX_MS, 1000 * 2 ** (starts - 1)), askedPauseMs(last, PAUSE_MAX_MS));
     const world = {
       log: { read: async () => records, append },
       pause: (starts: number) => rest(place.env, pauseMs(starts), this.#held.signal),
@@ -247,6 +255,15 @@ export class SagaWorker<Tx, I, R> {
     if (!isSame) throw new StrangeEdition(name, id, begun);
     return planOf(steps, (key) => stepTools(place, this.#held, key, notes), { engine: place.engine.name, name });
   }
+}
+
+/** In the journal, for whoever takes over meanwhile. He waits for all of it: his clock need not be this one's. */
+function withAskedPause<I, R>(
+  record: SagaRecord<I, R>,
+  error: unknown,
+): SagaRecord<I, R> & { readonly retryAfterMs?: number } {
+  const retryAfterMs = record.kind === 'failed' || record.kind === 'unknown' ? askedPauseMs(error, PAUSE_MAX_MS) : 0;
+  return retryAfterMs > 0 ? { ...record, retryAfterMs } : record;
 }
 
 /** A result that the engine refuses, most often for its size, counts as one that JSON cannot hold: the step was done, and will not be better the next time. */

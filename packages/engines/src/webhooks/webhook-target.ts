@@ -106,6 +106,8 @@ function withoutLogin(given: string): { url: string; login?: { authorization: st
 
 /** It is not repeated in the message, which may be logged. */
 function keyOf(secret: unknown): Buffer {
+  if (typeof secret === 'string' && /^wh[sp]k_/.test(secret))
+    throw invalid('secret must be one that the receiver has too (whsec_), not one of a pair of keys');
   const key = typeof secret === 'string' ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64') : Buffer.alloc(0);
   if (key.length < 24 || key.length > 64)
     throw invalid('secret must be whsec_ and 24 to 64 bytes in base64: openssl rand -base64 32 makes the second part');

@@ -7,6 +7,7 @@ import { EngineError } from '../engine-error.ts';
 import { nameOf, pathPart } from '../path-part.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { codeOf, type Session, type Sessions } from './session.ts';
+import { UnderWay } from './under-way.ts';
 import { Refused } from './wire.ts';
 
 interface Place {
@@ -32,8 +33,13 @@ export class ZooKeeperLeases implements Leases {
   readonly #clock: Clock;
   /** By their tokens. */
   readonly #places = new Map<bigint, Place>();
-  /** Names by attempts that could not be released. Others of their session keep it alive, and so what these have left in the queue. */
+  /**
+   * Names by attempts whose nodes are to go, until they are known to have. Others of their session keep it alive, and so what these have left in the queue. Such a node
+   * must never count as had: its removal may be on its way.
+   */
   readonly #owed = new Map<string, string>();
+  readonly #takes = new UnderWay();
+  readonly #releases = new UnderWay();
   #sweepAt = 0;
 
   constructor(sessions: Sessions, prefix: string, clock: Clock) {
@@ -43,10 +49,15 @@ export class ZooKeeperLeases implements Leases {
   }
 
   take(request: TakeRequest): Promise<Taken> {
-    // It is wanted again.
-    this.#owed.delete(request.attempt);
+    const { name, attempt, ttlMs } = request;
+    const take = async (): Promise<Taken> => {
+      while (this.#releases.has(attempt)) await this.#releases.ended(attempt);
+      if (this.#owed.has(attempt)) await this.release(name, attempt);
+      return this.#sessions.on(ttlMs, (session) => this.#take(session, request));
+    };
+    const taken = this.#takes.add(attempt, take());
     this.#sweep();
-    return this.#sessions.on(request.ttlMs, (session) => this.#take(session, request));
+    return taken;
   }
 
   async #take(session: Session, request: TakeRequest): Promise<Taken> {
@@ -106,7 +117,7 @@ export class ZooKeeperLeases implements Leases {
     if (place?.name !== name) return false;
     try {
       // By its own session, which this keeps alive.
-      if ((await place.session.stat(place.path))?.createdBy === token) {
+      if ((await place.session.stat(place.path))?.createdBy === token && this.#places.has(token)) {
         place.until = this.#clock.monotonic() + ttlMs;
         return true;
       }
@@ -117,15 +128,14 @@ export class ZooKeeperLeases implements Leases {
     return false;
   }
 
-  async release(name: string, attempt: string): Promise<boolean> {
-    try {
+  release(name: string, attempt: string): Promise<boolean> {
+    this.#owed.set(attempt, name);
+    const release = async (): Promise<boolean> => {
       const isGone = await this.#remove(name, attempt);
       this.#owed.delete(attempt);
       return isGone;
-    } catch (error) {
-      this.#owed.set(attempt, name);
-      throw error;
-    }
+    };
+    return this.#releases.add(attempt, release());
   }
 
   async #remove(name: string, attempt: string): Promise<boolean> {
@@ -166,9 +176,12 @@ export class ZooKeeperLeases implements Leases {
     const now = this.#clock.monotonic();
     if (now < this.#sweepAt) return;
     this.#sweepAt = now + SWEEP_MS;
-    for (const { name, attempt, until } of this.#places.values()) if (until < now) this.#owed.set(attempt, name);
+    // Who asks wants it still, and may have seen already that he is the first.
+    for (const { name, attempt, until } of this.#places.values())
+      if (until < now && !this.#takes.has(attempt)) this.#owed.set(attempt, name);
     // What fails stays owed.
-    for (const [attempt, name] of this.#owed) this.release(name, attempt).catch(() => {});
+    for (const [attempt, name] of this.#owed)
+      if (!this.#takes.has(attempt) && !this.#releases.has(attempt)) this.release(name, attempt).catch(() => {});
   }
 
   held(prefix: string): Promise<readonly HeldLease[]> {

@@ -71,8 +71,9 @@ function addressesIn(endpoints: readonly string[]): readonly Address[] {
     throw invalid(`endpoints must be a list of addresses such as 127.0.0.1:2181, not ${shown(endpoints)}`);
   return endpoints.map((endpoint) => {
     const [, host, port] = /^(\[[0-9a-f:.]+\]|[^:/\s]+):(\d{1,5})$/i.exec(String(endpoint)) ?? [];
+    const advice = /:\d+\//.test(String(endpoint)) ? ': give the path as prefix' : '';
     if (host === undefined)
-      throw invalid(`endpoints must hold addresses such as 127.0.0.1:2181, not ${shown(endpoint)}`);
+      throw invalid(`endpoints must hold addresses such as 127.0.0.1:2181, not ${shown(endpoint)}${advice}`);
     return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
   });
 }

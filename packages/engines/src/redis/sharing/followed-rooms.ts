@@ -9,6 +9,8 @@ import type { Ears } from './ears.ts';
 const LOOK_MS = 1000;
 /** After a reading, the server is left alone so many times as long as it took. */
 const REST_FACTOR = 2;
+/** Loops outlast readings that fail. After so long, what they have told may all be wrong, and that is said once. */
+const FAILING_MS = 10_000;
 
 /** Data by id. */
 export type View = ReadonlyMap<string, Json>;
@@ -32,7 +34,7 @@ export class FollowedRooms {
 
   /** `see` gets only what is read after this call. */
   follow(name: string, see: See): Disposable {
-    const room = this.#rooms.get(name) ?? new FollowedRoom(this.#env, () => this.#read(name));
+    const room = this.#rooms.get(name) ?? new FollowedRoom(this.#env, name, () => this.#read(name));
     this.#rooms.set(name, room);
     room.followers.add(see);
     room.look();
@@ -65,14 +67,18 @@ export class FollowedRooms {
 class FollowedRoom {
   readonly followers: Set<See> = new Set();
   readonly #env: EngineEnv;
+  readonly #name: string;
   readonly #read: () => Promise<View>;
+  /** Infinity: it has been said. */
+  #failingSince: number | undefined;
   #timer: Disposable | undefined;
   /** It is read, or has just been. */
   #isBusy = false;
   #isDue = false;
 
-  constructor(env: EngineEnv, read: () => Promise<View>) {
+  constructor(env: EngineEnv, name: string, read: () => Promise<View>) {
     this.#env = env;
+    this.#name = name;
     this.#read = read;
   }
 
@@ -93,12 +99,22 @@ class FollowedRoom {
     const view = await this.#read().catch((error: unknown) => (error instanceof EngineError ? error : undefined));
     for (const see of followers) if (view !== undefined && this.followers.has(see)) see(view);
     if (this.followers.size === 0) return;
+    if (view instanceof EngineError) this.#failed(view, began);
+    else this.#failingSince = undefined;
     const restMs = Math.min(LOOK_MS, REST_FACTOR * (this.#env.clock.monotonic() - began));
     this.#after(restMs, () => {
       this.#isBusy = false;
       if (this.#isDue) this.look();
       else this.#after(LOOK_MS - restMs, () => this.look());
     });
+  }
+
+  #failed({ message }: EngineError, began: number): void {
+    this.#failingSince ??= began;
+    if (this.#env.clock.monotonic() - this.#failingSince < FAILING_MS) return;
+    this.#failingSince = Number.POSITIVE_INFINITY;
+    const what = `the room "${this.#name}" has not been read for ${FAILING_MS / 1000} seconds, and its loops wait`;
+    process.emitWarning(`${what}: ${message}`, { code: 'QUORATE_UNAVAILABLE' });
   }
 
   #after(ms: number, work: () => void): void {

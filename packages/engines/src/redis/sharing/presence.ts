@@ -4,10 +4,13 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { EngineError } from '../../engine-error.ts';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../sharing.ts';
 import type { EngineEnv } from '../../world.ts';
-import { orderedScriptOf, type Run } from '../client.ts';
+import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
 import { FollowedRooms, type View } from './followed-rooms.ts';
+import { KeyOrder } from './key-order.ts';
 import type { Places } from './places.ts';
+import type { StoreParts } from './stores.ts';
+import { onceOnly, type Writer } from './writer.ts';
 
 /** Without a sign of its process an entry ends. */
 const TTL_MS = 10_000;
@@ -17,8 +20,12 @@ const NOW = `
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)`;
 
-/** KEYS data by entry, ends of entries; ARGV channel, room, ttl, entry, data, '1' when only its end is put off, and then when it was said, if that is known. Gives the time. */
+/**
+ * KEYS data by entry, ends of entries, the writer's numbers; ARGV channel, room, ttl, entry, data, '1' when only its end is put off, and then when it was said, if that is
+ * known. Gives when it was said, in milliseconds with three decimals: two joins may follow each other within one.
+ */
 const JOIN = orderedScriptOf(`${NOW}
+local function join()${onceOnly(`
 for _, over in ipairs(redis.call('zrangebyscore', KEYS[2], '-inf', now)) do
   redis.call('zrem', KEYS[2], over)
   redis.call('hdel', KEYS[1], over)
@@ -27,19 +34,28 @@ end
 if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
 redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
 if ARGV[6] ~= '1' or redis.call('hexists', KEYS[1], ARGV[4]) == 0 then
-  redis.call('hset', KEYS[1], ARGV[4], string.format('%.0f', tonumber(ARGV[7]) or now) .. ' ' .. ARGV[5])
+  -- The clock may have been set back. No entry is named 'last'.
+  local last = tonumber(redis.call('hget', KEYS[1], 'last') or 0)
+  local at = tonumber(ARGV[7]) or math.max(now + time[2] % 1000 / 1000, last + 0.002)
+  local function written(ms) return string.format('%.3f', ms) end
+  redis.call('hset', KEYS[1], ARGV[4], written(at) .. ' ' .. ARGV[5], 'last', written(math.max(at, last)))
   redis.pcall('publish', ARGV[1], ARGV[2])
 end
-for _, key in ipairs(KEYS) do redis.call('pexpire', key, ARGV[3]) end
-return now`);
+for key = 1, 2 do redis.call('pexpire', KEYS[key], ARGV[3]) end`)}
+end
+join()
+return string.match(redis.call('hget', KEYS[1], ARGV[4]) or '', '^%S*')`);
 
 /** KEYS as above; ARGV channel, room, entry. */
-const LEAVE = orderedScriptOf(`
-redis.call('zrem', KEYS[2], ARGV[3])
-if redis.call('hdel', KEYS[1], ARGV[3]) == 1 then redis.pcall('publish', ARGV[1], ARGV[2]) end
-return 1`);
+const LEAVE = orderedScriptOf(
+  onceOnly(
+    `redis.call('zrem', KEYS[2], ARGV[3])
+if redis.call('hdel', KEYS[1], ARGV[3]) == 1 then redis.pcall('publish', ARGV[1], ARGV[2]) end`,
+    'pcall',
+  ),
+);
 
-/** KEYS as above. Gives entry, time and data, … */
+/** KEYS data by entry, ends of entries. Gives entry, time and data, … */
 const LIST = orderedScriptOf(`${NOW}
 local found = {}
 for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf')) do
@@ -62,20 +78,24 @@ export class RedisPresences {
   readonly #env: EngineEnv;
   readonly #run: Run;
   readonly #places: Places;
-  /** Of this process, as others see it. */
-  readonly #self: string;
+  /** This process; others see its `actor`. */
+  readonly #writer: Writer;
+  /** Of what is said about one id in one room. */
+  readonly #order: KeyOrder = new KeyOrder();
+  readonly #hasOneConnection: boolean;
   /** What it has said, by room and id. */
   readonly #own: Map<string, Map<string, Said>> = new Map();
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(env: EngineEnv, run: Run, places: Places, ears: Ears, self: string) {
+  constructor({ env, run, ears, writer, hasOneConnection }: StoreParts, places: Places) {
     this.ears = ears;
     this.followed = new FollowedRooms(env, ears, places.channel, (room) => this.view(room));
     this.#env = env;
     this.#run = run;
     this.#places = places;
-    this.#self = self;
+    this.#writer = writer;
+    this.#hasOneConnection = hasOneConnection;
   }
 
   async join(room: string, id: string, data: string): Promise<void> {
@@ -99,7 +119,7 @@ export class RedisPresences {
 
   async leave(room: string, id: string): Promise<void> {
     this.#forget(room, id);
-    await this.#run(LEAVE, this.#keysOf(room), [this.#places.channel, room, this.#entryOf(id)]);
+    await this.#change(LEAVE, room, id, [this.#entryOf(id)]);
   }
 
   /** By id; where several processes have the same one, what came last. */
@@ -150,8 +170,15 @@ export class RedisPresences {
   }
 
   async #say(room: string, id: string, { data, at = '' }: Said, isRenewal: '' | '1'): Promise<string> {
-    const args = [this.#places.channel, room, String(TTL_MS), this.#entryOf(id), data, isRenewal, at];
-    return String(await this.#run(JOIN, this.#keysOf(room), args));
+    return String(await this.#change(JOIN, room, id, [String(TTL_MS), this.#entryOf(id), data, isRenewal, at]));
+  }
+
+  #change(script: Script, room: string, id: string, args: readonly string[]): Promise<unknown> {
+    const keys = [...this.#keysOf(room), `${this.#places.of(room).index}/${this.#writer.actor}`];
+    const send = (numbers: readonly string[]): Promise<unknown> =>
+      this.#run(script, keys, [this.#places.channel, room, ...args, ...numbers]);
+    const group = this.#hasOneConnection ? 'changes' : undefined;
+    return this.#order.run(JSON.stringify([room, id]), group, () => this.#writer.numbered(send));
   }
 
   #keysOf(room: string): string[] {
@@ -161,7 +188,7 @@ export class RedisPresences {
   }
 
   #entryOf(id: string): string {
-    return `${this.#self} ${id}`;
+    return `${this.#writer.actor} ${id}`;
   }
 }
 

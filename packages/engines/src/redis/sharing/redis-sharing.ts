@@ -11,6 +11,7 @@ import { Ears } from './ears.ts';
 import { KeyOrder } from './key-order.ts';
 import { Places } from './places.ts';
 import { RedisPresence, RedisPresences } from './presence.ts';
+import { Publisher } from './publisher.ts';
 import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet, type StoreParts } from './stores.ts';
 import { RedisTexts } from './texts.ts';
 import { Writer } from './writer.ts';
@@ -29,6 +30,7 @@ export class RedisSharing implements Sharing {
   readonly #prefix: string;
   readonly #ears: Ears;
   readonly #presences: RedisPresences;
+  readonly #publisher: Publisher;
   readonly #parts: StoreParts;
 
   constructor(
@@ -48,7 +50,8 @@ export class RedisSharing implements Sharing {
       order: new KeyOrder(),
       hasOneConnection: connections === 'one',
     };
-    this.#presences = new RedisPresences(env, run, new Places(prefix, 'room', ''), this.#ears, drawId(env));
+    this.#presences = new RedisPresences(this.#parts, new Places(prefix, 'room', ''));
+    this.#publisher = new Publisher(this.#parts);
   }
 
   store<K extends keyof SharedTypes = 'register', T = Json>(
@@ -80,7 +83,7 @@ export class RedisSharing implements Sharing {
 
   channel<T = Json>(name: string): SharedChannel<T> {
     const checked = wellFormedKey(name, 'the name of a channel');
-    return new RedisChannel(checked, new Places(this.#prefix, 'channel', checked), this.#parts);
+    return new RedisChannel(checked, new Places(this.#prefix, 'channel', checked), this.#ears, this.#publisher);
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {

@@ -1,6 +1,6 @@
 /** Data that all processes find on one server: each key under one of Redis's own, and an index of those that there are. */
 
-import { wellFormedKey } from '@quorate/patterns/base';
+import { textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
@@ -249,7 +249,7 @@ export class RedisSet extends RedisStore<string[]> implements SharedSet {
   }
 
   async has(key: string, item: string, options?: SessionOption): Promise<boolean> {
-    return Number(await this.ask(SET_HAS, key, options, item)) === 1;
+    return Number(await this.ask(SET_HAS, key, options, textKey(item, 'an element'))) === 1;
   }
 
   async add(key: string, item: string, options?: SessionOption): Promise<void> {
@@ -257,7 +257,7 @@ export class RedisSet extends RedisStore<string[]> implements SharedSet {
   }
 
   async remove(key: string, item: string, options?: SessionOption): Promise<void> {
-    await this.change(SET_REMOVE, key, options, item);
+    await this.change(SET_REMOVE, key, options, textKey(item, 'an element'));
   }
 }
 
@@ -273,7 +273,7 @@ export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements
   }
 
   async remove(key: string, name: string, options?: SessionOption): Promise<void> {
-    await this.change(MAP_REMOVE, key, options, name);
+    await this.change(MAP_REMOVE, key, options, textKey(name, 'a name'));
   }
 }
 

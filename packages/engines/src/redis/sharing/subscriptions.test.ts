@@ -17,5 +17,55 @@ test('listeners are told when the server refuses their channel on a new connecti
   const refusal = Object.assign(new Error('NOPERM'), { name: 'ReplyError' });
   subscribe.mockRejectedValueOnce(refusal);
   subscriber.emit('ready');
-  await vi.waitFor(() => expect(failed).toHaveBeenCalledWith(refusal));
+  await vi.waitFor(() =>
+    expect(failed).toHaveBeenCalledWith(expect.objectContaining({ code: 'refused', cause: refusal })),
+  );
+});
+
+test('a question that ioredis drops with its connection holds up no other channel', async () => {
+  const subscribe = vi.fn(async () => {}).mockReturnValueOnce(new Promise(() => {}));
+  const options = { autoResendUnfulfilledCommands: false };
+  const subscriber = Object.assign(new EventEmitter(), { subscribe, call: async () => {}, status: 'ready', options });
+  const [failed, begun] = [vi.fn(), vi.fn()];
+  Subscriptions.of(subscriber).listen('a', vi.fn(), failed);
+  subscriber.emit('close');
+  Subscriptions.of(subscriber).listen('b', vi.fn(), vi.fn(), begun);
+  await vi.waitFor(() => expect(begun).toHaveBeenCalled());
+  expect(failed).toHaveBeenCalledWith(expect.objectContaining({ code: 'unavailable' }));
+});
+
+test('a message is heard once where the end of an earlier subscription was lost', async () => {
+  const tells: ((message: string) => void)[] = [];
+  const unsubscribe = vi.fn(() => Promise.reject(new Error('Socket closed unexpectedly')));
+  const subscriptions = Subscriptions.of({ subscribe: async (_channel, tell) => tells.push(tell), unsubscribe });
+  const hear = vi.fn();
+  subscriptions.listen('a', vi.fn(), vi.fn())[Symbol.dispose]();
+  await vi.waitFor(() => expect(unsubscribe).toHaveBeenCalled());
+  subscriptions.listen('a', hear, vi.fn());
+  await vi.waitFor(() => expect(tells).toHaveLength(2));
+  for (const tell of tells) tell('hello');
+  expect(hear.mock.calls).toEqual([['hello']]);
+});
+
+test('the end of a subscription that was lost is asked for again on the next connection', async () => {
+  const unsubscribe = vi.fn(async () => {}).mockRejectedValue(new Error('Socket closed unexpectedly'));
+  const subscriber = Object.assign(new EventEmitter(), { subscribe: async () => {}, unsubscribe });
+  Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn())[Symbol.dispose]();
+  await vi.waitFor(() => expect(unsubscribe).toHaveBeenCalled());
+  const [lost] = unsubscribe.mock.calls;
+  unsubscribe.mockReset();
+  subscriber.emit('ready');
+  await vi.waitFor(() => expect(unsubscribe.mock.calls).toEqual([lost]));
+});
+
+test.each(['ready', 'end'])('a client of redis that connects anew is not asked before its %s', async (event) => {
+  const subscribe = vi.fn(async () => {});
+  const state = { isOpen: true, isReady: false, isPubSubActive: false };
+  const subscriber = Object.assign(new EventEmitter(), { subscribe, ...state });
+  const [failed, begun] = [vi.fn(), vi.fn()];
+  Subscriptions.of(subscriber).listen('a', vi.fn(), failed, begun);
+  expect(subscribe).not.toHaveBeenCalled();
+  subscriber.isOpen = subscriber.isReady = event === 'ready';
+  subscriber.emit(event);
+  await vi.waitFor(() => expect(event === 'ready' ? begun : failed).toHaveBeenCalledOnce());
 });

@@ -1,4 +1,7 @@
 /** The channels of one connection that only listens. It has each for as long as somebody listens: a channel for each user must not pile up on the server. */
+import type { EventEmitter } from 'node:events';
+import { translated } from '../client.ts';
+import { Faults } from '../faults.ts';
 import { type IoredisSubscriber, listenBy, type RedisSubscriber } from '../subscriber.ts';
 
 export type Hear = (message: string) => void;
@@ -22,13 +25,19 @@ export class Subscriptions {
   readonly #subscribed: Map<string, Tell> = new Map();
   /** Channels in which the two may differ. */
   readonly #changed: Set<string> = new Set();
+  /** Those whose end was lost with the connection: `redis` has them again on the next one. */
+  readonly #unended: Map<Tell, string> = new Map();
   #isSettling = false;
 
   private constructor(subscriber: RedisSubscriber) {
     this.#subscriber = subscriber;
-    if (!isIoredis(subscriber)) return;
-    subscriber.on('message', (channel, text) => this.#subscribed.get(channel)?.(text));
-    subscriber.on('ready' as 'message', () => this.#confirm(subscriber));
+    if (isIoredis(subscriber)) {
+      subscriber.on('message', (channel, text) => this.#subscribed.get(channel)?.(text));
+      subscriber.on('ready' as 'message', () => this.#confirm(subscriber));
+    } else
+      (subscriber as Partial<EventEmitter>).on?.('ready', () => {
+        for (const channel of this.#unended.values()) void this.#settle(channel);
+      });
   }
 
   static of(subscriber: RedisSubscriber): Subscriptions {
@@ -61,7 +70,6 @@ export class Subscriptions {
       const channels = [...this.#changed];
       this.#changed.clear();
       await Promise.allSettled(channels.map((each) => this.#begin(each)));
-      // What fails here is a connection that has ended, and its subscriptions with it.
       await Promise.allSettled(channels.map((each) => this.#end(each)));
     }
     this.#isSettling = false;
@@ -72,11 +80,13 @@ export class Subscriptions {
     const subscriber = this.#subscriber;
     const listeners = (): Listener[] => [...(this.#listeners.get(channel) ?? [])];
     const tell: Tell = (message) => {
+      if (this.#subscribed.get(channel) !== tell) return;
       for (const { hear } of listeners()) hear(String(message));
     };
     this.#subscribed.set(channel, tell);
     try {
-      await (isIoredis(subscriber) ? subscriber.subscribe(channel) : listenBy(subscriber, channel, tell));
+      if (isIoredis(subscriber)) await Faults.of(subscriber).during(() => subscriber.subscribe(channel));
+      else await listenBy(subscriber, channel, tell);
       this.#tellBegun(channel);
     } catch (error) {
       this.#fail(channel, error);
@@ -100,14 +110,27 @@ export class Subscriptions {
 
   #fail(channel: string, error: unknown): void {
     this.#subscribed.delete(channel);
-    for (const { failed } of [...(this.#listeners.get(channel) ?? [])]) failed(error as Error);
+    for (const { failed } of [...(this.#listeners.get(channel) ?? [])]) failed(translated(error));
   }
 
   async #end(channel: string): Promise<void> {
     const [subscriber, tell] = [this.#subscriber, this.#subscribed.get(channel)];
-    if (this.#listeners.has(channel) || tell === undefined || subscriber.unsubscribe === undefined) return;
-    this.#subscribed.delete(channel);
-    await (isIoredis(subscriber) ? subscriber.unsubscribe?.(channel) : subscriber.unsubscribe?.(channel, tell));
+    if (subscriber.unsubscribe === undefined) return;
+    const isOver = tell !== undefined && !this.#listeners.has(channel);
+    if (isOver) this.#subscribed.delete(channel);
+    if (isIoredis(subscriber)) {
+      if (isOver) await Faults.of(subscriber).during(async () => subscriber.unsubscribe?.(channel));
+      return;
+    }
+    const ending = [...this.#unended].flatMap(([each, of]) => (of === channel ? [each] : []));
+    for (const each of isOver ? [...ending, tell] : ending) {
+      this.#unended.delete(each);
+      try {
+        await subscriber.unsubscribe(channel, each);
+      } catch {
+        this.#unended.set(each, channel);
+      }
+    }
   }
 }
 

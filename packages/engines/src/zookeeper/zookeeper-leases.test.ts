@@ -1,0 +1,65 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { ZooKeeperLeases } from './zookeeper-leases.ts';
+
+/** One queue, in which `other` is the first. Questions of the kind that is `slow` are carried out at once, but for removals, and answered when `letGo` is called. */
+function waitingBehindOther() {
+  const nodes = new Map([['other-0', 1n]]);
+  const held: (() => void)[] = [];
+  const state = { nowMs: 0, slow: '', count: 1 };
+  const answer = <T>(kind: string, value: T): Promise<T> =>
+    new Promise((resolve) => (kind === state.slow ? held.push(() => resolve(value)) : resolve(value)));
+  const nodeOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+  const statOf = (path: string) =>
+    nodes.has(nodeOf(path)) ? { owner: 7n, createdBy: nodes.get(nodeOf(path)) } : undefined;
+  const session = {
+    id: 7n,
+    children: () => answer('children', [...nodes.keys()]),
+    stat: (path: string) => answer('stat', statOf(path)),
+    remove: (path: string) => answer('remove', path).then(() => nodes.delete(nodeOf(path))),
+    async queue(start: string) {
+      const path = start + state.count++;
+      nodes.set(nodeOf(path), BigInt(state.count));
+      return { path, stat: statOf(path) };
+    },
+  };
+  const sessions = { on: (_ms: number, work: (own: unknown) => unknown) => work(session) };
+  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => state.nowMs } as never);
+  return {
+    nodes,
+    state,
+    take: () => leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: true }),
+    /** Any call does. */
+    sweep: () => leases.renew('y', 0n, 1000),
+    async letGo() {
+      await setImmediate();
+      state.slow = '';
+      for (const each of held.splice(0)) each();
+      await setImmediate();
+    },
+  };
+}
+
+test('a place whose time runs out while its waiter asks is not removed under him', async () => {
+  const { nodes, state, take, sweep, letGo } = waitingBehindOther();
+  expect((await take()).kind).toBe('busy');
+  nodes.delete('other-0');
+  Object.assign(state, { nowMs: 900, slow: 'stat' });
+  const taken = take();
+  await setImmediate();
+  state.nowMs = 1500;
+  await sweep();
+  await letGo();
+  expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 2n }, [2n]]);
+});
+
+test('a place whose removal is on its way is not had: its waiter gets a new one', async () => {
+  const { nodes, state, take, sweep, letGo } = waitingBehindOther();
+  await take();
+  nodes.delete('other-0');
+  Object.assign(state, { nowMs: 1500, slow: 'remove' });
+  await sweep();
+  const taken = take();
+  await letGo();
+  expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 3n }, [3n]]);
+});

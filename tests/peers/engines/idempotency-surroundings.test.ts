@@ -1,0 +1,34 @@
+/** Requests at a deployment, and without a server. */
+import { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import { Hono } from 'hono';
+import { expect, test } from 'vitest';
+
+test('the 503 of a request that is turned away at the end does not become that of one which has paid', async () => {
+  const shared = memory();
+  const post = async (key: string): Promise<number> =>
+    (await app.request('/', { method: 'POST', headers: { 'idempotency-key': key } })).status;
+  let turnedAway: number | undefined;
+  const app = new Hono().use(idempotency(shared)).post('/', async (c) => {
+    void shared.close();
+    turnedAway = await post('second');
+    return shared.lock('stock').run(() => c.text('done'));
+  });
+  app.onError((error, c) => c.text('failed', 'status' in error ? 503 : 500));
+  expect([await post('first'), turnedAway]).toEqual([500, 503]);
+});
+
+test('a request with a socket that is made up, as for a serverless function, reaches its handler', async () => {
+  const request = Object.assign(new IncomingMessage({ readable: false } as Socket), {
+    method: 'POST',
+    headers: { 'idempotency-key': 'k' },
+  });
+  const shared = memory();
+  const response = new ServerResponse(request);
+  const error = await new Promise((next) => void idempotency(shared)(request, response, next));
+  expect(error).toBeUndefined();
+  response.end();
+  await shared.close();
+});
