@@ -172,7 +172,7 @@ test('a peer of another cluster is refused by name, and is told why', async () =
   expect(cluster.nodes.map(({ output }) => output).join('\n')).toMatch(/cluster.*refus|refus.*cluster/i);
   const { said } = await stranger;
   expect(said).toMatch(/cluster/i);
-}, 40_000);
+});
 
 test('through all of this the others wrote on', async () => {
   expect(await stopWriting()).toBeGreaterThan(50);

@@ -3,6 +3,7 @@ import { connect as dial, type Socket } from 'node:net';
 import { connect } from '@quorate/cluster/client';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, expect, test } from 'vitest';
+import { freePorts } from '../free-ports.ts';
 import { ProcessCluster } from './process-cluster.ts';
 import { script } from './quorate-command.ts';
 
@@ -12,7 +13,8 @@ afterAll(() => env[Symbol.dispose]());
 test.skipIf(process.platform === 'win32')(
   'callers on every port leave a node the descriptors that it needs, and each port some for itself',
   async () => {
-    await using cluster = await ProcessCluster.prepare(1, { snapshotEntries: 20 });
+    const [dataPort, redisPort] = (await freePorts(2)) as [number, number];
+    await using cluster = await ProcessCluster.prepare(1, { snapshotEntries: 20, dataPort, redisPort });
     const node = cluster.nodes[0]!;
     // Loading the program alone opens a few hundred files at once.
     const command = 'ulimit -n 400; exec "$0" "$@"';
@@ -31,9 +33,14 @@ test.skipIf(process.platform === 'win32')(
     };
     try {
       await crowd(node.etcdPort);
+      const isReady = async (): Promise<boolean> =>
+        (await fetch(`http://127.0.0.1:${node.httpPort}/ready`, { headers: { connection: 'close' } })).ok;
+      await expect.poll(isReady, { timeout: 60_000 }).toBe(true);
+      await crowd(redisPort);
       await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 20_000 });
       await client.put('a', '1');
       expect((await cluster.status(node))?.role).toBe('leader');
+      await expect.poll(isReady, { timeout: 60_000 }).toBe(true);
       await crowd(node.httpPort);
       await crowd(node.port);
       // Snapshots are new files, as the log's next segment is.

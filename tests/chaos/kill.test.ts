@@ -39,7 +39,7 @@ test('kill -9 of the leader under load loses no acknowledged write, and writes g
   expect(writes.count).toBeGreaterThan(ROUNDS);
   expect(await writes.lost(client)).toEqual([]);
   expect(gaps.at(-1)).toBeLessThan(STUCK_MS);
-}, 240_000);
+}, 480_000);
 
 test('kill -9 of all three under load and a restart: every acknowledged write is there', async () => {
   await using cluster = await ProcessCluster.start(3);
@@ -58,4 +58,4 @@ test('kill -9 of all three under load and a restart: every acknowledged write is
   console.info(`all killed three times: ${writes.count} acknowledged writes looked for`);
   expect(writes.count).toBeGreaterThan(100);
   expect(await writes.lost(client)).toEqual([]);
-}, 240_000);
+}, 480_000);

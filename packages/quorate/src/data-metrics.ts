@@ -19,6 +19,7 @@ const METRICS: Readonly<Record<keyof DataFigures, readonly [name: string, type: 
   siblings: ['siblings', 'gauge', 'Keys with several values that were set at once, when they were last compared.'],
   partitions: ['partitions', 'gauge', 'Partitions of stores with replicas that this process keeps.'],
   partitionsMoving: ['partitions_moving', 'gauge', 'Partitions, of all, that are on their way to another process.'],
+  partitionsShort: ['partitions_short', 'gauge', 'Partitions, of all, with fewer copies than replicas says.'],
   partitionsLent: [
     'partitions_lent',
     'gauge',

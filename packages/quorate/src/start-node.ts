@@ -104,6 +104,8 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
   let auditFile: AuditFile | undefined;
   let sharing: NodeSharing | undefined;
   let hasStarted = false;
+  const failures: string[] = [];
+  const isStarting = (): boolean => !hasStarted || sharing?.node.isArriving === true;
   try {
     auditFile = settings.auditLog === undefined ? undefined : await AuditFile.open(settings.auditLog, env);
     const audit = auditFile?.audit;
@@ -118,6 +120,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       advertise,
       clientUrls,
       pagesUrl: pages && `${pages}/`,
+      isStarting,
       passwords,
       joinUser: login,
       clusterToken: settings.clusterToken,
@@ -134,6 +137,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
         snapshotEntries: settings.snapshotEntries,
       },
     });
+    const hasOthers = hasOtherVoters(node.core);
     const addresses: Addresses = { http: undefined, etcd: undefined, redis: undefined };
     // What others are told to call this node is a name of it, also where it listens for this machine alone.
     const sites = [...allowedSites, formatAddress({ host: found, port })].filter(isSite);
@@ -148,7 +152,6 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       // Whoever names a place for metrics alone may have left it open to more people than the keys.
       const live = faces === undefined ? livePages(env, () => sharing) : undefined;
       const metrics = () => (sharing === undefined ? [] : dataMetrics(sharing.node.figures));
-      const isStarting = (): boolean => !hasStarted;
       const http = await startHttpGateway(node.core, {
         ...face,
         ...httpPlace,
@@ -156,6 +159,8 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
         live,
         metrics,
         isStarting,
+        objections: () => failures,
+        warnings: () => (hasOthers() && sharing?.node.members.length === 1 ? [ALONE] : []),
       });
       started.push(http);
       addresses.http = formatAddress(http.address);
@@ -175,9 +180,10 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     sharing = await startSharing(plainEnv, settings, { reachable: found, core: node.core });
     if (sharing !== undefined) started.push(sharing);
     const data = sharing?.node;
+    void data?.fatal.then(({ message }) => failures.push(`the disk of the shared data has failed: ${message}`));
     const { redisPort } = settings;
     if (data !== undefined && redisPort !== undefined) {
-      const copies = Object.keys(settings.initialCluster).length + join.length > 1 ? 2 : 1;
+      const copies = (): number => (hasOthers() ? 2 : 1);
       const redis = await startRedisGateway(env, data, {
         ...{ host, port: redisPort, copies, connectionsMax, audit },
         users: node.core.users,
@@ -195,6 +201,17 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     env[Symbol.dispose]();
     throw isAddressInUse(error) ? new NetError('address-in-use', error.message, { cause: error }) : error;
   }
+}
+
+const ALONE = 'it reaches no other process that shares data, and lacks what they have';
+
+/** As the cluster is when it is asked, whatever the node was started with. While it knows no members it is not alone: it is joining some. */
+function hasOtherVoters(core: CoreNode['core']): () => boolean {
+  const { memberId } = core.status;
+  return () => {
+    const { members } = core;
+    return members.length === 0 || members.some(({ id, isLearner }) => id !== memberId && !isLearner);
+  };
 }
 
 /** Undefined for a node that speaks plain text. */

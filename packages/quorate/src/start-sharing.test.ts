@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
@@ -45,4 +47,24 @@ test('nodes with certificates share data with the key that lies beside them, and
   await expect(startNode({ ...settings(0), dataDir: join(directory, 'other') })).rejects.toThrow(
     /^dataPort needs a key on a node with TLS, .*quorate data-key makes one/,
   );
+});
+
+test('a write of Redis needs a second node as soon as the cluster has one, and a node that reaches none says so', async () => {
+  const [port, httpPort, dataPort, redisPort, joinerPort] = [7686, 7687, 7688, 7689, 7690];
+  const common = { etcdPort: false, logLevel: 'error' } as const;
+  const initialCluster = { a: `127.0.0.1:${port}` };
+  const own = { name: 'a', dataDir: join(directory, 'founder'), port, httpPort, dataPort, redisPort, initialCluster };
+  await using _founder = await startNode({ ...common, ...own });
+  const set = async (): Promise<string> => {
+    const socket = connect(redisPort, '127.0.0.1');
+    socket.write('SET a 1\r\n');
+    return String((await once(socket, 'data').finally(() => socket.destroy()))[0]);
+  };
+  const warnings = async (): Promise<unknown> =>
+    ((await (await fetch(`http://127.0.0.1:${httpPort}/ready`)).json()) as { warnings: unknown }).warnings;
+  await vi.waitFor(async () => expect([await set(), await warnings()]).toEqual(['+OK\r\n', []]), 30_000);
+  const joining = { name: 'b', dataDir: join(directory, 'joiner'), port: joinerPort, join: [initialCluster.a] };
+  await using _joiner = await startNode({ ...common, ...joining, httpPort: false });
+  await vi.waitFor(async () => expect(await set()).toMatch(/^-ERR /), 30_000);
+  expect(await warnings()).toEqual([expect.stringContaining('reaches no other process')]);
 });

@@ -85,9 +85,16 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   } catch (error) {
     await disk?.close();
     env[Symbol.dispose]();
-    throw error;
+    if (!isTaken(error)) throw error;
+    const advice =
+      given.port === undefined
+        ? `so are the ${PORTS - 1} ports before it: say port and seeds`
+        : 'each process of one machine needs a port of its own, and finds one where port is left out';
+    throw new NetError('address-in-use', `${error.message}; ${advice}`, { cause: error });
   }
 }
+
+const isTaken = (error: unknown): error is NetError => error instanceof NetError && error.code === 'address-in-use';
 
 /** Each process has a place of its own in there: any, since all have the same data. */
 async function openDisk(env: Env, cluster: string, dataDir: string | undefined): Promise<StoreDisk | undefined> {
@@ -135,8 +142,7 @@ async function startAtOneOf(ports: readonly number[], start: (port: number) => P
   try {
     return await start(port!);
   } catch (error) {
-    const isTaken = error instanceof NetError && error.code === 'address-in-use';
-    if (isTaken && others.length > 0) return startAtOneOf(others, start);
+    if (isTaken(error) && others.length > 0) return startAtOneOf(others, start);
     throw error;
   }
 }

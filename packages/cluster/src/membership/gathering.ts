@@ -10,7 +10,8 @@ export interface ReadyOptions extends WaitOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-const TIMEOUT_MS = 30_000;
+/** The default of `timeoutMs`. */
+export const READY_MS = 30_000;
 const WAITING_MAX = 1000;
 
 class Awaited extends Waiter<void> {
@@ -35,7 +36,7 @@ export class Gathering implements Disposable {
   /** Resolves when so many are there. Rejects with `CoreError`: `timed-out`, `aborted`, or `stopped` when this process has left. */
   until({ members, ...options }: ReadyOptions): Promise<void> {
     const awaited = new Awaited(members);
-    const refusal = this.#waiting.enter(awaited, options, TIMEOUT_MS);
+    const refusal = this.#waiting.enter(awaited, options, READY_MS);
     if (refusal !== undefined) return Promise.reject(refusal);
     this.look();
     return awaited.promise;

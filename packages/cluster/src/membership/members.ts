@@ -137,6 +137,11 @@ export class Members {
     return state !== undefined && state.epoch === epoch && isPresent(state);
   }
 
+  /** Of the last run of a member that is known here. */
+  epochOf(member: string): number | undefined {
+    return this.#swim.members.get(member)?.epoch;
+  }
+
   /** Whether there has been that run of a member, or a later one. */
   knows(member: string, epoch: number): boolean {
     const state = this.#swim.members.get(member);

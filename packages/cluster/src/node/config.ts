@@ -48,6 +48,8 @@ export interface CoreNodeConfig {
   readonly audit?: Audit | undefined;
   /** Where this node's pages are, for people who look at another one's. */
   readonly pagesUrl?: string | undefined;
+  /** For its status: whether what runs beside the core is still being started. */
+  readonly isStarting?: (() => boolean) | undefined;
 }
 
 /** A configuration that cannot be used. The message names the key, what it held, and what is expected. */

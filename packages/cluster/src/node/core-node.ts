@@ -240,7 +240,7 @@ class RunningNode implements CoreNode {
 
   #serve(group: RaftGroup, machine: ServedMachine, { membersFile, remembered, usersFile }: BesideTheLog): CoreService {
     const { clusterId, nodeId, known } = this.#identity;
-    const { quotaBytes, history, version, pagesUrl, raft, passwords } = this.#config;
+    const { quotaBytes, history, version, pagesUrl, isStarting, raft, passwords } = this.#config;
     return new CoreService({
       env: this.#env,
       group,
@@ -257,6 +257,7 @@ class RunningNode implements CoreNode {
       onCurrent: () => usersFile.caughtUp(),
       onMembers: (members) => membersFile.save(members),
       ...(pagesUrl === undefined ? {} : { pagesUrl }),
+      isStarting,
       ...(quotaBytes === undefined ? {} : { quotaBytes }),
       ...(history === undefined ? {} : { history }),
       ...(raft?.electionTimeoutMs === undefined ? {} : { electionTimeoutMs: raft.electionTimeoutMs }),

@@ -46,7 +46,9 @@ export async function identify(env: Env, config: CoreNodeConfig): Promise<NodeId
   }
   const origin = await readOrigin(env.disk, config.dataDirectory);
   const founding = founder(config, origin);
-  if (owner === undefined || owner.clusterId === founding.clusterId) return founding;
+  // One that has joined may have the name of a founder.
+  if (owner === undefined || (owner.clusterId === founding.clusterId && owner.nodeId === founding.nodeId))
+    return founding;
   const recognized = await recognize(env, config, owner, origin);
   // Whose directory it is will be said when it is opened.
   if (recognized === undefined) return founding;

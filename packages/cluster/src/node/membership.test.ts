@@ -134,6 +134,25 @@ describe('initialCluster, kept up to date after the founding', () => {
     for (const [name, node] of cluster.running) expect(node.status.memberId).toBe(ids.get(name));
   });
 
+  scenario('is no reason to refuse one that has joined under the name of a founder', async (app, client, cluster) => {
+    await untilVoters(app, client, ['a', 'b', 'c']);
+    const [name] = cluster.others(cluster.leader) as [string];
+    const node = cluster.world.node(name);
+    node.kill();
+    await client.cluster.removeMember(cluster.running.get(name)!.status.memberId);
+    node.wipeDisk();
+    cluster.running.delete(name);
+    cluster.start(name, { ...JOIN, join: cluster.others(name).map(addressOf) });
+    await untilVoters(app, client, ['a', 'b', 'c']);
+    await app.sleep(500);
+    const { memberId } = cluster.running.get(name)!.status;
+    node.kill();
+    cluster.running.delete(name);
+    cluster.start(name, { initialCluster: cluster.founders });
+    await app.until(() => cluster.running.get(name)?.status.raft.leader !== undefined);
+    expect(cluster.running.get(name)!.status.memberId).toBe(memberId);
+  });
+
   scenario('may know a founder at another address', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     await app.sleep(500);

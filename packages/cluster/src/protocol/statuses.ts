@@ -41,4 +41,6 @@ export interface CoreStatus {
   readonly writesPending?: number;
   /** This node is no member any more, and never will be: it serves nothing. */
   readonly removed?: boolean;
+  /** More of this node than its core is still to be started, such as its shared data. Absent when nothing is. */
+  readonly starting?: true;
 }

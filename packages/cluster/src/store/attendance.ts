@@ -7,7 +7,7 @@ export interface Kept {
   readonly run: number;
   readonly id: string;
   readonly data: Json;
-  /** When it was said, by the clock of its process. */
+  /** When it was said, by the clock of its process, or later, after what that knew of the same id. */
   readonly atMs: number;
 }
 

@@ -91,14 +91,32 @@ test('whoever is present goes with the process, and nobody else flickers', async
   expect([...seen.splice(0, 3).sort(), ...seen]).toEqual(['+a', '+b', '+c', '-b', '-c']);
 });
 
-test('of what several processes say of somebody, what was said last counts', async () => {
+test.each([0, 5000])(
+  'of what several processes say of somebody, the last counts, with a clock %i ms ahead',
+  async (aheadMs) => {
+    const apps = new SimApps('abc');
+    await apps.untilAllMet();
+    apps.world.node('b').clock.jump(aheadMs);
+    for (const name of ['b', 'a', 'c']) {
+      await apps.within(name, (node) => node.presence('room').join('ann', name));
+      await apps.world.run({ forMs: 100 });
+      expect(await apps.within('b', (node) => node.presence('room').list())).toEqual([{ id: 'ann', data: name }]);
+    }
+  },
+);
+
+test('a process that was taken for dead does not bring back older data of somebody', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
-  for (const name of ['b', 'a', 'c']) {
-    await apps.within(name, (node) => node.presence('room').join('ann', name));
-    await apps.world.run({ forMs: 100 });
-    expect(await apps.within('b', (node) => node.presence('room').list())).toEqual([{ id: 'ann', data: name }]);
-  }
+  await apps.within('a', (node) => node.presence('room').join('ann', 'away'));
+  await apps.world.run({ forMs: 100 });
+  await apps.within('b', (node) => node.presence('room').join('ann', 'online'));
+  const cut = apps.world.net.partition(['a'], ['b', 'c']);
+  await apps.world.run({ forMs: 60_000 });
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 60_000 });
+  for (const name of apps.names)
+    expect(await apps.within(name, (node) => node.presence('room').list())).toEqual([{ id: 'ann', data: 'online' }]);
 });
 
 test('a process that has left can still be asked who was there, long after others have died', async () => {

@@ -1,9 +1,9 @@
 /** One process among those that share data: who is here, what they hold, and what they tell each other, on one port (TCP and UDP). */
 import { type Env, NetError } from '@quorate/env';
-import { wellFormedKey } from '@quorate/patterns/base';
+import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
-import { Gathering, Members, type MembersOptions, type ReadyOptions } from '../membership/index.ts';
+import { Gathering, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
 import { parseAddress } from '../protocol/addresses.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
@@ -64,6 +64,7 @@ export class DataNode implements AsyncDisposable {
   /** What the stores that were opened say. */
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
+  #hasArrived = false;
 
   private constructor(env: Env, config: DataNodeConfig, clusterId: number, transport: NodeTransport, members: Members) {
     this.#transport = transport;
@@ -90,7 +91,10 @@ export class DataNode implements AsyncDisposable {
       wallMs: () => env.clock.wall(),
     });
     this.#gathering = new Gathering(env, () => this.members.filter(isHeard));
-    replicator.onHeard(() => this.#gathering.look());
+    replicator.onHeard(() => {
+      this.#hasArrived ||= replicator.heard.size === replicator.reachable.size;
+      this.#gathering.look();
+    });
     members.onChange(() => {
       this.#connect();
       this.#gathering.look();
@@ -140,10 +144,21 @@ export class DataNode implements AsyncDisposable {
     return [this.#members.self, ...this.#members.others].sort();
   }
 
-  /** Resolves when so many processes are there, this one included: it has all that they had, and they get what is written here. */
+  /** Resolves when so many processes are there, this one included: it has all that they had, and they get what is written here. Of stores with `replicas` it has its share. */
   async ready(options: ReadyOptions): Promise<void> {
     expectCount('members', options?.members);
+    const { signal, timeoutMs = READY_MS } = options;
+    const since = this.#host.monotonic();
     await this.#gathering.until(options);
+    await this.#host.caughtUp(Instant.of(since + timeoutMs), signal);
+    // For its error.
+    if (signal?.aborted === true || this.#stopping !== undefined) await this.#gathering.until(options);
+  }
+
+  /** It has not yet had the data of all that it reaches: `start` does not wait for very much. */
+  get isArriving(): boolean {
+    const { heard, reachable } = this.#host.replicator;
+    return !this.#hasArrived && heard.size < reachable.size;
   }
 
   /** Numbers to watch. */

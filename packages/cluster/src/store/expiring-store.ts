@@ -128,8 +128,9 @@ export class ExpiringStore<T = Json> {
 
   #endMs(ttlMs: number | undefined): number {
     if (ttlMs === undefined) return NEVER;
-    if (!(typeof ttlMs === 'number' && ttlMs > 0 && ttlMs < Number.MAX_SAFE_INTEGER))
+    if (!(typeof ttlMs === 'number' && ttlMs > 0 && ttlMs < Number.POSITIVE_INFINITY))
       throw new TypeError(`ttlMs must be a number of milliseconds above 0, not ${shownValue(ttlMs)}`);
+    if (ttlMs >= Number.MAX_SAFE_INTEGER) throw new TypeError(`ttlMs must be below 2⁵³ − 1, not ${ttlMs}`);
     return Math.ceil(this.#host.wallMs() + ttlMs);
   }
 }

@@ -124,6 +124,11 @@ export class Host implements StoreHost {
     return this.#partitions?.figures;
   }
 
+  /** As `Partitions.caughtUp`. */
+  async caughtUp(until: Instant, signal: AbortSignal | undefined): Promise<void> {
+    await this.#partitions?.caughtUp(until, signal);
+  }
+
   /** Takes no more writes, and sees to it that the others have what only this process has. */
   async flush(): Promise<void> {
     if (this.#disk === undefined) await this.#partitions?.handOver();

@@ -97,15 +97,16 @@ export class Presences {
 
   /** What was said under the epoch before counts no more. */
   async #renew(): Promise<void> {
-    for (const [room, own] of [...this.#own])
-      for (const { id, data } of [...own.values()])
-        await Promise.all([this.leave(room, id), this.join(room, id, data)]);
+    const said = [...this.#own].flatMap(([room, own]) => [...own.values()].map((kept) => ({ room, ...kept })));
+    await Promise.all(
+      said.flatMap(({ room, id, data, atMs }) => [this.leave(room, id), this.join(room, id, data, atMs)]),
+    );
   }
 
-  async join(room: string, id: string, data: Json): Promise<void> {
+  async join(room: string, id: string, data: Json, atMs: number = this.#afterAll(room, id)): Promise<void> {
     this.#host.expectOpen();
     const { self: member, epoch: run } = this.#members;
-    const kept: Kept = { member, run, id, data, atMs: Math.floor(this.#host.wallMs()) };
+    const kept: Kept = { member, run, id, data, atMs };
     this.#own.set(room, (this.#own.get(room) ?? new Map<string, Kept>()).set(id, kept));
     await this.#say(room, kept);
   }
@@ -159,6 +160,16 @@ export class Presences {
     this.#look(room, attendance, this.#rooms.names(room));
     feed.push(attendance.takeChange());
     return feed;
+  }
+
+  /** Now, but later than all that is known to have been said of `id`: clocks differ. */
+  #afterAll(room: string, id: string): number {
+    let atMs = Math.floor(this.#host.wallMs());
+    for (const member of [this.#members.self, ...this.#members.others]) {
+      const kept = this.#rooms.entry(room, nameOf({ member, run: this.#members.epochOf(member) ?? 0, id }));
+      if (kept !== undefined) atMs = Math.max(atMs, kept.atMs + (member === this.#members.self ? 0 : 1));
+    }
+    return atMs;
   }
 
   #attendance(): Attendance {
@@ -233,7 +244,7 @@ function unlessStopped(error: unknown): void {
   if (!(error instanceof CoreError && error.code === 'stopped')) throw error;
 }
 
-function nameOf({ member, run, id }: Kept): string {
+function nameOf({ member, run, id }: Pick<Kept, 'member' | 'run' | 'id'>): string {
   return `${member} ${run} ${id}`;
 }
 

@@ -23,6 +23,10 @@ export interface HttpGatewayOptions {
   readonly metrics?: () => readonly Metric[];
   /** Whether more of the node is still to be started: it is not ready then. */
   readonly isStarting?: () => boolean;
+  /** Why else the node is not ready. */
+  readonly objections?: () => readonly string[];
+  /** What else `/ready` says, without failing for it. */
+  readonly warnings?: () => readonly string[];
   /** Origins and host names whose pages may use this port, besides its own. `*`: all. */
   readonly allowedSites?: readonly string[];
   /** Where etcd clients are told to connect: the node is ready once the members' list says so. */
@@ -59,9 +63,9 @@ const json = (value: unknown, status = 200): Page => ({
 const paths = ['/health', '/ready', '/status', '/metrics'];
 
 /** Ready: knows a leader, holds a sound log, and has its data but for what is in flight. An alarm is said, but is none of the node's failings. */
-function readiness(core: Core, { clientUrl, isStarting }: HttpGatewayOptions): Page {
+function readiness(core: Core, { clientUrl, isStarting, objections, warnings: more }: HttpGatewayOptions): Page {
   const { raft, alarms, removed } = core.status;
-  const reasons: string[] = [];
+  const reasons = [...(objections?.() ?? [])];
   if (isStarting?.() === true) reasons.push('it is still starting: shared data may be catching up');
   if (removed === true) reasons.push('this node was removed from the cluster');
   if (raft.leader === undefined) reasons.push('no leader is known');
@@ -69,6 +73,7 @@ function readiness(core: Core, { clientUrl, isStarting }: HttpGatewayOptions): P
   if (raft.leader !== undefined && core.isCurrent === false) reasons.push('catching up with the log');
   if (raft.leader !== undefined && !isAnnounced(core, clientUrl)) reasons.push('etcd clients are not told of it yet');
   const warnings = alarms.map(({ alarm, memberId }) => `alarm ${alarm} is raised by member ${memberId}`);
+  warnings.push(...(more?.() ?? []));
   return json({ ready: reasons.length === 0, reasons, warnings }, reasons.length === 0 ? 200 : 503);
 }
 

@@ -1,4 +1,4 @@
-import type { CellStore, Cells } from '@quorate/cluster/store';
+import type { CellEdit, CellStore, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { Mending } from './mending.ts';
@@ -11,10 +11,17 @@ type KeyListener = (key: string, value: Value) => void;
 /** What a keyspace needs of its store. */
 export type KeyCells = Pick<CellStore, 'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange'>;
 
+interface KeyspaceOptions {
+  readonly decides?: boolean;
+  /** How many processes must have a change now. Default: what the store says. */
+  readonly copies?: () => number;
+}
+
 /** The keys of one store, as commands see them. */
 export class Keyspace implements Disposable {
   readonly #store: KeyCells;
   readonly #wallMs: () => number;
+  readonly #copies: (() => number) | undefined;
   /** Nobody else changes a key meanwhile: it is known who comes first. */
   readonly decides: boolean;
   readonly #orders: Orders = new Orders();
@@ -24,7 +31,8 @@ export class Keyspace implements Disposable {
   /** Keys of the store that were nothing when they last changed: all that is left is an expiry, or it was over. */
   readonly #void: Set<string> = new Set();
 
-  constructor(store: KeyCells, wallMs: () => number, { decides = false }: { readonly decides?: boolean } = {}) {
+  constructor(store: KeyCells, wallMs: () => number, { decides = false, copies }: KeyspaceOptions = {}) {
+    this.#copies = copies;
     this.decides = decides;
     this.#store = store;
     this.#wallMs = wallMs;
@@ -60,13 +68,14 @@ export class Keyspace implements Disposable {
   /** What `change` returns, once the change is as safe as the store promises. Others see all of it at once. */
   async edit<T>(key: string, change: (edit: ValueEdit) => T): Promise<T> {
     let result: T | undefined;
-    await this.#store.edit(key, (edit) => {
+    const make = (edit: CellEdit): void => {
       const before = edit.cells;
       const valueEdit = new ValueEdit(key, edit, this.#orders, this.nowMs);
       const mayGetOldExpiry = this.#mending.mayGetOldExpiry(key, before, edit.cells);
       result = change(valueEdit);
       if (mayGetOldExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
-    });
+    };
+    await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });
     return result as T;
   }
 
@@ -95,9 +104,9 @@ export class Keyspace implements Disposable {
     return this.#store.size - this.#void.size;
   }
 
-  /** In no order that means anything. */
-  get keys(): string[] {
-    return this.#store.names.filter((key) => this.has(key));
+  /** In no order that means anything. Only those that match are unpacked. */
+  keysThat(matches: (key: string) => boolean): string[] {
+    return this.#store.names.filter((key) => matches(key) && this.has(key));
   }
 
   /** Also those of which only an expiry or the like is left. */

@@ -27,3 +27,15 @@ test('whose password was changed is asked for it anew', () => {
   expect(login.objectionTo('get', [Uint8Array.of(97)])?.message).toMatch(/^NOAUTH /);
   expect(login.objectionTo('monitor', [])?.message).toMatch(/^NOAUTH /);
 });
+
+test.each([
+  ['ann', 'ann'],
+  [undefined, undefined],
+])('after RESET a client is the user of his certificate, if he has one: %s', async (certified, user) => {
+  const users = { enabled: true, as: () => ({ users: {} }), authenticate: async () => 'ben' };
+  const login = new Login(users as unknown as CoreUsers, 'here', certified);
+  await login.enter('ben', 'of ben');
+  expect(login.user).toBe('ben');
+  login.leave();
+  expect(login.user).toBe(user);
+});

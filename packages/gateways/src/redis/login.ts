@@ -3,7 +3,7 @@ import type { Audit, Caller, Core, CoreUsers } from '@quorate/cluster/core';
 import { CoreError } from '@quorate/cluster/core';
 import { bytesFromBinary, reasonOf } from '@quorate/patterns/base';
 import { type Demand, demandsOf } from './demands.ts';
-import { Refusal } from './reply.ts';
+import { plainReason, Refusal, refusalOf } from './reply.ts';
 
 /** Before each key and channel, where the cluster's permissions are asked. */
 const PREFIX = 'redis/';
@@ -18,6 +18,7 @@ export class Login {
   readonly #users: CoreUsers | undefined;
   readonly #from: string;
   readonly #audit: Audit | undefined;
+  readonly #certified: string | undefined;
   #core: Core | undefined;
   #name = 'default';
 
@@ -26,9 +27,8 @@ export class Login {
     this.#audit = audit;
     this.#users = users;
     this.#from = from;
-    if (name === undefined || users === undefined) return;
-    this.#core = users.as(name);
-    this.#name = name;
+    this.#certified = users === undefined ? undefined : name;
+    this.leave();
   }
 
   get #own(): CoreUsers | undefined {
@@ -88,9 +88,10 @@ export class Login {
     return undefined;
   }
 
+  /** He is who he was when he came. */
   leave(): void {
-    this.#core = undefined;
-    this.#name = 'default';
+    this.#core = this.#certified === undefined ? undefined : this.#users?.as(this.#certified);
+    this.#name = this.#certified ?? 'default';
   }
 
   /** `said`: undefined when he gives a password alone. */
@@ -122,12 +123,12 @@ export class Login {
 }
 
 /** Whose password was changed lacks no permission: he has to say who he is anew. */
-function refusalFor({ code, message }: CoreError, what: string): Refusal {
-  return new Refusal(code === 'invalid-token' ? NAMELESS : `NOPERM ${message.replace(/^etcdserver: /, '')}: ${what}`);
+function refusalFor(error: CoreError, what: string): Refusal {
+  return new Refusal(error.code === 'invalid-token' ? NAMELESS : `NOPERM ${plainReason(error)}: ${what}`);
 }
 
 function refuse(error: unknown): Promise<Caller> {
   if (!(error instanceof CoreError)) throw error;
-  if (error.code === 'too-many-requests') throw new Refusal(`ERR ${error.message.replace(/^etcdserver: /, '')}`);
+  if (error.code === 'too-many-requests') throw refusalOf(error);
   throw new Refusal(`WRONGPASS invalid username-password pair or user is disabled.`);
 }

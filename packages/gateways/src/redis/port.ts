@@ -10,6 +10,23 @@ import type { Neighbours } from './neighbours.ts';
 import { type Reply, Status } from './reply.ts';
 import { Waiters } from './waiters.ts';
 
+const ESCAPES: Readonly<Record<string, string>> = {
+  '\n': 'n',
+  '\r': 'r',
+  '\t': 't',
+  '\x07': 'a',
+  '\b': 'b',
+  '"': '"',
+  '\\': '\\',
+};
+
+/** As `redis-cli` reads it. */
+function quoted(binary: string): string {
+  const escaped = (byte: string): string =>
+    `\\${ESCAPES[byte] ?? `x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`}`;
+  return `"${binary.replace(/[^ -~]|["\\]/g, escaped)}"`;
+}
+
 /** A connected client, as others see it. */
 export interface Client {
   readonly id: number;
@@ -35,7 +52,7 @@ interface PortParts {
   readonly env: Env;
   readonly node: DataNode;
   readonly keyspace: Keyspace;
-  readonly copies: number;
+  readonly copies: () => number;
   readonly connectionsMax: number | undefined;
   readonly audit?: Audit | undefined;
   readonly consistent?: Consistent | undefined;
@@ -55,7 +72,7 @@ export class Port implements Disposable {
   /** They hear of every command. */
   readonly monitors: Set<Client> = new Set();
   /** How many nodes have a write before it is answered. */
-  readonly copies: number;
+  readonly copies: () => number;
   readonly connectionsMax: number | undefined;
   readonly audit: Audit | undefined;
   readonly startedMs: number;
@@ -98,7 +115,7 @@ export class Port implements Disposable {
   /** Tells those who watch. What says who somebody is they do not hear. */
   watched(client: Client, name: string, args: readonly Uint8Array[], { isOpen }: { readonly isOpen?: boolean }): void {
     if (isOpen === true) return;
-    const words = [name, ...args.map(nameOf)].map((word) => JSON.stringify(word)).join(' ');
+    const words = [name, ...args.map(nameOf)].map(quoted).join(' ');
     const line = new Status(`${(this.nowMs / 1000).toFixed(6)} [0 ${client.address}] ${words}`);
     for (const monitor of [...this.monitors]) if (monitor !== client) monitor.overhear(line);
   }

@@ -1,5 +1,5 @@
 /** What a command answers, and its bytes in RESP2 and RESP3. */
-import { ByteWriter, bytesFromBinary } from '@quorate/patterns/base';
+import { ByteWriter, bytesFromBinary, reasonOf } from '@quorate/patterns/base';
 import { formatNumber } from './format-number.ts';
 
 /** A line: `OK`. */
@@ -14,6 +14,12 @@ export class Status {
 export class Refusal extends Error {
   override readonly name = 'Refusal';
 }
+
+/** Errors of the core are in the words of etcd, whose name means nothing to a client of Redis. */
+export const plainReason = (error: unknown): string => reasonOf(error).replace(/^etcdserver: (mvcc: )?/, '');
+
+export const refusalOf = (error: unknown): Refusal =>
+  error instanceof Refusal ? error : new Refusal(`ERR ${plainReason(error)}`);
 
 /** No list, where one was to come: another thing than `null` in RESP2. */
 export const NO_LIST: unique symbol = Symbol('no list');

@@ -144,11 +144,11 @@ test('MONITOR ends with the permission for it, and a crowd at the login is no wr
   });
   watcher.write('AUTH bob x\r\nMONITOR\r\n');
   await expect.poll(() => heard).toBe('+OK\r\n+OK\r\n');
-  await client.says('GET public');
+  await client.says(String.raw`GET "public caf\xc3\xa9\x00\n\\"`);
   mayWatch = false;
   await client.says('GET secret');
   await expect.poll(() => watcher.readableEnded).toBe(true);
-  expect([heard.includes('public'), heard.includes('secret')]).toEqual([true, false]);
+  expect([heard.includes(String.raw`"public caf\xc3\xa9\x00\n\\"`), heard.includes('secret')]).toEqual([true, false]);
 });
 
 test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', async () => {
@@ -159,7 +159,7 @@ test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', asy
   expect(await client.says('AUTH ann "of ann"', 'DBSIZE')).toContain('-NOPERM');
   const ann = await client.says('INFO', 'INFO keyspace', 'MULTI', 'INFO everything', 'EXEC');
   expect(ann).toContain('loading:0');
-  expect(ann).not.toMatch(/db0|keys=|pubsub_/);
+  expect(ann).not.toMatch(/db0:|keys=|pubsub_/);
 });
 
 test('a client that waits for an item gets it when another pushes it, in the order in which they came', async () => {

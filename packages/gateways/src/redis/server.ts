@@ -2,7 +2,15 @@
 
 import type { Audit, Core, CoreUsers } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
-import { type Address, ClientPlaces, type Connection, type ConnectionHandler, type Env } from '@quorate/env';
+import {
+  type Address,
+  ClientPlaces,
+  type Connection,
+  type ConnectionHandler,
+  type Env,
+  FIRST_CLIENTS,
+} from '@quorate/env';
+import { sayRarely } from '../http/say-rarely.ts';
 import { Consistent } from './consistent/consistent.ts';
 import { binaryOf, Keyspace } from './keyspace.ts';
 import { Login } from './login.ts';
@@ -14,8 +22,8 @@ import { Session } from './session.ts';
 export interface RedisGatewayOptions extends Address {
   /** Of the cluster. Without them everybody is let in. */
   readonly users?: CoreUsers | undefined;
-  /** How many nodes must have a write before it is answered. Default 1. */
-  readonly copies?: number | undefined;
+  /** How many nodes must have a write before it is answered. Default 1. A function is asked for each write. */
+  readonly copies?: number | (() => number) | undefined;
   /** Clients at the same time. Default 10,000. */
   readonly connectionsMax?: number | undefined;
   /** Keys that begin with one of the prefixes are kept by the core. */
@@ -33,18 +41,25 @@ export interface RedisGateway {
 const STORE = 'quorate/redis';
 
 export async function startRedisGateway(env: Env, node: DataNode, options: RedisGatewayOptions): Promise<RedisGateway> {
-  const { host, port, copies, connectionsMax, audit } = options;
+  const { host, port, copies: given = 1, connectionsMax, audit } = options;
+  const copies = typeof given === 'function' ? given : () => given;
   const places = new ClientPlaces(connectionsMax);
-  const keyspace = new Keyspace(node.cells(STORE, { copies }), () => env.clock.wall());
+  const keyspace = new Keyspace(node.cells(STORE, { copies: copies() }), () => env.clock.wall(), { copies });
   const { core, prefixes = [] } = options.consistent ?? {};
   const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
-  const gate = new Port({ env, node, keyspace, copies: copies ?? 1, connectionsMax, audit, consistent });
+  const gate = new Port({ env, node, keyspace, copies, connectionsMax, audit, consistent });
+  const tell = sayRarely(env.log);
   const listener = await env.net.listen({ host, port }, (connection) => {
     const { host: from } = connection.remote;
     const objection = connection.caller?.objection;
     if (objection !== undefined) return turnAway(connection, `NOAUTH ${objection}`);
-    const full = places.objectionTo(from);
+    const { shortage } = connection;
+    const full =
+      shortage === 'most' || (shortage === 'some' && places.taken >= FIRST_CLIENTS)
+        ? 'there are too few file descriptors: raise the limit (ulimit -n)'
+        : places.objectionTo(from);
     if (full !== undefined) {
+      tell(`redis port: clients are turned away, ${full}`);
       gate.refused += 1;
       return turnAway(connection, `ERR max number of clients reached: ${full}`);
     }

@@ -10,7 +10,7 @@ import { type Demand, underPattern } from './demands.ts';
 import { binaryOf, type Keyspace, nameOf } from './keyspace.ts';
 import type { Login } from './login.ts';
 import type { Client, Port } from './port.ts';
-import { encodeReply, Refusal, type Reply } from './reply.ts';
+import { encodeReply, Refusal, type Reply, refusalOf } from './reply.ts';
 import { ARGUMENT_BYTES, ProtocolError, RequestReader } from './request-reader.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { Trail } from './trail.ts';
@@ -378,7 +378,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   #refusalOf(error: unknown): Refusal {
     if (error instanceof Refusal) return error;
     this.port.env.log.debug('a command has failed', { reason: reasonOf(error) });
-    return new Refusal(`ERR ${reasonOf(error)}`);
+    return refusalOf(error);
   }
 
   #answer(place: Place, reply: Reply, isNew: boolean): void {

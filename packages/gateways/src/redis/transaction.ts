@@ -1,9 +1,8 @@
-import { reasonOf } from '@quorate/patterns/base';
 import { keySpecOf } from './commands/specs.ts';
 import type { Consistent, Work } from './consistent/consistent.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { Login } from './login.ts';
-import { NO_LIST, Refusal, type Reply, Status } from './reply.ts';
+import { NO_LIST, Refusal, type Reply, refusalOf, Status } from './reply.ts';
 
 type Answer = Reply | undefined | Promise<Reply | undefined>;
 /** A command that is ready to run. */
@@ -163,6 +162,6 @@ async function answered(run: Run): Promise<Reply> {
   try {
     return (await run()) ?? null;
   } catch (error) {
-    return error instanceof Refusal ? error : new Refusal(`ERR ${reasonOf(error)}`);
+    return refusalOf(error);
   }
 }

@@ -107,10 +107,11 @@ async function timeRead(client: Client, signal: AbortSignal): Promise<number> {
   return Math.round((performance.now() - began) * 10) / 10;
 }
 
-export function problemsOf({ removed, raft, alarms }: CoreStatus): readonly string[] {
+export function problemsOf({ removed, starting, raft, alarms }: CoreStatus): readonly string[] {
   if (removed === true) return ['it was removed from the cluster'];
   return [
     ...(raft.leader === undefined ? ['it knows no leader'] : []),
+    ...(starting === true ? ['it is still starting: shared data may be catching up'] : []),
     ...(raft.damaged ? ['its data is damaged or not complete yet: it waits to be repaired by a leader'] : []),
     ...alarms.map(({ alarm }) => `alarm ${alarm}: make room, then quorate alarm disarm`),
   ];

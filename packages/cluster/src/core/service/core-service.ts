@@ -85,6 +85,7 @@ export interface CoreServiceParts {
   readonly version: string;
   /** Shown in `status`. */
   readonly pagesUrl?: string;
+  readonly isStarting?: (() => boolean) | undefined;
   /** Asked anew whenever somebody looks. */
   readonly measured?: () => CoreMeasurements;
   readonly quotaBytes?: number;
@@ -274,6 +275,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       writesFailed: this.writes.failed + this.#localWrites.leaderless,
       writesPending: this.writes.inFlight,
       removed: this.removed,
+      ...(this.#parts.isStarting?.() === true && { starting: true }),
     };
   }
 

@@ -84,3 +84,11 @@ test('a leader of an earlier release, which does not say where the entry stands,
   expect(waitedFor).toEqual([0, 7]);
   expect(heard.map(({ value }) => value)).toMatchObject([{ revision: 3 }, { revision: 3 }]);
 });
+
+test('an entry that is too large for the group is refused, not proposed', () => {
+  const answers: unknown[] = [];
+  const respond = (_question: number, answer: Responder): void =>
+    answer(new ByteReader(new Uint8Array(9_000_000)), (said) => answers.push(said));
+  new WriteForwarding({ respond } as unknown as LeaderLine, {} as RaftGroup, { appliedIndex: 7 }, NOT_ASKED);
+  expect(answers).toMatchObject([{ code: 'request-too-large', outcome: 'not-applied' }]);
+});

@@ -2,6 +2,7 @@ import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
+import { ENTRY_BYTES_MAX } from '../../raft/index.ts';
 import type { RaftGroup } from '../../raft/types.ts';
 import { FRAME_BYTES_MAX } from '../../wire/index.ts';
 import { Reply } from '../machine/reply.ts';
@@ -29,6 +30,8 @@ export class WriteForwarding {
     this.#replies = replies;
     line.respond(LeaderQuestion.writes, (body, reply) => {
       const payload = body.rest();
+      // Nodes of an earlier release pass on such entries.
+      if (payload.length > ENTRY_BYTES_MAX) return reply(coreError('request-too-large'));
       const count = countCommands(payload);
       const answers = new ForwardedAnswers(count, (answer) => {
         if (answer instanceof CoreError) return reply(answer);

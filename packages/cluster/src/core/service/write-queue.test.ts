@@ -37,3 +37,10 @@ test.each([
   // Another one of his kind finds no more than he does.
   expect(flood(writes, new Uint8Array(length))).toBeLessThan(taken / 10);
 });
+
+test('a command that might not fit into an entry is refused', () => {
+  const writes = queue();
+  expect(writes.add(new Uint8Array(7 * 2 ** 20), sink, 0)).toBe(undefined);
+  const refusal = writes.add(new Uint8Array(7 * 2 ** 20 + 1), sink, 1);
+  expect([refusal, writes.inFlight]).toMatchObject([{ code: 'request-too-large', outcome: 'not-applied' }, 1]);
+});

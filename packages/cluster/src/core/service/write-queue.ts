@@ -10,12 +10,15 @@ import { ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
+import { ENTRY_BYTES_MAX } from '../../raft/index.ts';
 import type { RaftGroup } from '../../raft/types.ts';
 import type { LeaderView } from './leader-view.ts';
 import { WriteBatch, type WriteSink } from './write-batch.ts';
 
 /** An entry is closed when it has grown to this: a follower can then work on one while the next is on its way. */
 const ENTRY_BYTES_SOFT: number = 512 * 1024;
+/** So that it fits behind whatever an open entry has. Clients over the network are held to less; those within the node are not. */
+const COMMAND_BYTES_MAX: number = ENTRY_BYTES_MAX - 2 * ENTRY_BYTES_SOFT;
 /** Writes without an outcome yet, of all askers together, beyond which more are refused with `too-many-requests`. */
 const WRITES_IN_FLIGHT_MAX = 131_072;
 /** The group takes as much that is not committed, and refuses what is more without looking whose it is. */
@@ -82,6 +85,10 @@ export class WriteQueue {
   /** Queues the encoded command `bytes`. Returns a refusal, and then nothing else happens, or undefined. */
   add(bytes: Uint8Array, sink: WriteSink, tag: number): CoreError | undefined {
     if (this.#stopped) return coreError('stopped');
+    if (bytes.length > COMMAND_BYTES_MAX)
+      return coreError('request-too-large', {
+        detail: `${bytes.length} bytes, and at most ${COMMAND_BYTES_MAX} are taken`,
+      });
     if (this.#inFlight >= WRITES_IN_FLIGHT_MAX || this.bytesInFlight >= WRITE_BYTES_IN_FLIGHT_MAX) {
       return coreError('too-many-requests');
     }

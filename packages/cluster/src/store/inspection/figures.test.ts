@@ -13,8 +13,10 @@ test('what others stand in for, and what comes back from them, is counted', asyn
   await apps.world.run({ forMs: 5000 });
   expect(apps.names.map((name) => apps.node(name).figures.partitions)).toEqual([96, 96, 96, 96]);
   expect(sum(apps, 'partitionsLent')).toBe(0);
+  expect(apps.node('a').figures.partitionsShort).toBe(0);
   const cut = apps.world.net.partition(['a', 'b'], ['c', 'd']);
   await apps.world.run({ forMs: 15_000 });
+  expect(apps.node('a').figures.partitionsShort).toBe(128);
   for (let i = 0; i < 10; i++) await apps.within('a', (node) => carts(node).add(`user ${i}`, 'tea'));
   expect(sum(apps, 'partitionsLent')).toBeGreaterThan(0);
   const before = sum(apps, 'partitionDifferences');
@@ -23,7 +25,25 @@ test('what others stand in for, and what comes back from them, is counted', asyn
   expect(sum(apps, 'partitionsLent')).toBe(0);
   expect(sum(apps, 'keysGiven')).toBeGreaterThan(0);
   expect(sum(apps, 'partitionDifferences')).toBeGreaterThan(before);
-  expect(apps.node('a').figures.partitionsMoving).toBe(0);
+  expect(apps.node('a').figures).toMatchObject({ partitionsMoving: 0, partitionsShort: 0 });
+});
+
+test('a keeper that is back with nothing is a copy only when it has caught up', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const files = (node: DataNode) => node.store('files', { replicas: 3 });
+  for (const name of apps.names) await apps.within(name, async (node) => void files(node));
+  await apps.world.run({ forMs: 5000 });
+  const entries = Array.from({ length: 500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', (node) => files(node).setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 100 });
+  apps.world.node('c').kill();
+  apps.world.node('c').restart();
+  await apps.world.run({ forMs: 4000 });
+  await apps.within('c', async (node) => void files(node));
+  expect(apps.node('a').figures).toMatchObject({ members: 3, partitionsShort: 128 });
+  await apps.world.run({ forMs: 120_000 });
+  expect(apps.names.map((name) => apps.node(name).figures.partitionsShort)).toEqual([0, 0, 0]);
 });
 
 test('copies that a read mends are counted, and values that were set at once', async () => {

@@ -28,6 +28,7 @@ const HOT_KEYS = 100;
 const NO_PARTITIONS: PartitionFigures = {
   partitions: 0,
   partitionsMoving: 0,
+  partitionsShort: 0,
   partitionsLent: 0,
   partitionDifferences: 0,
   keysGiven: 0,

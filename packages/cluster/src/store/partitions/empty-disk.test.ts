@@ -32,6 +32,62 @@ test('one that is back with an empty disk does not make up for one that is away'
   expect(await read()).toBe('paid');
 });
 
+test.each([1000, 10_000])(
+  'when one that was stopped for %i ms is ready again, the next one may stop',
+  async (awayMs) => {
+    const apps = await placed('abc');
+    const keys = Array.from({ length: 40 }, (_, at) => `order ${at}`);
+    await apps.within('a', (node) => orders(node).setMany(keys.map((key) => [key, 1])));
+    await apps.world.settle(apps.world.node('a').stop());
+    await apps.world.run({ forMs: awayMs });
+    apps.world.node('a').restart();
+    await apps.world.run({ forMs: 500 });
+    await apps.within('a', async (node) => {
+      orders(node);
+      await node.ready({ members: 3 });
+    });
+    expect(apps.node('a').ring.partitions.filter(({ owners }) => owners.length < 3)).toEqual([]);
+    await apps.world.settle(apps.world.node('b').stop());
+    expect(await apps.within('c', (node) => orders(node).getMany(keys))).toEqual(keys.map(() => 1));
+  },
+);
+
+test.each([
+  ['abc', 'c'],
+  ['abce', 'c'],
+  ['abc', undefined],
+])(
+  'one that joins %s is ready when it has its share, and no copy is missing; killed before: %s',
+  async (names, killed) => {
+    const apps = await placed(names);
+    if (killed !== undefined) apps.world.node(killed).kill();
+    await apps.add('d');
+    await apps.within('d', async (node) => {
+      orders(node);
+      await node.ready({ members: 3, timeoutMs: 120_000 });
+    });
+    const { partitions } = apps.node('d').ring;
+    const kept = apps.node('d').figures.partitions;
+    expect(partitions.filter(({ owners }) => owners.length < 3 || owners.includes(`${killed}:7500`))).toEqual([]);
+    await apps.world.run({ forMs: 120_000 });
+    expect(kept).toBeGreaterThanOrEqual(Math.max(96, apps.node('d').figures.partitions));
+  },
+);
+
+test('several that join at once are ready when each has its whole share', async () => {
+  const apps = await placed('abc');
+  for (const name of 'def') await apps.add(name);
+  const kept: number[] = [];
+  for (const name of 'def')
+    apps.begin(name, async (node) => {
+      orders(node);
+      await node.ready({ members: 6 });
+      kept.push(node.figures.partitions);
+    });
+  await apps.world.run({ forMs: 29_000 });
+  expect(kept).toEqual([64, 64, 64]);
+});
+
 test('those who have all replace one that is away after replaceMs', async () => {
   const apps = await placed('abcd');
   apps.world.node('d').kill();

@@ -68,6 +68,8 @@ export interface PartitionFigures {
   readonly partitions: number;
   /** Of all, that are on their way from one process to another, now. */
   readonly partitionsMoving: number;
+  /** Of all, of which fewer keepers are there, and have caught up, than `replicas` says, now. */
+  readonly partitionsShort: number;
   /** That this process has something of which others are to have, now: it stands in for one that is away, or has kept them before. */
   readonly partitionsLent: number;
   /** How often the copies of a partition were found to differ when they were compared. */
@@ -206,9 +208,12 @@ export class Partitions implements Disposable {
   get figures(): PartitionFigures {
     const { partitions } = this.view;
     const { self } = this.#exchange;
+    const whole = new Set([self, ...this.#members.others].filter((name) => this.#planner.isWhole(name)));
+    const hasIt = (owner: string): boolean => whole.has(owner);
     return {
       partitions: partitions.filter(({ owners }) => owners.includes(self)).length,
       partitionsMoving: partitions.filter(({ owners, next }) => !sameNames(owners, next)).length,
+      partitionsShort: partitions.filter(({ owners, replicas }) => owners.filter(hasIt).length < replicas).length,
       partitionsLent: this.#exchange.lent,
       partitionDifferences: this.#exchange.differences,
       keysGiven: this.#exchange.keysGiven,
@@ -216,6 +221,16 @@ export class Partitions implements Disposable {
       readsShared: this.#shared.spared,
       siblings: this.#exchange.withSiblings,
     };
+  }
+
+  /** Resolves when no copy waits for this process, so that another one may go. Also at `until`, with a warning, for a large share takes long; and when `signal` aborts. */
+  async caughtUp(until: Instant, signal: AbortSignal | undefined): Promise<void> {
+    const { clock, log } = this.#env;
+    while (this.#planner.isCatchingUp && signal?.aborted !== true) {
+      if (clock.monotonic() >= until)
+        return log.warn('this process has not got its share yet: stop no other one while partitions_moving is above 0');
+      await pause(this.#env, LOOK_MS);
+    }
   }
 
   /** Gives all that this process keeps to others. Resolves when it keeps nothing. Rejects when too few stay who could take it: then it goes on keeping. */

@@ -34,11 +34,7 @@ export function planStep({
   // So that one that is cut off from all others does not make a plan of its own.
   if (members.filter(({ id }) => present.has(id)).length < majority(replicas)) return [];
   const known = new Set(members.map(({ id }) => id));
-  const target = planPlacement({
-    nodes: members,
-    replicas: Math.min(replicas, members.length),
-    current: current.map((placed) => placed?.next ?? []),
-  }).replicas;
+  const target = targetOf({ replicas, members, current });
   return current.flatMap((placed, partition): [number, Owners][] => {
     const wanted = target[partition]!;
     const owners = placed?.owners ?? [];
@@ -57,6 +53,19 @@ export function planStep({
     if (sameNames(staying, placed.owners) && sameNames(next, placed.next)) return [];
     return [[partition, { owners: staying, next }]];
   });
+}
+
+/** Who keeps each partition after the last step. */
+export function targetOf({
+  replicas,
+  members,
+  current,
+}: Pick<PlanRequest, 'replicas' | 'members' | 'current'>): readonly (readonly string[])[] {
+  return planPlacement({
+    nodes: members,
+    replicas: Math.min(replicas, members.length),
+    current: current.map((placed) => placed?.next ?? []),
+  }).replicas;
 }
 
 /** Replaces one of them, or adds or drops one. */

@@ -11,7 +11,7 @@ import type { Comeback } from './comeback.ts';
 import { CrashLoops } from './crash-loops.ts';
 import type { Line } from './line.ts';
 import { majority } from './placement.ts';
-import { planStep } from './plan.ts';
+import { type PlanRequest, planStep, targetOf } from './plan.ts';
 import type { Ring } from './ring.ts';
 
 const LOOK_MS = 1000;
@@ -103,6 +103,20 @@ export class Planner implements Disposable {
     return ring.keepers.some(({ name }) => name === members.self);
   }
 
+  /** This process takes part, and has not got its share: it has just come back, or is to keep more than it does. */
+  get isCatchingUp(): boolean {
+    const { ring, members, comeback } = this.#options;
+    const { self } = members;
+    if (this.#timer === undefined || this.#isLeaving || this.#isClosed || ring.replicas.length === 0) return false;
+    if (!this.#isKeeper || comeback.isReturning || comeback.isBlank) return true;
+    const fit = this.#fit(this.#gone);
+    return ring.replicas.some((replicas) => {
+      const current = ring.all(replicas);
+      const target = targetOf({ replicas, members: fit, current });
+      return current.some((placed, at) => placed?.owners.includes(self) === false && target[at]!.includes(self));
+    });
+  }
+
   /** Takes part again. */
   stay(): void {
     this.#isLeaving = false;
@@ -183,18 +197,28 @@ export class Planner implements Disposable {
     return ring.keepers.map(({ name }) => name).filter(isAwaited);
   }
 
-  #plan(present: ReadonlySet<string>): void {
+  get #gone(): Set<string> {
+    return new Set([...this.#awayFor(1), ...this.#passedOver.keys()]);
+  }
+
+  /** Who is to keep something. */
+  #fit(gone: ReadonlySet<string>): PlanRequest['members'] {
     const { ring, line } = this.#options;
-    const [gone, givenUp] = [new Set([...this.#awayFor(1), ...this.#passedOver.keys()]), this.#awayFor(GIVE_UP)];
+    const newcomers = this.#newcomers;
+    const isUnfit = (name: string): boolean => newcomers.has(name) && (!line.isUp(name) || this.#crashLoops.has(name));
+    return ring.keepers
+      .filter(({ name }) => !gone.has(name) && !isUnfit(name))
+      .map(({ name, ...about }) => ({ id: name, ...about }));
+  }
+
+  #plan(present: ReadonlySet<string>): void {
+    const { ring } = this.#options;
+    const [gone, givenUp] = [this.#gone, this.#awayFor(GIVE_UP)];
     const awaited = this.#awaited(present);
     const isMinority = awaited.filter((name) => present.has(name)).length < majority(awaited.length);
     if (isMinority && ring.replicas.length === 0) return;
-    const newcomers = this.#newcomers;
-    const isUnfit = (name: string): boolean => newcomers.has(name) && (!line.isUp(name) || this.#crashLoops.has(name));
-    const members = ring.keepers
-      .filter(({ name }) => !gone.has(name) && !isUnfit(name))
-      .map(({ name, ...about }) => ({ id: name, ...about }));
-    const blank = new Set(ring.keepers.flatMap(({ name }) => (this.#isWhole(name) ? [] : [name])));
+    const members = this.#fit(gone);
+    const blank = new Set(ring.keepers.flatMap(({ name }) => (this.isWhole(name) ? [] : [name])));
     const wanted = ring.keepers.flatMap(({ name }) => ring.runOf(name).wants ?? []);
     const asked = new Set([...this.#used, ...ring.replicas, ...wanted]);
     const from = JSON.stringify([
@@ -244,7 +268,8 @@ export class Planner implements Disposable {
     );
   }
 
-  #isWhole(name: string): boolean {
+  /** It is there, and has said in this run that it has what it is to keep. */
+  isWhole(name: string): boolean {
     const { ring, members } = this.#options;
     const { whole } = ring.runOf(name);
     return whole !== undefined && members.isThere(name, whole);

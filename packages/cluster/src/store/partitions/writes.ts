@@ -141,11 +141,13 @@ export class Writes {
     const { copies, isSloppy } = settings;
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));
     const isPossible = isSloppy ? up.length >= copies : placement.isWritten(new Set(up), copies);
-    if (!isPossible)
-      throw notWritten(
-        target,
-        `${copies} of the processes that may keep it must have it, and ${up.length} ${up.length === 1 ? 'is' : 'are'} there`,
-      );
+    if (!isPossible) {
+      const there =
+        up.length < copies
+          ? `${up.length} ${up.length === 1 ? 'is' : 'are'} there`
+          : 'it is on its way from some to others, of both of which so many must be there';
+      throw notWritten(target, `${copies} of the processes that may keep it must have it, and ${there}`);
+    }
     const objection = holdings.admitWrite(target);
     if (objection !== undefined) throw new TypeError(objection.why);
     // From here to the merge nothing else runs: no two changes are made from the same state.

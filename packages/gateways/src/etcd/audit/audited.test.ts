@@ -34,7 +34,7 @@ beforeAll(async () => {
   await (await node.client()).close();
   etcd = await startEtcdGateway(node.core, { ...listen, log, audit });
   pages = await startHttpGateway(node.core, { ...listen, log, audit, live: { env, file: async () => undefined } });
-}, 60_000);
+});
 afterAll(async () => {
   await etcd.close();
   await pages.close();

@@ -37,7 +37,7 @@ beforeAll(async () => {
   await users.change({ action: 'grant-role', user: 'root', role: 'root' });
   await users.change({ action: 'add-user', user: 'ann', password: 'a' });
   await users.change({ action: 'enable' });
-}, 60_000);
+});
 afterAll(async () => {
   await gateway.close();
   await node.stop();

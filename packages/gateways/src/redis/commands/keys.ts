@@ -89,7 +89,7 @@ export const keys: Commands = {
   COPY: { arity: -3, run: copy },
   KEYS: {
     arity: 2,
-    run: ([pattern], { keyspace }) => keyspace.keys.filter(globOf(nameOf(pattern!))).sort(),
+    run: ([pattern], { keyspace }) => keyspace.keysThat(globOf(nameOf(pattern!))).sort(),
   },
   RANDOMKEY: {
     arity: 1,

@@ -30,7 +30,7 @@ export const operation: Commands = {
       if (wholeNumberOf(timeout!) < 0) throw new Refusal('ERR timeout is negative');
       wholeNumberOf(count!);
       // Whatever was answered is there already.
-      return port.copies - 1;
+      return port.copies() - 1;
     },
   },
   CONFIG: { arity: -2, run: config },

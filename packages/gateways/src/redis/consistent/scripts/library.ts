@@ -5,10 +5,18 @@ import { scriptFault } from './words.ts';
 
 type Work = (args: readonly ScriptValue[], line: number) => ScriptValue;
 
-const ofNumbers =
-  (compute: (...numbers: number[]) => number): Work =>
-  (args, line) =>
-    compute(...args.map((arg) => numberIn(arg, line)));
+const ofNumber =
+  (compute: (number: number) => number): Work =>
+  ([number], line) =>
+    compute(numberIn(number, line));
+
+/** Nothing beats NaN, nor does that beat anything. */
+const firstUnless =
+  (beats: (number: number, best: number) => boolean): Work =>
+  ([first, ...others], line) =>
+    others
+      .map((arg) => numberIn(arg, line))
+      .reduce((best, number) => (beats(number, best) ? number : best), numberIn(first, line));
 
 export function tableIn(value: ScriptValue, line: number): Table {
   if (value instanceof Table) return value;
@@ -37,11 +45,11 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
       throw new Refusal(`ERR ${value instanceof Table ? value.get('err') : textIn(value, line)}`);
     },
   ],
-  ['math.floor', ofNumbers(Math.floor)],
-  ['math.ceil', ofNumbers(Math.ceil)],
-  ['math.abs', ofNumbers(Math.abs)],
-  ['math.min', ofNumbers(Math.min)],
-  ['math.max', ofNumbers(Math.max)],
+  ['math.floor', ofNumber(Math.floor)],
+  ['math.ceil', ofNumber(Math.ceil)],
+  ['math.abs', ofNumber(Math.abs)],
+  ['math.min', firstUnless((number, least) => number < least)],
+  ['math.max', firstUnless((number, most) => number > most)],
   ['string.len', ([text], line) => textIn(text, line).length],
   ['string.lower', ([text], line) => textIn(text, line).replace(/[A-Z]+/g, (word) => word.toLowerCase())],
   ['string.upper', ([text], line) => textIn(text, line).replace(/[a-z]+/g, (word) => word.toUpperCase())],
@@ -75,11 +83,19 @@ function inBase(text: string, base: number, line: number): number | undefined {
   return isNumber ? Number.parseInt(digits, base) : undefined;
 }
 
-/** Without looking at each item: tables grow by one at a time. */
+/** Without looking at each item: tables grow by one at a time. With nils between its items, as Lua 5.1 finds it for a table that was written with them. */
 export function lengthOf(table: Table): number {
-  let length = table.entries.size;
-  while (length > 0 && table.get(length) === undefined) length -= 1;
-  return length;
+  const has = (place: number): boolean => table.get(place) !== undefined;
+  const { places } = table;
+  let [there, missing] = places > 0 && !has(places) ? [0, places] : [places, places + 1];
+  // A script may fill the powers of two alone.
+  while (has(missing) && missing <= places + table.entries.size) [there, missing] = [missing, 2 * missing];
+  while (missing - there > 1) {
+    const middle = Math.floor((there + missing) / 2);
+    if (has(middle)) there = middle;
+    else missing = middle;
+  }
+  return there;
 }
 
 /** Counted from 1, or from the end when below 0. */

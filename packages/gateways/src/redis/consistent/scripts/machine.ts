@@ -54,6 +54,7 @@ export class Machine {
     const scope = new Scope();
     const math = new Table();
     math.set('huge', Number.POSITIVE_INFINITY);
+    math.set('pi', Math.PI);
     scope.set('math', math);
     const redis = new Table();
     for (const [level, name] of ['DEBUG', 'VERBOSE', 'NOTICE', 'WARNING'].entries()) redis.set(`LOG_${name}`, level);
@@ -190,10 +191,10 @@ export class Machine {
     const [given, from = 1, to] = await this.#all(args, scope);
     const table = tableIn(given, line);
     if (args.length === 1) {
-      const { items } = table;
+      const length = lengthOf(table);
       // One step may copy them all.
-      this.#spend(8 * items.length);
-      return items;
+      this.#spend(8 * length);
+      return Array.from({ length }, (_, at) => table.get(at + 1));
     }
     const values: ScriptValue[] = [];
     for (let at = numberIn(from, line), last = numberIn(to ?? lengthOf(table), line); at <= last; at++) {
@@ -261,6 +262,7 @@ export class Machine {
       const name = key === undefined ? ++count : await this.#value(key, scope);
       if (name !== undefined) table.set(name, await this.#value(value, scope));
     }
+    table.places = count;
     return table;
   }
 

@@ -7,6 +7,8 @@ export type ScriptValue = string | number | boolean | undefined | Table;
 
 export class Table {
   readonly entries: Map<string | number | boolean | Table, ScriptValue> = new Map();
+  /** How many places it was made with, nils included. */
+  places = 0;
 
   static of(items: readonly ScriptValue[]): Table {
     const table = new Table();
