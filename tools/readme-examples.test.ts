@@ -88,8 +88,7 @@ describe('the manual', () => {
     node = await startNode({ name: 'manual', dataDir, port: 0, initialCluster, logLevel: 'error' });
     await using client = await node.client();
     vi.stubEnv('QUORATE_ENDPOINTS', `127.0.0.1:${client.server?.port}`);
-    // Where nothing is compiled yet, and others are at work, most of it goes into loading.
-  }, 60_000);
+  });
   afterAll(async () => {
     vi.unstubAllEnvs();
     await node.stop();

@@ -99,7 +99,7 @@ describe('a run that breaks a promise', () => {
     formatScenario({ nodes: 3, seconds: 2, families: [], faults, scenario: { shape, sparesMajority: false } }),
   );
 
-  test('is told with the command that shows it again', { timeout: 60_000 }, async () => {
+  test('is told with the command that shows it again', async () => {
     const { status, out } = await sim('--seeds', '9', '--seed', '2', '--jobs', '2', '--bail', '--scenario', file);
     expect(status).toBe(1);
     const [, seed] = /^--- seed (\S+): 1 violations\n {2}liveness, at/m.exec(out)!;

@@ -12,7 +12,7 @@ test('there are twenty-three bugs', () => {
 });
 
 /** Of one bug, waiting for its share of the machine included. */
-const TEST_MS_MAX = 120_000;
+const TEST_MS_MAX = 300_000;
 
 // Together: the time is spent in other processes.
 describe.concurrent('the simulation finds', { timeout: TEST_MS_MAX }, () => {

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { storeMistakes, whatFinds } from './store-mistakes.ts';
 
-/** Of one mistake, waiting for its share of the machine included. */
-const TEST_MS_MAX = 240_000;
+/** Only against a run that hangs. One that never converges is simulated for 400 s more: over a minute of a processor, which it shares with four of its kind and other tests. */
+const TEST_MS_MAX = 570_000;
 
 // Together: the time is spent in other processes.
 describe.concurrent('the simulation of shared data finds that', { timeout: TEST_MS_MAX }, () => {
