@@ -5,7 +5,8 @@ import { GrpcClient, STATUS } from '@quorate/gateways/etcd/client';
 import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './contender.ts';
-import { freePorts, Process, pause } from './processes.ts';
+import { freePorts } from './free-ports.ts';
+import { Process, pause } from './processes.ts';
 
 /** A real etcd of three members with its default settings, as packaged. */
 export class EtcdCluster implements Cluster {

@@ -6,7 +6,8 @@ import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './contender.ts';
 import { answers, leaderByStatus } from './etcd-cluster.ts';
-import { freePorts, Process, quorateScript } from './processes.ts';
+import { freePorts } from './free-ports.ts';
+import { Process, quorateScript } from './processes.ts';
 
 /** Three processes of `quorate serve` with default settings. */
 export class QuorateCluster implements Cluster {

@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { startNode } from 'quorate';
-import { freePorts } from '../core/processes.ts';
+import { freePorts } from '../core/free-ports.ts';
 import { attached } from '../leftovers.ts';
 
 export interface Cart {

@@ -2,7 +2,8 @@
 import { execFileSync, type SpawnOptions, spawn } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { findProgram, freePorts } from '../core/processes.ts';
+import { freePorts } from '../core/free-ports.ts';
+import { findProgram } from '../core/processes.ts';
 import { attached, removeDirectory, temporaryDirectory } from '../leftovers.ts';
 
 export interface Server {

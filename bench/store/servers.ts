@@ -4,7 +4,8 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
-import { findProgram, freePorts, Process, pause, residentBytes } from '../core/processes.ts';
+import { freePorts } from '../core/free-ports.ts';
+import { findProgram, Process, pause, residentBytes } from '../core/processes.ts';
 import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
 
 /** How to start the node that has this directory, beside those that are there. */

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { freePorts, isFree } from '../free-ports.ts';
 import { type Ended, quorate as run, script } from './quorate-command.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-cli-'));
@@ -14,19 +14,7 @@ const quorate = (...args: string[]): Promise<Ended> => run(args);
 
 /** A base of which all ports that three nodes take are free. */
 async function freeBase(): Promise<number> {
-  for (let base = 17_400 + (process.pid % 300) * 100; ; base += 100) {
-    const ports = [1, 2, 3].flatMap((i) => [0, 1, 2].map((s) => base + 10 * i + s));
-    const free = await Promise.all(ports.map(isFree));
-    if (free.every(Boolean)) return base;
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
+  return (await freePorts(35))[0]!;
 }
 
 class Dev {

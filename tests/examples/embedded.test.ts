@@ -7,8 +7,8 @@ const script = fileURLToPath(new URL('../../examples/embedded/run.mjs', import.m
 
 test('three ordinary processes elect a leader, share configuration and take fifteen turns under a lock', async () => {
   // The application's nodes listen ten ports apart from here on.
-  const [port] = await freePorts(1);
-  const child = fork(script, [String(Math.min(port!, 60_000))], {
+  const [port] = await freePorts(35);
+  const child = fork(script, [String(port)], {
     execArgv: [],
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });
