@@ -34,6 +34,14 @@ test.each([
 });
 
 test.each([
+  ['An error occurred in multi-table update', 'unavailable'],
+  ['Unknown error', 'refused'],
+])('the general error %j is %s', async (message, code) => {
+  const client = { query: () => Promise.reject(Object.assign(new Error(message), { errno: 1105, sqlState: 'HY000' })) };
+  await expect(mysql(client as MysqlClient).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code });
+});
+
+test.each([
   ['within a transaction', 3, 'in time'],
   ['without autocommit', 0, 'in time'],
   ['with an older client, which does not say', undefined, 'in time'],

@@ -137,6 +137,9 @@ const CUT_OFF = new Set<unknown>([1043, 1152, 1154, 1156, 1158, 1159, 1160, 1161
 /** To a database, to do something there, to a table or to a column of it. */
 const DENIED = new Set([1044, 1142, 1143, 1227]);
 const SYNTAX = 1064;
+const UNKNOWN = 1105;
+/** What MySQL may say with that number of an `update` of several tables that was killed, as when the server stops. */
+const INTERRUPTED = /multi-table update/;
 
 function translated(error: unknown): EngineError {
   const { errno, sqlState, code } = (error ?? {}) as Readonly<Record<string, unknown>>;
@@ -155,7 +158,7 @@ function translated(error: unknown): EngineError {
     );
   if (ONLY_READS.has(errno))
     return new EngineError('unavailable', `MySQL: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
-  if (PASSING.has(errno))
+  if (PASSING.has(errno) || (errno === UNKNOWN && INTERRUPTED.test(message)))
     return new EngineError('unavailable', `MySQL: ${message}`, { ...details, outcome: 'not-applied' });
   if (CUT_OFF.has(errno)) return new EngineError('unavailable', `MySQL: ${message}`, details);
   const advice = DENIED.has(errno as number)
