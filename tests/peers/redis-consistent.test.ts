@@ -1,9 +1,10 @@
 /** Keys that the core keeps, as clients of Redis use them: one changes them at a time, whichever node he speaks to. */
+import { coreError } from '@quorate/cluster/core';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis, type RateLimiterRes } from 'rate-limiter-flexible';
 import { createClient, WatchError } from 'redis';
 import Redlock from 'redlock';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { MemoryCore } from './memory-core.fixture.ts';
 import { type RedisNodes, startRedisNodes } from './redis-nodes.fixture.ts';
 
@@ -40,6 +41,19 @@ test('one of many takes a lock, and it goes when its time is over', async () => 
   expect(await clients[1].get(key)).toBe(String(taken.indexOf('OK')));
   await expect.poll(() => clients[1].set(key, 'next', 'EX', 100, 'NX'), { timeout: 10_000 }).toBe('OK');
   expect(await clients[0].ttl(key)).toBe(100);
+});
+
+test('a write whose leader was lost is not said to be refused', async () => {
+  const write = vi.spyOn(core.core, 'write');
+  write.mockRejectedValueOnce(coreError('unavailable', { outcome: 'unknown' }));
+  write.mockRejectedValueOnce(coreError('leader-changed', { outcome: 'unknown' }));
+  write.mockRejectedValueOnce(coreError('no-leader'));
+  expect(await answers(clients[0], ...Array<string>(3).fill('INCR consistent:lost'))).toEqual([
+    'ERR outcome unknown: no answer has come, and it may have been done',
+    'ERR outcome unknown: leader changed',
+    'ERR no leader',
+  ]);
+  write.mockRestore();
 });
 
 test('texts, numbers and expiries are as in Redis', async () => {

@@ -76,14 +76,14 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
     .setrange('huge', 2 ** 26, 'x')
     .exec();
   await source.pipeline().set('far', 1, 'PXAT', '9000000000000000000').select(2).set('other', 1).exec();
-  await source.pipeline().select(0).sadd('consistent:set', 'x').exec();
+  await source.pipeline().select(0).sadd('consistent:set', 'x').set('consistent:far', 1, 'EX', 1e10).exec();
   const { stdout } = await imported(
     `redis://127.0.0.1:${server.port}`,
     '--to-redis',
     `redis://127.0.0.1:${nodes.ports[0]}`,
   );
   expect(stdout).toMatch(
-    /^copied 2 keys .*; not 1 of type set under "consistent:".*\nnot "huge": .*\nnot 1 key of database 2: .*\n$/,
+    /^copied 3 keys .*; not 1 of type set under "consistent:".*\nnot "huge": .*\nnot 1 key of database 2: .*\n$/,
   );
   expect([await target.llen('long'), await target.lindex('long', 1), await target.lindex('long', 4)]).toEqual([
     5,
@@ -91,6 +91,13 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
     'z',
   ]);
   expect(Math.min(await target.ttl('long'), await target.ttl('far'))).toBeGreaterThan(0);
+  expect(await target.get('consistent:far')).toBe('1');
+  await source.setrange('consistent:large', 7 * 2 ** 20, 'x');
+  const consistent = ['--to-redis', `redis://127.0.0.1:${nodes.ports[0]}`, '--prefix', 'consistent:'];
+  for (const more of [[], ['--dry-run']])
+    expect((await imported(`redis://127.0.0.1:${server.port}`, ...consistent, ...more)).stdout).toMatch(
+      / 1 key .*; not 1 of type set under "consistent:".*\nnot "consistent:large": .*7 MiB/,
+    );
   source.disconnect();
   target.disconnect();
   await server.stop();

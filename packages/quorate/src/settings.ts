@@ -12,6 +12,9 @@ import { SettingsError } from './settings-error.ts';
 import { type TlsSettings, tlsOptionsOf } from './tls-settings.ts';
 import { parseTypedJson, type TypedJson, TypedJsonError, textOf } from './typed-json.ts';
 
+/** How the keys of Redis begin that the core keeps, unless the node is told otherwise. */
+export const CONSISTENT_PREFIXES: readonly string[] = ['consistent:'];
+
 /** What `quorate serve` and `startNode` need to know. */
 export interface NodeSettings extends TlsSettings {
   /** Unique within the cluster; the node's identity is derived from it and the cluster. */
@@ -138,7 +141,7 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
   redisConsistent: {
     kind: 'names',
     help: 'what keys of Redis begin with that the core keeps, for locks and the like: prefix,…',
-    fallback: ['consistent:'],
+    fallback: CONSISTENT_PREFIXES,
   },
   initialCluster: { kind: 'cluster', help: 'founding members: name=host:port,…', fallback: {} },
   clusterToken: { kind: 'exact', help: 'keeps clusters with the same members apart', fallback: 'quorate' },

@@ -55,6 +55,9 @@ const TEXT: Readonly<Record<CoreErrorCode, string>> = {
   'root-needed': 'etcdserver: invalid auth management',
 };
 
+/** Who only reads the text must not be told to try again. */
+const UNANSWERED = 'no answer has come, and it may have been done';
+
 const RETRYABLE: ReadonlySet<CoreErrorCode> = new Set<CoreErrorCode>([
   'too-many-requests',
   'no-leader',
@@ -80,7 +83,8 @@ export function coreError(
   code: CoreErrorCode,
   details: { readonly detail?: string; readonly outcome?: Outcome; readonly cause?: unknown } = {},
 ): CoreError {
-  const text = details.detail === undefined ? TEXT[code] : `${TEXT[code]}: ${details.detail}`;
+  const standard = code === 'unavailable' && details.outcome === 'unknown' ? UNANSWERED : TEXT[code];
+  const text = details.detail === undefined ? standard : `${standard}: ${details.detail}`;
   return withoutStack(
     () =>
       new CoreError(code, text, {

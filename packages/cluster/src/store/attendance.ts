@@ -13,7 +13,7 @@ export interface Kept {
 
 export interface Present<T = Json> {
   readonly id: string;
-  /** What came with `join`; where several processes have the same id, what came last. */
+  /** What came with `join`, of which `null` counts as nothing; where several processes have the same id, what came last. */
   readonly data: T | undefined;
 }
 

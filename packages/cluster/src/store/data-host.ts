@@ -24,6 +24,8 @@ export interface DataHost {
   readonly timers: Timers;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   written(): Promise<void> | undefined;
+  /** Once the disk has failed. */
+  readonly diskFailure: Error | undefined;
   wallMs(): number;
   monotonic(): Instant;
 }

@@ -167,6 +167,10 @@ export class Host implements StoreHost {
     if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
   }
 
+  get diskFailure(): Error | undefined {
+    return this.#diskFailure;
+  }
+
   expectDisk(): void {
     const cause = this.#diskFailure;
     if (cause !== undefined)

@@ -57,6 +57,7 @@ export abstract class Store<K extends KindName> {
     const { kind } = this.#namespace;
     expectCallOptions(this.name, options, CALLS.list);
     if (options?.session !== undefined) expectSeeable(this.name, kind);
+    if (this.#spread !== undefined) this.#host.expectOpen();
     const listing = this.#spread?.listing(options) ?? {
       list: () => this.held,
       isDeleted: (followed: FollowedKey) => this.#isDeleted(followed),

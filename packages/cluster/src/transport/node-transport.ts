@@ -218,7 +218,7 @@ export class NodeTransport implements PeerTransport {
       const advice =
         hello.role === 'client'
           ? 'check the address and the data directory'
-          : 'check the address, and that initialCluster and clusterToken are what this cluster was founded with; a member that has lost its data joins instead (--join)';
+          : 'check the address, and that cluster (of processes without a core), or initialCluster and clusterToken are what this cluster was founded with; a member that has lost its data joins instead (--join)';
       const message = `this is cluster ${clusterId}, you belong to cluster ${hello.clusterId}: ${advice}`;
       return { code: 'wrong-cluster', message };
     }

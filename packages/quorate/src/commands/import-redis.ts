@@ -53,7 +53,7 @@ function textOf({ keys, bytes, left, tooLarge, databases, isOfCluster }: RedisCo
   const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
   return [
     `${isDryRun ? 'would copy' : 'copied'} ${counted(keys, 'key')} (${formatBytes(bytes)})${omitted}`,
-    ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here`),
+    ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here, 7 MiB in the core`),
     ...[...databases].map(
       ([number, count]) =>
         `not ${counted(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,

@@ -1,6 +1,7 @@
 /** Copies the keys of a Redis to another, or to the Redis port of a node, with the time that they have left. */
 import { setMaxListeners } from 'node:events';
 import { reasonOf } from '@quorate/patterns/base';
+import { CONSISTENT_PREFIXES } from '../settings.ts';
 import { patiently } from './patiently.ts';
 import type { Argument, RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
@@ -13,10 +14,10 @@ const PART_BYTES = 32 * 1024 * 1024;
 /** Of a transaction, during which a node does nothing else. */
 const TRANSACTION_ELEMENTS = 10_000;
 const ARGUMENT_BYTES = 100;
-/** With its key. No command could carry a larger one. */
-const ELEMENT_BYTES_MAX = 64 * 1024 * 1024 - 1024;
-/** Some 140,000 years: a node counts up to 2⁵³. */
-const LEFT_MS_MAX = 2 ** 52;
+/** No command could carry a larger element with its key, and a node counts up to 2⁵³: this is some 140,000 years. */
+const ORDINARY = { bytesMax: 64 * 1024 * 1024 - 1024, leftMsMax: 2 ** 52 };
+/** Of what the core keeps: one write has at most 7 MiB, and a lease some 285 years. */
+const CONSISTENT = { bytesMax: 7 * 1024 * 1024 - 1024, leftMsMax: 9e12 };
 
 interface Reading {
   readonly read: (key: Buffer) => readonly Argument[];
@@ -82,8 +83,10 @@ interface Copying extends Pick<RedisCopyOptions, 'source' | 'target' | 'signal'>
   readonly consistent: readonly string[];
 }
 
-async function consistentOf(target: RedisConnection | undefined): Promise<string[]> {
-  const found = await target?.ask('CONFIG', 'GET', 'consistent-prefixes').catch(() => undefined);
+/** Who only counts asks no node, and takes it to be as most are. */
+async function consistentOf(target: RedisConnection | undefined): Promise<readonly string[]> {
+  if (target === undefined) return CONSISTENT_PREFIXES;
+  const found = await target.ask('CONFIG', 'GET', 'consistent-prefixes').catch(() => undefined);
   return Array.isArray(found) ? (String(found[1] ?? '').match(/\S+/g) ?? []) : [];
 }
 
@@ -93,22 +96,24 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   // It has expired or was removed since it was listed, or expires in this millisecond.
   if (type === 'none' || left === -2 || left === 0) return;
   const reading = TYPES[type];
-  const prefix = type === 'string' ? undefined : consistent.find((each) => String(key).startsWith(each));
+  const prefix = consistent.find((each) => String(key).startsWith(each));
   const leave = (kind: string): void => void copied.left.set(kind, (copied.left.get(kind) ?? 0) + 1);
-  if (prefix !== undefined) return leave(`${type} under "${prefix}"`);
+  if (prefix !== undefined && type !== 'string') return leave(`${type} under "${prefix}"`);
   if (reading === undefined) return leave(type);
   const found = await source.ask(...reading.read(key));
   const elements = (Array.isArray(found) ? found : found === null ? [] : [found]) as Buffer[];
   if (elements.length === 0) return;
   if (type === 'hash' && (await hasExpiringField(source, key, elements))) return leave('hash with fields that expire');
-  if (elements.some(({ length }) => key.length + length > ELEMENT_BYTES_MAX))
-    return void copied.tooLarge.push(String(key));
+  const { bytesMax, leftMsMax } = prefix === undefined ? ORDINARY : CONSISTENT;
+  // The core is told a key twice: to compare it, and to set it.
+  const keyBytes = key.length * (prefix === undefined ? 1 : 2);
+  if (elements.some(({ length }) => keyBytes + length > bytesMax)) return void copied.tooLarge.push(String(key));
   copied.keys += 1;
   copied.bytes += bytesOf(elements) + key.length;
   if (target === undefined) return;
   const commands = partsOf(type, elements).map((part) => [reading.write, key, ...part]);
   const expiry = (): Argument[][] =>
-    left === -1 ? [] : [['PEXPIRE', key, Math.min(Math.ceil(endsAt - performance.now()), LEFT_MS_MAX)]];
+    left === -1 ? [] : [['PEXPIRE', key, Math.min(Math.ceil(endsAt - performance.now()), leftMsMax)]];
   // What no transaction can hold is seen in parts for a moment.
   const bytes = bytesOf(elements) + (elements.length + commands.length * 2) * ARGUMENT_BYTES;
   const fits = bytes <= PART_BYTES && elements.length <= TRANSACTION_ELEMENTS;
@@ -131,8 +136,9 @@ async function hasExpiringField(source: RedisConnection, key: Buffer, elements: 
   return false;
 }
 
-/** Another node was late, or this one has just started. */
-const isPassing = (error: unknown): boolean => /processes have it|: LOADING /.test(reasonOf(error));
+/** Another node was late, this one has just started, or the core has another leader. */
+const isPassing = (error: unknown): boolean =>
+  /processes have it|: LOADING |outcome unknown|try again|no leader/.test(reasonOf(error));
 
 type Commands = readonly (readonly Argument[])[];
 

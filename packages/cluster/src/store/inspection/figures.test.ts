@@ -46,6 +46,20 @@ test('a keeper that is back with nothing is a copy only when it has caught up', 
   expect(apps.names.map((name) => apps.node(name).figures.partitionsShort)).toEqual([0, 0, 0]);
 });
 
+test('a keeper whose disk has failed does not count itself as a copy', async () => {
+  const apps = new SimApps('abc', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const files = (node: DataNode) => node.store('files', { replicas: 3 });
+  for (const name of apps.names) await apps.within(name, async (node) => void files(node));
+  await apps.world.run({ forMs: 10_000 });
+  expect(apps.node('c').figures.partitionsShort).toBe(0);
+  const { disk } = apps.world.node('c');
+  disk.capacityBytes = disk.usedBytes;
+  await apps.within('a', (node) => files(node).set('large', 'x'.repeat(2_000_000)));
+  await apps.within('c', (node) => node.fatal);
+  expect(apps.node('c').figures.partitionsShort).toBe(128);
+});
+
 test('copies that a read mends are counted, and values that were set at once', async () => {
   const apps = new SimApps('abc', 1n, { compareMs: 100_000 });
   await apps.untilAllMet();

@@ -144,6 +144,17 @@ test('with sloppy, others stand in for those that cannot be reached, and give ba
   expect(held).toBe(partitions.reduce((sum, { owners }) => sum + owners.length, 0));
 });
 
+test('a process that was stopped says so when it is asked for keys', async () => {
+  const apps = await started('abc');
+  const listed = apps.within('a', async (node) => {
+    const store = sessions(node);
+    await store.set('ann', 'there');
+    await node.stop();
+    return store.keys().catch(({ code }: { code: string }) => code);
+  });
+  expect(await listed).toBe('stopped');
+});
+
 test('others take the place of one that has stopped, and of one that has died, once it is away for long', async () => {
   const apps = await started('abcd', { replaceMs: 30_000 });
   for (let i = 0; i < 20; i++) await apps.within('a', (node) => sessions(node).set(`user ${i}`, `session ${i}`));

@@ -100,14 +100,14 @@ export class Partitions implements Disposable {
   readonly #sweep: Sweep;
   readonly #planner: Planner;
   readonly #members: Members;
-  readonly #standstill: DataHost['standstill'];
+  readonly #host: DataHost;
   readonly #gatheringUntil: Instant;
   #isClosed = false;
 
   constructor({ env, transport, host, members, core, idOf, zone, compareMs = 5000, replaceMs }: PartitionsOptions) {
     this.#env = env;
     this.#members = members;
-    this.#standstill = host.standstill;
+    this.#host = host;
     this.#shared = new SharedReads(env);
     const { self } = members;
     const ring = new Ring({ env, host, self, core });
@@ -195,7 +195,7 @@ export class Partitions implements Disposable {
   }
 
   #inTouch<T>(settings: WriteSettings, call: (settings: WriteSettings) => Promise<T>): Promise<T> {
-    const over = this.#standstill.over();
+    const over = this.#host.standstill.over();
     if (over === undefined) return call(settings);
     return within(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
   }
@@ -209,6 +209,7 @@ export class Partitions implements Disposable {
     const { partitions } = this.view;
     const { self } = this.#exchange;
     const whole = new Set([self, ...this.#members.others].filter((name) => this.#planner.isWhole(name)));
+    if (this.#host.diskFailure !== undefined) whole.delete(self);
     const hasIt = (owner: string): boolean => whole.has(owner);
     return {
       partitions: partitions.filter(({ owners }) => owners.includes(self)).length,

@@ -2,6 +2,7 @@
 import type { Compare, Core, KeyValue, TxnOperation } from '@quorate/cluster/core';
 import { CoreError } from '@quorate/cluster/core';
 import { bytesFromBinary } from '@quorate/patterns/base';
+import { plainReason, Refusal } from '../reply.ts';
 import type { Change, Held } from './view.ts';
 
 /** Before each key: what clients of etcd see, and where permissions are asked for all clients of Redis. */
@@ -54,7 +55,7 @@ export async function writeKeys(
     const compare = [...held].map(([key, { kv }]): Compare => {
       return { key: coreKey(key), target: 'mod', result: 'equal', operand: kv?.modRevision ?? 0 };
     });
-    const { succeeded } = await core.write({ kind: 'txn', compare, success, failure: [] });
+    const { succeeded } = await core.write({ kind: 'txn', compare, success, failure: [] }).catch(sayIfUnknown);
     const replaced = changes.flatMap(({ key, lease }) => (lease === 'held' ? [] : (held.get(key)!.kv?.lease ?? [])));
     retire(core, succeeded ? replaced : granted);
     return succeeded;
@@ -62,6 +63,13 @@ export async function writeKeys(
     if (error instanceof CoreError && error.outcome === 'not-applied') retire(core, granted);
     throw error;
   }
+}
+
+/** A client of Redis has only the text to tell that from a refusal. */
+function sayIfUnknown(error: unknown): never {
+  if (error instanceof CoreError && error.outcome === 'unknown')
+    throw new Refusal(`ERR outcome unknown: ${plainReason(error)}`);
+  throw error;
 }
 
 /** What holds no key any more need not wait for its end. One that somebody else has given to other keys stays. */
