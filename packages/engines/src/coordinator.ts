@@ -242,7 +242,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     const { closing } = this.#lines;
     const begin = async (): Promise<T> => {
       checkOptions(call, options);
-      closing.throwIfAborted();
+      if (closing.aborted) await this.#lines.refuse();
       try {
         return await open();
       } finally {

@@ -80,6 +80,11 @@ function terminate(): void {
   for (const stop of [...holding]) stop();
 }
 
+/** Before a refusal: a loop that asks again at once would keep holders from giving back, and the timer from ending the process. */
+export async function yieldIfEnding(): Promise<void> {
+  if (state === 'ending') await new Promise((resolve) => setTimeout(resolve, 1));
+}
+
 function ignore(): void {}
 
 function end(): void {

@@ -127,6 +127,16 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.promise().end();
   });
 
+  test('once does not keep a connection that only reads', async () => {
+    await prepare('failover');
+    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
+    await pool.query('set session transaction read only');
+    const pay = (): Promise<string> => mysql(pool, { database: 'failover' }).once('x', () => 'paid');
+    await expect(pay()).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+    expect(await pay()).toBe('paid');
+    await pool.end();
+  });
+
   test('a retry that the server undoes is repeated, and what is sent meanwhile neither overtakes it nor holds it up', async () => {
     const pool = createPromisePool(settings(server.port));
     const other = createPromisePool(settings(server.port));

@@ -113,6 +113,14 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await locked).toBe('done');
   });
 
+  test('once does not keep a connection that only reads', async () => {
+    const pool = open({ max: 1 });
+    await pool.query('set default_transaction_read_only = on');
+    const pay = (): Promise<string> => postgres(pool).once('after a failover', () => 'paid');
+    await expect(pay()).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+    expect(await pay()).toBe('paid');
+  });
+
   test('a pool without a free connection is reported, and what was given up does not happen later', async () => {
     const pool = open({ max: 1 });
     const shared = postgres(pool);

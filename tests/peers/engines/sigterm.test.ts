@@ -69,6 +69,15 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
   });
 
+  test.each([
+    ['a relay', `shared.outbox('again').relay(() => {})`],
+    ['a lock', `lock('other').run(() => sleep(5)).catch(() => {})`],
+    ['a limit', `shared.limit('again', { perSecond: 10 }).take().catch(() => {})`],
+  ])('also when %s is asked for in a loop', async (_what, call) => {
+    const program = `void lock().run(() => work({})); for (;;) await ${call};`;
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
+  });
+
   test('ends a process that holds nothing any more', async () => {
     const program = 'await lock().run(() => {}); await work({});';
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });

@@ -144,7 +144,7 @@ export class Limit {
       throw invalid(`priority must be a number, not ${shown(priority)}`);
     if (!(waitMaxMs >= 0)) throw invalid(`waitMaxMs must be a number from 0 on, not ${shown(waitMaxMs)}`);
     signal?.throwIfAborted();
-    this.#lines.closing.throwIfAborted();
+    if (this.#lines.closing.aborted) await this.#lines.refuse();
     // As long as there is enough for all, nobody waits for another's answer.
     if (this.#lines.isEmpty(this.name)) {
       const { waitMs } = await orAborted(this.#ask(amount, false), signal);

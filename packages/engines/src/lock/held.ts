@@ -83,6 +83,11 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
     return this.#ending !== undefined;
   }
 
+  /** By its holder, whether or not it was lost before. @internal */
+  get isReleased(): boolean {
+    return this.isOver && !this.#isLost;
+  }
+
   /** For the one who holds it, whose `signal` says nothing more once it has been asked to stop. @internal */
   whenOver(listener: () => void): void {
     this.#onOver = listener;

@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
+import { yieldIfEnding } from '../termination.ts';
 
 /** What a waiter of a limit stands in line for. */
 export interface Want {
@@ -50,6 +51,12 @@ export class Lines {
   /** All who wait are sent away, and whoever comes. */
   close(reason: unknown): void {
     this.#closing.abort(reason);
+  }
+
+  /** For whoever comes after `close`. */
+  async refuse(): Promise<never> {
+    await yieldIfEnding();
+    throw this.closing.reason;
   }
 
   /** Who has stopped waiting gives up what the engine keeps for him: a place in its queue, or a lease that was on its way. `close` waits a moment for that. */
@@ -124,7 +131,7 @@ export class Lines {
   /** Resolves with the way out when it is one's turn; rejects with the signal's reason, having left the line. Who has a higher `priority` goes before others who wait. */
   async enter(name: string, signal: AbortSignal | undefined, priority: number = 0, want?: Want): Promise<() => void> {
     signal?.throwIfAborted();
-    this.closing.throwIfAborted();
+    if (this.closing.aborted) await this.refuse();
     const line = this.#lines.get(name);
     if (line === undefined) {
       this.#lines.set(name, []);

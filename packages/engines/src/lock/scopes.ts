@@ -23,7 +23,14 @@ export async function runWithin<Tx, T>(
 ): Promise<T> {
   if (scopes === undefined) return fn(held);
   const scope = { lines, held: held as unknown as Held<never>, outer: scopes.getStore() };
+  dropReleased(scope);
   return scopes.run(scope, () => fn(held));
+}
+
+/** Work that plans its own next round would keep all rounds before it. */
+function dropReleased(innermost: Scope): void {
+  for (let scope: Scope | undefined = innermost; scope !== undefined; scope = scope.outer)
+    while (scope.outer?.held?.isReleased === true) scope.outer = scope.outer.outer;
 }
 
 /** The same, and then gives it back. */

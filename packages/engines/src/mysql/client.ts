@@ -141,6 +141,12 @@ const UNKNOWN = 1105;
 /** What MySQL may say with that number of an `update` of several tables that was killed, as when the server stops. */
 const INTERRUPTED = /multi-table update/;
 
+/** Whether an error, of the client or made of one here, says that its connection is to a server that only reads. */
+export function saysReadOnly(error: unknown): boolean {
+  const told = error instanceof EngineError ? error.cause : error;
+  return ONLY_READS.has((told as { errno?: unknown } | undefined)?.errno);
+}
+
 function translated(error: unknown): EngineError {
   const { errno, sqlState, code } = (error ?? {}) as Readonly<Record<string, unknown>>;
   const message = messageOf(error);

@@ -6,7 +6,15 @@ import { EngineError } from '../engine-error.ts';
 import { lend } from '../lent.ts';
 import type { Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
-import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, queryWithin, undoneBy } from './client.ts';
+import {
+  asked,
+  type MysqlClient,
+  type MysqlPromiseClient,
+  queryOf,
+  queryWithin,
+  saysReadOnly,
+  undoneBy,
+} from './client.ts';
 import { bytes } from './expressions.ts';
 import { storedIn } from './stored.ts';
 
@@ -55,6 +63,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     const query = queryOf(connection, 'client');
     const lent = lend(connection, ['query', 'execute', 'prepare'], undoneBy);
     let isEnded = false;
+    let onlyReads = false;
     try {
       await query('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
@@ -65,11 +74,16 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
       await query(`commit ${PLAINLY}`);
       isEnded = true;
       return result;
+    } catch (error) {
+      onlyReads = saysReadOnly(error);
+      throw error;
     } finally {
       try {
         if (!isEnded) await query(`rollback ${PLAINLY}`);
         await query('set autocommit = 1');
-        connection.release();
+        // As the pool does after a statement of its own: the next connection may be to the new primary.
+        if (onlyReads) connection.destroy();
+        else connection.release();
       } catch {
         // It is of no use to the next one.
         connection.destroy();

@@ -217,13 +217,19 @@ function isPassing(state: string, error: unknown): boolean {
 /** A standby calls it "not supported" to touch an unlogged table, or to be `serializable`. Its words may be in any language, the names of its routines are not. */
 const AT_STANDBY = /during recovery|hot standby|get_relation_info|GetSerializableTransactionSnapshot/;
 
+/** Whether an error, of the client or made of one here, says that its connection is to a server that only reads. */
+export function saysReadOnly(error: unknown): boolean {
+  const told = error instanceof EngineError ? error.cause : error;
+  return isReadOnly((told as { code?: string } | undefined)?.code, told);
+}
+
 function isReadOnly(state: string | undefined, error: unknown): boolean {
   if (state !== '0A000') return state === '25006';
   return AT_STANDBY.test(`${messageOf(error)} ${(error as { routine?: unknown }).routine}`);
 }
 
 const READ_ONLY =
-  "the server only reads; if the primary is elsewhere, the client must connect anew: give postgres.js { target_session_attrs: 'read-write', max_lifetime: 60 }";
+  "the server only reads; if the primary is elsewhere, the client must connect anew: a pg.Pool does by itself; give postgres.js { target_session_attrs: 'read-write', max_lifetime: 60 }";
 
 const LOCK_TABLE =
   ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';

@@ -2,7 +2,15 @@
 import { EngineError } from '../engine-error.ts';
 import { lend } from '../lent.ts';
 import type { Transactions } from '../once/transactions.ts';
-import { asked, type PgClient, type PostgresClient, type PostgresJsClient, queryOf, queryWithin } from './client.ts';
+import {
+  asked,
+  type PgClient,
+  type PostgresClient,
+  type PostgresJsClient,
+  queryOf,
+  queryWithin,
+  saysReadOnly,
+} from './client.ts';
 
 interface PgPoolClient extends PgClient {
   on(event: 'error', listener: () => void): unknown;
@@ -70,7 +78,8 @@ async function withPool<T>(pool: PgPool, work: (tx: PostgresClient) => Promise<T
     await query('commit');
     return result;
   } catch (error) {
-    // A connection that cannot even roll back is of no use to the next one.
+    // A connection that only reads, or cannot even roll back, is of no use to the next one.
+    if (saysReadOnly(error)) broken = error;
     await query('rollback').catch((problem: unknown) => {
       broken = problem;
     });
