@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { Held } from '../index.ts';
 import { memory } from '../memory/index.ts';
@@ -19,4 +21,21 @@ test('work that plans its own next round does not keep the rounds before it', as
     });
   const seen = await runAndRelease(lines, outer, () => round().then(() => kept));
   expect(seen).toEqual([true, false, false, true]);
+});
+
+test('nor does anything else keep them', async () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  await using shared = memory();
+  const rounds: WeakRef<object>[] = [];
+  const isKept = await new Promise<boolean>((resolve) => {
+    const round = (): Promise<void> =>
+      shared.lock('poll').run((held) => {
+        if (rounds.push(new WeakRef(held)) < 10) return void setTimeout(round, 1);
+        collect();
+        resolve(rounds[1]!.deref() !== undefined);
+      });
+    void round();
+  });
+  expect(isKept).toBe(false);
 });

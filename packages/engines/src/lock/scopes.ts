@@ -5,7 +5,7 @@ import type { Lines } from './line.ts';
 
 interface Scope {
   readonly lines?: Lines;
-  readonly held?: Held<never>;
+  held?: Held<never> | undefined;
   outer: Scope | undefined;
 }
 
@@ -27,11 +27,16 @@ export async function runWithin<Tx, T>(
   return scopes.run(scope, () => fn(held));
 }
 
-/** Work that plans its own next round would keep all rounds before it. */
+/** Work that plans its own next round would keep all rounds before it: by `outer`, and by each hold, whose promises know the scope that they were made in. */
 function dropReleased(innermost: Scope): void {
   for (let scope: Scope | undefined = innermost; scope !== undefined; scope = scope.outer)
-    while (scope.outer?.held?.isReleased === true) scope.outer = scope.outer.outer;
+    while (scope.outer !== undefined && isOver(scope.outer)) {
+      scope.outer.held = undefined;
+      scope.outer = scope.outer.outer;
+    }
 }
+
+const isOver = ({ lines, held }: Scope): boolean => lines !== undefined && held?.isReleased !== false;
 
 /** The same, and then gives it back. */
 export async function runAndRelease<Tx, T>(
