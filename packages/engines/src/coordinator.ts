@@ -30,7 +30,7 @@ import { type RegisterOptions, Registration } from './registry/registration.ts';
 import { Settings, type SettingsOptions } from './registry/settings.ts';
 import { type SagaOptions, Sagas } from './saga/sagas.ts';
 import type { Step } from './saga/steps.ts';
-import { holdingsIn } from './termination.ts';
+import { brakeIn, holdingsIn } from './termination.ts';
 import { type EngineEnv, limited } from './world.ts';
 
 export interface CloseOptions {
@@ -49,8 +49,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** The same, for all that asks again by itself. */
   readonly #followed: Engine<Tx>;
   readonly #env: EngineEnv;
-  readonly #lines = new Lines();
-  readonly #limitLines = new Lines();
+  readonly #lines: Lines;
+  readonly #limitLines: Lines;
   readonly #running = new Running();
   readonly #holdings: Holdings<Held<Tx>>;
   readonly #own: Disposable | undefined;
@@ -61,6 +61,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#followed = engine.name === 'memory' ? engine : tellingOutages(env, engine);
     this.#env = env;
     this.#own = own;
+    this.#lines = new Lines(brakeIn(env));
+    this.#limitLines = new Lines(brakeIn(env));
     // What is in memory ends with the process, and keeps nobody waiting.
     this.#holdings = engine.name === 'memory' ? new Holdings() : holdingsIn(env, () => this.#stop());
   }

@@ -6,6 +6,7 @@ import type { EngineEnv } from './world.ts';
 const GRACE_MS = 2000;
 /** What a shell reports of a process that SIGTERM has ended. */
 const TERMINATED = 143;
+const REFUSALS_AT_ONCE = 100;
 
 /** Sends waiters away, and asks holders to stop. Gives nothing back. */
 type Stop = () => void;
@@ -18,6 +19,18 @@ let state: 'unasked' | 'listening' | 'left to the program' | 'ending' | 'ended' 
 /** What is held in `env` ends with this process: it is no simulation. */
 export function bindToProcess(env: EngineEnv): void {
   if (typeof globalThis.process?.kill === 'function') ofProcess.add(env);
+}
+
+/**
+ * To be awaited before each refusal of a coordinator that is closed. A loop that asks again at once would keep holders from giving back, and timers from ending the
+ * process. Not each time: a test that fakes time is to get its refusal.
+ */
+export function brakeIn(env: EngineEnv): () => Promise<void> {
+  let refusals = 0;
+  return async () => {
+    if (++refusals % REFUSALS_AT_ONCE === 0 && ofProcess.has(env))
+      await new Promise((resolve) => setTimeout(resolve, 1));
+  };
 }
 
 /** A set for what a coordinator holds. */
@@ -78,11 +91,6 @@ function terminate(): void {
   // What is held then is left to expire: its work may still run.
   setTimeout(end, GRACE_MS);
   for (const stop of [...holding]) stop();
-}
-
-/** Before a refusal: a loop that asks again at once would keep holders from giving back, and the timer from ending the process. */
-export async function yieldIfEnding(): Promise<void> {
-  if (state === 'ending') await new Promise((resolve) => setTimeout(resolve, 1));
 }
 
 function ignore(): void {}

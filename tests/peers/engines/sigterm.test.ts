@@ -78,6 +78,14 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
   });
 
+  test('a handler that closes comes to its end beside such a loop', async () => {
+    const program = `
+      process.once('SIGTERM', () => shared.close().finally(() => process.exit(3)));
+      lock().run(work).catch(() => {});
+      for (;;) await shared.outbox('again').relay(() => {});`;
+    expect(await terminated(program)).toEqual({ end: 3, said: '', held: 0 });
+  });
+
   test('ends a process that holds nothing any more', async () => {
     const program = 'await lock().run(() => {}); await work({});';
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });

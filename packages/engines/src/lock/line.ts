@@ -1,6 +1,5 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
-import { yieldIfEnding } from '../termination.ts';
 
 /** What a waiter of a limit stands in line for. */
 export interface Want {
@@ -42,6 +41,12 @@ export class Lines {
   readonly #leaving = new Set<Promise<unknown>>();
   /** When this process gave back what others want, too. */
   readonly #wanted = new LruMap<number>(WANTED_MAX);
+  readonly #brake: (() => Promise<void>) | undefined;
+
+  /** `brake` is awaited before whoever comes after `close` is refused. */
+  constructor(brake?: () => Promise<void>) {
+    this.#brake = brake;
+  }
 
   /** Aborts with the reason of `close`. */
   get closing(): AbortSignal {
@@ -55,7 +60,7 @@ export class Lines {
 
   /** For whoever comes after `close`. */
   async refuse(): Promise<never> {
-    await yieldIfEnding();
+    await this.#brake?.();
     throw this.closing.reason;
   }
 

@@ -39,3 +39,14 @@ test('nor does anything else keep them', async () => {
   });
   expect(isKept).toBe(false);
 });
+
+test('who is told of a setting is within no lock of him who set it', async () => {
+  await using shared = memory();
+  let taken: Promise<string> | undefined;
+  const onChange = (): void => {
+    taken = shared.lock('prices').run(() => 'taken');
+  };
+  const prices = await shared.settings('prices', { discount: 0 }, { onChange });
+  await shared.lock('prices').run(() => prices.set({ discount: 1 }));
+  expect(await taken).toBe('taken');
+});

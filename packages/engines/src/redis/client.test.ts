@@ -11,6 +11,17 @@ function clientOf(memory: string, answer: () => Promise<unknown> = async () => 1
   return { eval: () => Promise.reject(new Error('never')), evalSha };
 }
 
+test.each(["READONLY You can't write against a read only replica.", 'ERR Script attempted to access a non local key'])(
+  'a cluster that has sent a script to a replica is made to look for the master: %s',
+  async (message) => {
+    const renameNX = vi.fn(() => Promise.reject(new Error('ERR no such key')));
+    const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(message))), masters: [], renameNX };
+    await expect(redis(cluster).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+    const [[from, to]] = renameNX.mock.calls as unknown as [[string, string]];
+    expect([from, to]).toEqual([expect.stringContaining('x'), from]);
+  },
+);
+
 test.each([
   ['nothing', undefined],
   ['an address', 'redis://localhost'],

@@ -38,19 +38,32 @@ export function runOf(client: RedisClient): Run {
   const sender = senderOf(client);
   const faults = Faults.of(client);
   const send: Send = (...command) => faults.during(() => sender(...command));
+  const failure = (error: unknown, [key]: readonly string[]): EngineError => {
+    if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
+    return translated(error);
+  };
   return async (script, keys, args = []) => {
     try {
       if (script.sha1 !== undefined) return await send('evalsha', script.sha1, keys, args);
     } catch (error) {
-      if (codeOf(error) !== 'NOSCRIPT') throw translated(error);
+      if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys);
     }
     // The server has not seen it since its start, or since a failover.
     try {
       return await send('eval', script.text, keys, args);
     } catch (error) {
-      throw translated(error);
+      throw failure(error, keys);
     }
   };
+}
+
+/**
+ * A cluster of `redis` with `useReplicas` may take a replica for the master, on a connection that has said `READONLY`. Scripts are not sent on from there; a plain write
+ * is, upon which the client asks who has which keys. This one changes nothing.
+ */
+function pointToMaster(client: RedisClient, key: string): void {
+  const cluster = client as { masters?: unknown; renameNX?: (from: string, to: string) => Promise<unknown> };
+  if (cluster.masters !== undefined) cluster.renameNX?.(key, key).catch(() => {});
 }
 
 /** Several: a cluster of ioredis or of `redis`, or a pool. */

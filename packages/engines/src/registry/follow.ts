@@ -1,6 +1,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import type { Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import { rest } from '../world.ts';
 
 /**
@@ -47,7 +48,7 @@ export async function follow<Tx>(
 /** Tells the application. Its own fault is told as one, and the rest goes on. */
 export function tell<T>(listener: ((value: T) => void) | undefined, value: T): void {
   try {
-    listener?.(value);
+    outsideAll(() => listener?.(value));
   } catch (error) {
     void Promise.reject(error);
   }
