@@ -87,6 +87,18 @@ describe.skipIf(programs === undefined)('the command line shows what application
     await shared.close({ timeoutMs: 1 });
   });
 
+  test('and calls a run abandoned whose lease nobody has', async () => {
+    const shared = postgres(pool);
+    const job = await shared.job('endless', { everyMs: 3_600_000, ttlMs: 600_000 }, () => new Promise(() => {}));
+    job.runNow().catch(() => {});
+    await expect.poll(async () => (await job.history())[0]?.outcome, { timeout: 60_000 }).toBe('running');
+    expect((await ask('jobs', 'endless')).out).toMatch(/\nendless +\S+ +running /);
+    await pool.query("delete from quorate_lease where name = 'job/endless'");
+    expect((await ask('jobs', 'endless')).out).toMatch(/\nendless +\S+ +abandoned /);
+    expect(objects(await ask('jobs', 'endless', '--json'))).toMatchObject([{ outcome: 'running', isAbandoned: true }]);
+    await shared.close({ timeoutMs: 1 });
+  });
+
   test('and never repeats a password, whatever is wrong', async () => {
     const wrong = [`postgres://postgres:hush@${server.host}:1/x`, 'oracle://a:hush@b/c', 'postgres://a:hush#@b'];
     for (const each of wrong) {

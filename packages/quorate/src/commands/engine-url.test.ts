@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { installed, parseEngineUrl, withoutSecrets } from './engine-url.ts';
+import { installed, openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
 
 test('the address of an engine may name several hosts', () => {
   const { host, password } = parseEngineUrl('etcd://root:pw@a:2379,b:2379');
@@ -16,6 +16,12 @@ test('an address that cannot be used is refused without being repeated', () => {
     expect(refused).not.toThrow(/secret/);
   }
 });
+
+test.each(['zookeeper://a:1,b:1/shop', 'etcd://a:1/shop', 'consuls://a:1/shop', 'quorate://a:1/shop'])(
+  'the path of %s is not passed over',
+  (text) =>
+    expect(openEngine({ url: parseEngineUrl(text), prefix: undefined, timeoutMs: 1 })).rejects.toThrow('--prefix'),
+);
 
 test('what a client says is passed on without the password, however that is written', () => {
   const url = parseEngineUrl('postgres://app:p%40ss@db/shop');

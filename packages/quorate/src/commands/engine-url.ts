@@ -150,8 +150,13 @@ export function parseEngineUrl(given: string): URL {
   }
 }
 
-export const openEngine = (access: EngineAccess): Promise<OpenEngine> =>
-  OPENERS[access.url.protocol.slice(0, -1)]!(access);
+export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
+  const { protocol, pathname } = access.url;
+  // Passed over, it would show what somebody else holds, or nothing.
+  if (/^(etcd|consul|zookeeper|quorate)/.test(protocol) && pathname.length > 1)
+    throw new SettingsError(`--engine has no path after ${protocol}//host: give it as --prefix`);
+  return OPENERS[protocol.slice(0, -1)]!(access);
+}
 
 /** What a client says may repeat what it was given. */
 export function withoutSecrets(message: string, { protocol, username, password, searchParams }: URL): string {

@@ -1,5 +1,6 @@
 /** `locks`, `jobs`, `outbox` and `sagas`: what applications share through an engine, seen from outside. They only read. */
-import type { Coordinator } from '@quorate/engines';
+import { isDeepStrictEqual } from 'node:util';
+import type { Coordinator, JobStatus } from '@quorate/engines';
 import { Command, Option } from 'commander';
 import { warnOfCommandLine } from '../login.ts';
 import { SettingsError } from '../settings-error.ts';
@@ -97,6 +98,18 @@ const locks: Listing = {
     }),
 };
 
+/** Those whose last run is noted as running, before and after a moment at which nobody had their lease. */
+async function abandonedOf(shared: Coordinator<never>, before: readonly JobStatus[]): Promise<string[]> {
+  const isRunning = ({ runs: [last] }: JobStatus): boolean => last?.outcome === 'running';
+  if (!before.some(isRunning)) return [];
+  const held = new Set((await shared.locks('job/')).map(({ name }) => name));
+  const after = await shared.jobs();
+  const isAsBefore = (job: JobStatus): boolean => after.some((each) => isDeepStrictEqual(each, job));
+  return before
+    .filter((job) => isRunning(job) && !held.has(`job/${job.name}`) && isAsBefore(job))
+    .map(({ name }) => name);
+}
+
 const jobs: Listing = {
   name: 'jobs',
   description: 'show the last run of each job, or all that are kept of one',
@@ -107,14 +120,16 @@ const jobs: Listing = {
     const asked = all.filter(({ name }) => only === undefined || name === only);
     if (only !== undefined && asked.length === 0)
       throw new Error(`there is no job ${only}; without a name all are shown`);
+    const abandoned = await abandonedOf(shared, asked);
     const runs = asked.flatMap(({ name, isPaused, runs: [last, ...before] }) => [
-      { name, ...last, ...(isPaused && { isPaused }) },
+      { name, ...last, ...(isPaused && { isPaused }), ...(abandoned.includes(name) && { isAbandoned: true }) },
       ...(only === undefined ? [] : before.map((run) => ({ name, ...run }))),
     ]);
     const head = ['NAME', 'FOR', 'OUTCOME', 'ATTEMPTS', 'STARTED', 'ENDED', 'ERROR'];
     return listed(head, runs, (run) => {
       const { name, scheduledAt, outcome, attempts, startedAt, endedAt, error } = run;
-      const state = 'isPaused' in run ? [outcome, 'paused'].filter(Boolean).join(', ') : outcome;
+      const said = 'isAbandoned' in run ? 'abandoned' : outcome;
+      const state = 'isPaused' in run ? [said, 'paused'].filter(Boolean).join(', ') : said;
       return [name, scheduledAt, state, attempts, startedAt, endedAt, error];
     });
   },
