@@ -58,7 +58,7 @@ export class Gathering implements Disposable {
     const there = present.length === 1 ? `only this one, ${present[0]}, is there` : `there are ${present.join(', ')}`;
     return new CoreError(
       'unavailable',
-      `${there}; the others need one of these among their seeds, the same cluster, and the same key`,
+      `${there}; the others need one of these among their seeds, the same cluster, the same key, and a way for UDP as for TCP`,
     );
   }
 }

@@ -60,6 +60,11 @@ export class Contact {
     this.#lacksPastUntil = Math.max(this.#lacksPastUntil, this.#clock.monotonic() + Math.min(forMs, CUT_MS));
   }
 
+  /** Somebody may have written what is not here, as `heardUntilMs` has last found. */
+  get isInDoubt(): boolean {
+    return this.#clock.monotonic() < this.#doubtedUntil;
+  }
+
   /** By the wall clock. Who goes by it asks when it begins, and then every second: a longer pause counts as a standstill. */
   heardUntilMs(): number {
     const [at, wallMs] = [this.#clock.monotonic(), this.#clock.wall()];

@@ -161,6 +161,16 @@ export class DataNode implements AsyncDisposable {
     return !this.#hasArrived && heard.size < reachable.size;
   }
 
+  /** Another process is missed, or was a moment ago: it may have written what is not here. Known to who asks `heardUntilMs` every second. */
+  get isInDoubt(): boolean {
+    return this.#host.contact.isInDoubt;
+  }
+
+  /** It is a node of one cluster, and shares data with nodes of another, whose core counts. */
+  get isCorePassedOver(): boolean {
+    return this.#host.core.isPassedOver;
+  }
+
   /** Numbers to watch. */
   get figures(): DataFigures {
     return this.#inspector.figures;

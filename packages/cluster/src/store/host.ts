@@ -47,6 +47,7 @@ export class Host implements StoreHost {
   readonly suspicions: Suspicions;
   readonly standstill: Standstill;
   readonly contact: Contact;
+  readonly core: CoreLine;
   readonly shares: Shares;
   readonly actor: string;
   readonly writers: Writers;
@@ -94,7 +95,8 @@ export class Host implements StoreHost {
       connections: () => this.replicator.heard.size,
       hasPast: disk?.isNew === false,
     });
-    const core = new CoreLine(transport, own);
+    const core = new CoreLine(transport, own, env.log);
+    this.core = core;
     this.#makePartitions = () =>
       new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });
     // Others may need what is on the disk, whether or not this process ever asks for it.

@@ -1,7 +1,7 @@
 /** What two nodes do to one key without knowing of each other. */
 import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Keyspace } from './keyspace.ts';
 import type { ValueEdit } from './value-edit.ts';
 
@@ -10,6 +10,7 @@ type Change = (edit: ValueEdit) => unknown;
 const BYTES = new Uint8Array([97]);
 const keyspaces: Keyspace[] = [];
 let nowMs = 0;
+let isInDoubt = false;
 const closing: (() => unknown)[] = [];
 
 beforeAll(async () => {
@@ -18,7 +19,7 @@ beforeAll(async () => {
     const env = createNodeEnv({ log: { level: 'error' } });
     const node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds });
     seeds.push(node.address);
-    keyspaces.push(new Keyspace(node.cells('keys', { copies: 2 }), () => nowMs));
+    keyspaces.push(new Keyspace(node.cells('keys', { copies: 2 }), () => nowMs, { isInDoubt: () => isInDoubt }));
     closing.push(
       () => node.stop(),
       () => env[Symbol.dispose](),
@@ -44,6 +45,30 @@ test('a text that is set for good stays, though its old expiry is put off elsewh
     (edit) => edit.expireAt(2000),
   );
   expect(keyspaces.map((each) => each.read('text').expiresAt)).toEqual([undefined, undefined]);
+});
+
+test('nor does it end with an expiry that the text before it, which had none, is given by a node that is missed', async () => {
+  isInDoubt = true;
+  onTestFinished(() => {
+    isInDoubt = false;
+  });
+  for (const _ of ['a text that was new', 'one that was set again']) {
+    await atOnce('plain', (edit) => edit.setText(BYTES, false));
+    await atOnce(
+      'plain',
+      (edit) => edit.setText(BYTES, false),
+      (edit) => edit.expireAt(2000),
+    );
+    expect(keyspaces.map((each) => each.read('plain').expiresAt)).toEqual([undefined, undefined]);
+  }
+});
+
+test('the expiry of a text that has lost does not come back with an APPEND', async () => {
+  const lost = keyspaces[0]!.edit('appended', (edit) => [edit.setText(BYTES, true), edit.expireAt(1000)]);
+  for (const until = Date.now() + 5; Date.now() < until; );
+  await Promise.all([lost, keyspaces[1]!.edit('appended', (edit) => edit.setText(BYTES, false))]);
+  await atOnce('appended', (edit) => edit.setText(BYTES, true));
+  expect(keyspaces.map((each) => each.read('appended').expiresAt)).toEqual([undefined, undefined]);
 });
 
 test('a later text does not get the expiry of the one that it wins against, and may be given its own', async () => {

@@ -12,6 +12,8 @@ type KeyListener = (key: string, value: Value) => void;
 export type KeyCells = Pick<CellStore, 'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange'>;
 
 interface KeyspaceOptions {
+  /** Whether another node may have taken commands of which nothing is known here. */
+  readonly isInDoubt?: () => boolean;
   readonly decides?: boolean;
   /** How many processes must have a change now. Default: what the store says. */
   readonly copies?: () => number;
@@ -22,6 +24,7 @@ export class Keyspace implements Disposable {
   readonly #store: KeyCells;
   readonly #wallMs: () => number;
   readonly #copies: (() => number) | undefined;
+  readonly #isInDoubt: (() => boolean) | undefined;
   /** Nobody else changes a key meanwhile: it is known who comes first. */
   readonly decides: boolean;
   readonly #orders: Orders = new Orders();
@@ -31,7 +34,8 @@ export class Keyspace implements Disposable {
   /** Keys of the store that were nothing when they last changed: all that is left is an expiry, or it was over. */
   readonly #void: Set<string> = new Set();
 
-  constructor(store: KeyCells, wallMs: () => number, { decides = false, copies }: KeyspaceOptions = {}) {
+  constructor(store: KeyCells, wallMs: () => number, { decides = false, copies, isInDoubt }: KeyspaceOptions = {}) {
+    this.#isInDoubt = isInDoubt;
     this.#copies = copies;
     this.decides = decides;
     this.#store = store;
@@ -73,7 +77,9 @@ export class Keyspace implements Disposable {
       const valueEdit = new ValueEdit(key, edit, this.#orders, this.nowMs);
       const mayGetOldExpiry = this.#mending.mayGetOldExpiry(key, before, edit.cells);
       result = change(valueEdit);
-      if (mayGetOldExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
+      // Not always: the cell that says so makes a write a third dearer, and a key larger.
+      const mayMissExpiry = valueEdit.hasReplaced && this.#isInDoubt?.() === true;
+      if (mayGetOldExpiry || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });
     return result as T;

@@ -44,9 +44,12 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
   const { host, port, copies: given = 1, connectionsMax, audit } = options;
   const copies = typeof given === 'function' ? given : () => given;
   const places = new ClientPlaces(connectionsMax);
-  const keyspace = new Keyspace(node.cells(STORE, { copies: copies() }), () => env.clock.wall(), { copies });
+  const keyspace = new Keyspace(node.cells(STORE, { copies: copies() }), () => env.clock.wall(), {
+    copies,
+    isInDoubt: () => node.isInDoubt,
+  });
   const { core, prefixes = [] } = options.consistent ?? {};
-  const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
+  const consistent = core && prefixes.length > 0 ? new Consistent(env, node, core, prefixes.map(binaryOf)) : undefined;
   const gate = new Port({ env, node, keyspace, copies, connectionsMax, audit, consistent });
   const tell = sayRarely(env.log);
   const listener = await env.net.listen({ host, port }, (connection) => {

@@ -61,7 +61,7 @@ async function untilMet(client: DataClient, theirs: readonly SeenMember[]): Prom
     if (waitedMs >= PATIENCE_MS)
       throw new CoreError(
         'unavailable',
-        `they have not found each other within ${PATIENCE_MS / 1000} s: the data ports must be open for UDP too, and both sides must have the same \`cluster\``,
+        `they have not found each other within ${PATIENCE_MS / 1000} s: the data ports must be open for UDP too, and both sides must have the same \`cluster\` (--cluster-token)`,
       );
   }
 }

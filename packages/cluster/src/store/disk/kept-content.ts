@@ -99,8 +99,10 @@ export class KeptContent {
       if (entry.kind === 'data') readInto(this.#content, entry.data);
     const mark = snapshots.latest(group);
     const lastIndex = found?.entries.at(-1)?.index ?? 0;
-    this.#journal = new Journal(this.#env, log, this.#content, Math.max(lastIndex, mark?.index ?? 0));
     this.#loss = found === undefined ? log.damage : (found.damage ?? gapBefore(found, mark));
+    // Beyond what was lost: a log that ends before what it has called committed is damaged at every start.
+    const reached = Math.max(lastIndex, mark?.index ?? 0, this.#loss === undefined ? 0 : (found?.commit ?? 0));
+    this.#journal = new Journal(this.#env, log, this.#content, reached);
     if (this.#loss === undefined && mark !== undefined && mark.index > lastIndex) this.#restart(mark);
   }
 

@@ -91,6 +91,22 @@ test.each([
   expect(await cart(apps, 'a')).toHaveLength(300);
 });
 
+test.each([2n, 3n, 5n])('a disk that was mended is whole at the next start: seed %s', async (seed) => {
+  const apps = new SimApps('ab', seed, { onDisk: true });
+  await apps.untilAllMet();
+  for (let i = 0; i < 100; i++) await add(apps, 'a', `item ${i}`.padEnd(2000), 2);
+  await cutPower(apps, 'a');
+  for (let i = 0; i < 10; i++) apps.world.node('a').disk.flipRandomBit((path) => LOG.test(path));
+  await start(apps, 'a');
+  await apps.world.run({ forMs: 5000 });
+  await cutPower(apps);
+  const since = apps.world.nowMs;
+  await start(apps, 'a');
+  // Who has lost something waits ten seconds for another.
+  expect(apps.world.nowMs - since).toBeLessThan(5000);
+  expect(await cart(apps, 'a')).toHaveLength(100);
+});
+
 test('a process on an empty disk has what others have before its first answer', async () => {
   const apps = new SimApps('abc', 1n, { onDisk: true });
   await apps.untilAllMet();

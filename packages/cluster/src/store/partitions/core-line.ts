@@ -2,6 +2,7 @@
  * The way to the consistent core, for processes that share data with some of its nodes. Such a node says what it is to everybody it gets connected with, before anything else, and
  * passes on what they ask: so they need neither its other port nor the name of a user.
  */
+import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, reasonOf } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { type EpochRecord, readEpochRecords, writeEpochRecords } from '../../protocol/epoch-records.ts';
@@ -14,6 +15,8 @@ export interface OwnCore {
 }
 
 const ASK_MS = 3000;
+const TWO_CORES =
+  'nodes of two clusters share data, and not their locks: consistent keys of Redis are refused in that of the greater id; let its nodes join the other, or give it another clusterToken';
 
 export class CoreLine {
   readonly #transport: PeerTransport;
@@ -24,17 +27,26 @@ export class CoreLine {
   /** There is a core, or there has been one since this process started. */
   isKnown: boolean;
 
-  constructor(transport: PeerTransport, own: OwnCore | undefined) {
+  constructor(transport: PeerTransport, own: OwnCore | undefined, log: Env['log']) {
     this.#transport = transport;
     this.#own = own?.advance === undefined ? undefined : own;
     this.isKnown = this.#own !== undefined;
     transport.receive(Channels.placements, (from, payload) => {
-      this.#nodes.set(from, new ByteReader(payload).uint());
+      const [theirs, ours] = [new ByteReader(payload).uint(), this.#own?.status.clusterId];
+      if (ours !== undefined && theirs !== ours && ![...this.#nodes.values()].includes(theirs))
+        log.warn(TWO_CORES, { ours, theirs });
+      this.#nodes.set(from, theirs);
       this.isKnown = true;
     });
     transport.onReachable((peer, isReachable) => (isReachable ? this.#introduce(peer) : void this.#nodes.delete(peer)));
     if (this.#own !== undefined)
       transport.answer(Channels.placements, (_from, payload, reply) => void this.#answer(payload).then(reply));
+  }
+
+  /** This process is a node of one cluster, and shares data with nodes of another, whose core counts. */
+  get isPassedOver(): boolean {
+    const own = this.#own?.status.clusterId;
+    return own !== undefined && [...this.#nodes.values()].some((cluster) => cluster < own);
   }
 
   /** Resolves with the records that count now. When it rejects they may be committed or not. */
