@@ -72,6 +72,7 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
   test.each([
     ['a relay', `shared.outbox('again').relay(() => {})`],
     ['a lock', `lock('other').run(() => sleep(5)).catch(() => {})`],
+    ['a lock by its token', `lock('other').run(() => {}, { token: 1n }).catch(() => {})`],
     ['a limit', `shared.limit('again', { perSecond: 10 }).take().catch(() => {})`],
   ])('also when %s is asked for in a loop', async (_what, call) => {
     const program = `void lock().run(() => work({})); for (;;) await ${call};`;

@@ -39,7 +39,7 @@ function underOwn<Tx>({ engine }: Place<Tx>, { name, token, signal }: Held<Tx>):
 
 async function underOther<Tx>(place: Place<Tx>, asked: Reentry, signal: AbortSignal | undefined): Promise<Held<Tx>> {
   const { engine, lines, holdings } = place;
-  lines.closing.throwIfAborted();
+  if (lines.closing.aborted) await lines.refuse();
   const isPresent = await orAborted(isHolder(place, asked), signal);
   lines.closing.throwIfAborted();
   if (!isPresent) throw leaseLost(asked, ADVICE);

@@ -14,6 +14,7 @@ function waitingBehindOther() {
     nodes.has(nodeOf(path)) ? { owner: 7n, createdBy: nodes.get(nodeOf(path)) } : undefined;
   const session = {
     id: 7n,
+    sync: () => answer('sync', undefined),
     children: () => answer('children', [...nodes.keys()]),
     stat: (path: string) => answer('stat', statOf(path)),
     remove: (path: string) => answer('remove', path).then(() => nodes.delete(nodeOf(path))),
@@ -29,6 +30,7 @@ function waitingBehindOther() {
     nodes,
     state,
     take: () => leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: true }),
+    renew: (token: bigint) => leases.renew('x', token, 1000),
     /** Any call does. */
     sweep: () => leases.renew('y', 0n, 1000),
     async letGo() {
@@ -62,4 +64,20 @@ test('a place whose removal is on its way is not had: its waiter gets a new one'
   const taken = take();
   await letGo();
   expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 3n }, [3n]]);
+});
+
+test('a server that does not reach its leader neither gives a lease nor renews one', async () => {
+  const { nodes, state, take, renew, letGo } = waitingBehindOther();
+  await take();
+  nodes.delete('other-0');
+  for (const [ask, answer] of [
+    [take, { kind: 'taken', token: 2n }],
+    [() => renew(2n), true],
+  ] as const) {
+    state.slow = 'sync';
+    const asked = ask();
+    expect(await Promise.race([asked, setImmediate('unanswered')])).toBe('unanswered');
+    await letGo();
+    expect(await asked).toEqual(answer);
+  }
 });

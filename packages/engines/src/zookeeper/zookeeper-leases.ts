@@ -74,7 +74,11 @@ export class ZooKeeperLeases implements Leases {
     if (place === undefined) return { ...busy, retryAfterMs: 0 };
     place.until = this.#clock.monotonic() + ttlMs;
     if (node === undefined) queue = (await session.children(line)) ?? [];
-    if (place.path === `${line}/${firstOf(queue)}`) return { kind: 'taken', token: place.token };
+    if (place.path === `${line}/${firstOf(queue)}`) {
+      // The lease counts from this call, which has only read so far.
+      if (node !== undefined) await session.sync();
+      return { kind: 'taken', token: place.token };
+    }
     if (!waits) await this.release(name, attempt);
     return busy;
   }
@@ -116,7 +120,8 @@ export class ZooKeeperLeases implements Leases {
     const place = this.#places.get(token);
     if (place?.name !== name) return false;
     try {
-      // By its own session, which this keeps alive.
+      // By its own session, which this keeps alive, if the leader hears of it: a server that is cut off goes on answering reads.
+      await place.session.sync();
       if ((await place.session.stat(place.path))?.createdBy === token && this.#places.has(token)) {
         place.until = this.#clock.monotonic() + ttlMs;
         return true;
