@@ -160,7 +160,10 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
         metrics,
         isStarting,
         objections: () => failures,
-        warnings: () => (hasOthers() && sharing?.node.members.length === 1 ? [ALONE] : []),
+        warnings: () => [
+          ...(hasOthers() && sharing?.node.members.length === 1 ? [ALONE] : []),
+          ...(sharing?.node.meetsAnotherCore === true ? [TWO_CORES] : []),
+        ],
       });
       started.push(http);
       addresses.http = formatAddress(http.address);
@@ -204,6 +207,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
 }
 
 const ALONE = 'it reaches no other process that shares data, and lacks what they have';
+const TWO_CORES = 'it shares data with a node of another cluster, which gives out locks of its own';
 
 /** As the cluster is when it is asked, whatever the node was started with. While it knows no members it is not alone: it is joining some. */
 function hasOtherVoters(core: CoreNode['core']): () => boolean {

@@ -69,23 +69,18 @@ test('a write of Redis needs a second node as soon as the cluster has one, and a
   expect(await warnings()).toEqual([expect.stringContaining('reaches no other process')]);
 });
 
-test('of two clusters whose nodes share data, one alone gives out locks of Redis', async () => {
+test('nodes of two clusters that share data say so', async () => {
   const dataSeeds = ['127.0.0.1:7680', '127.0.0.1:7682'];
   const start = (name: string, dataPort: number) =>
     startNode({
       ...{ name, dataDir: join(directory, name), initialCluster: { [name]: '127.0.0.1:1' }, logLevel: 'error' },
-      ...{ port: 0, httpPort: false, etcdPort: false, dataPort, dataSeeds, redisPort: dataPort + 1 },
+      ...{ port: 0, httpPort: dataPort + 1, etcdPort: false, dataPort, dataSeeds },
     });
   await using one = await start('one', 7680);
   await using two = await start('two', 7682);
   await Promise.all([one, two].map((node) => node.ready({ members: 2 })));
-  const take = async (port: number): Promise<string> => {
-    const socket = connect(port, '127.0.0.1');
-    socket.write('SET consistent:report me NX\r\n');
-    return String((await once(socket, 'data').finally(() => socket.destroy()))[0]);
-  };
-  expect((await Promise.all([7681, 7683].map(take))).sort()).toEqual([
-    '+OK\r\n',
-    expect.stringMatching(/^-ERR this node shares data with those of another cluster/),
-  ]);
+  for (const port of [7681, 7683])
+    expect(await (await fetch(`http://127.0.0.1:${port}/ready`)).json()).toMatchObject({
+      warnings: expect.arrayContaining([expect.stringContaining('a node of another cluster')]),
+    });
 });

@@ -166,9 +166,9 @@ export class DataNode implements AsyncDisposable {
     return this.#host.contact.isInDoubt;
   }
 
-  /** It is a node of one cluster, and shares data with nodes of another, whose core counts. */
-  get isCorePassedOver(): boolean {
-    return this.#host.core.isPassedOver;
+  /** It is a node of one cluster, and shares data with a node of another. */
+  get meetsAnotherCore(): boolean {
+    return this.#host.core.meetsAnother;
   }
 
   /** Numbers to watch. */

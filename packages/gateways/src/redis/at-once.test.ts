@@ -52,6 +52,12 @@ test('nor does it end with an expiry that the text before it, which had none, is
   onTestFinished(() => {
     isInDoubt = false;
   });
+  await atOnce(
+    'unknown here',
+    (edit) => edit.setText(BYTES, false),
+    (edit) => [edit.add(1), edit.expireAt(2000)],
+  );
+  expect(keyspaces.map((each) => each.read('unknown here').expiresAt)).toEqual([undefined, undefined]);
   for (const _ of ['a text that was new', 'one that was set again']) {
     await atOnce('plain', (edit) => edit.setText(BYTES, false));
     await atOnce(

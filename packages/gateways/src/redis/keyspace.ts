@@ -78,7 +78,7 @@ export class Keyspace implements Disposable {
       const mayGetOldExpiry = this.#mending.mayGetOldExpiry(key, before, edit.cells);
       result = change(valueEdit);
       // Not always: the cell that says so makes a write a third dearer, and a key larger.
-      const mayMissExpiry = valueEdit.hasReplaced && this.#isInDoubt?.() === true;
+      const mayMissExpiry = valueEdit.isSetToStay && this.#isInDoubt?.() === true;
       if (mayGetOldExpiry || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });

@@ -341,3 +341,9 @@ test('a transaction cannot change the protocol of its answer', async () => {
   expect(await client.says('MULTI', 'GET a', 'HELLO 3', 'EXEC')).toMatch(/-ERR .*inside a transaction\r\n-EXECABORT/);
   expect(await client.says('MULTI', 'HELLO', 'HELLO 2', 'EXEC')).toMatch(/^\+OK\r\n(\+QUEUED\r\n){2}\*2\r\n/);
 });
+
+test('COMMAND says which commands are about channels', async () => {
+  const client = await connected();
+  for (const name of ['publish', 'psubscribe']) expect(await client.says(`COMMAND INFO ${name}`)).toContain('pubsub');
+  expect(await client.says('COMMAND INFO get')).not.toContain('pubsub');
+});

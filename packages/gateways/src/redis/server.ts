@@ -49,7 +49,7 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
     isInDoubt: () => node.isInDoubt,
   });
   const { core, prefixes = [] } = options.consistent ?? {};
-  const consistent = core && prefixes.length > 0 ? new Consistent(env, node, core, prefixes.map(binaryOf)) : undefined;
+  const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
   const gate = new Port({ env, node, keyspace, copies, connectionsMax, audit, consistent });
   const tell = sayRarely(env.log);
   const listener = await env.net.listen({ host, port }, (connection) => {

@@ -17,8 +17,8 @@ export class ValueEdit {
   readonly #nowMs: number;
   /** What the key was has been cleared, and had not expired. */
   hasCleared = false;
-  /** A text that is to stay has taken the place of what the key was. */
-  hasReplaced = false;
+  /** A text was set without an expiry. */
+  isSetToStay = false;
 
   constructor(key: string, edit: CellEdit, orders: Orders, nowMs: number) {
     this.#key = key;
@@ -51,7 +51,7 @@ export class ValueEdit {
     // One that does not count was that of another text, which goes now, and with it the reason.
     const endsExpiry =
       cells.all(EXPIRY).some(({ length }) => length > 0) && (!keepExpiry || this.value.expiresAt === undefined);
-    this.hasReplaced ||= !keepExpiry && cells.size > 0;
+    this.isSetToStay ||= !keepExpiry;
     for (const name of cells.names) if (name !== 's' && !(keepExpiry && name === EXPIRY)) this.#edit.remove(name);
     this.#edit.set('s', bytes);
     // Like `PERSIST` it must win against who puts off that expiry at the same time.

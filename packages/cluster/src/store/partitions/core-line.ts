@@ -16,7 +16,7 @@ export interface OwnCore {
 
 const ASK_MS = 3000;
 const TWO_CORES =
-  'nodes of two clusters share data, and not their locks: consistent keys of Redis are refused in that of the greater id; let its nodes join the other, or give it another clusterToken';
+  'nodes of two clusters share data, and each cluster gives out its own locks: stop those that are astray';
 
 export class CoreLine {
   readonly #transport: PeerTransport;
@@ -43,10 +43,10 @@ export class CoreLine {
       transport.answer(Channels.placements, (_from, payload, reply) => void this.#answer(payload).then(reply));
   }
 
-  /** This process is a node of one cluster, and shares data with nodes of another, whose core counts. */
-  get isPassedOver(): boolean {
+  /** This process is a node of one cluster, and shares data with a node of another. */
+  get meetsAnother(): boolean {
     const own = this.#own?.status.clusterId;
-    return own !== undefined && [...this.#nodes.values()].some((cluster) => cluster < own);
+    return own !== undefined && [...this.#nodes.values()].some((cluster) => cluster !== own);
   }
 
   /** Resolves with the records that count now. When it rejects they may be committed or not. */

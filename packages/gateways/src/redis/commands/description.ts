@@ -38,7 +38,9 @@ export function description(table: () => Commands): Commands {
 function entryOf(name: string, command: Command | undefined): Reply {
   if (command === undefined) return NO_LIST;
   const spec = keySpecOf(name);
-  const flags = spec?.flag === undefined ? [] : [spec.flag];
+  // Clients of a cluster take the channel of such a command for its key.
+  const flag = /^PUB|SUBSCRIBE$/.test(name) ? 'pubsub' : spec?.flag;
+  const flags = flag === undefined ? [] : [flag];
   const isMovable = spec?.counted !== undefined;
   return [
     name.toLowerCase(),

@@ -1,6 +1,5 @@
 /** Keys that only one may change at a time. They begin as the node was told, and are in the core: what is decided there holds for all nodes. */
 import type { Core } from '@quorate/cluster/core';
-import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { keySpecOf, keysAmong } from '../commands/specs.ts';
@@ -51,20 +50,13 @@ type Answer = Reply | undefined | Promise<Reply | undefined>;
 export class Consistent {
   readonly prefixes: readonly string[];
   readonly #core: Core;
-  readonly #node: Pick<DataNode, 'isCorePassedOver'>;
   readonly #env: Pick<Env, 'clock'>;
   readonly scripts: Scripts = new Scripts();
   readonly #turns = new Turns();
   readonly #beginnings: readonly Uint8Array[];
 
-  constructor(
-    env: Pick<Env, 'clock'>,
-    node: Pick<DataNode, 'isCorePassedOver'>,
-    core: Core,
-    prefixes: readonly string[],
-  ) {
+  constructor(env: Pick<Env, 'clock'>, core: Core, prefixes: readonly string[]) {
     this.#env = env;
-    this.#node = node;
     this.#core = core;
     this.prefixes = prefixes;
     this.#beginnings = prefixes.map((prefix) => bytesFromBinary(prefix));
@@ -101,9 +93,6 @@ export class Consistent {
   }
 
   async #attempt(core: Core, work: Work, run: (keyspace: Keyspace) => Promise<Reply>): Promise<Reply> {
-    // Clients take all nodes that share data for one server: each core would give out the same lock.
-    if (this.#node.isCorePassedOver)
-      throw new Refusal(`ERR this node shares data with those of another cluster, which alone serve ${this.shown}`);
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const held = await readKeys(core, work.keys, work.asksTime);
       for (const [key, revision] of work.watched ?? [])

@@ -1,6 +1,6 @@
 /** Reads and writes keys of the core. Each expires with a lease of its own, which nobody's clock can shorten. */
 import type { Compare, Core, KeyValue, TxnOperation } from '@quorate/cluster/core';
-import { CoreError } from '@quorate/cluster/core';
+import { CoreError, coreError } from '@quorate/cluster/core';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { plainReason, Refusal } from '../reply.ts';
 import type { Change, Held } from './view.ts';
@@ -40,7 +40,7 @@ export async function writeKeys(
   const leaseOf = async ({ key, lease }: Change): Promise<number> => {
     if (lease === undefined) return 0;
     if (lease === 'held') return held.get(key)!.kv!.lease;
-    const { id } = await core.grantLease({ id: 0, ttlSeconds: Math.ceil(lease.forMs / 1000) });
+    const { id } = await core.grantLease({ id: 0, ttlSeconds: Math.ceil(lease.forMs / 1000) }).catch(asNotDone);
     granted.push(id);
     return id;
   };
@@ -63,6 +63,11 @@ export async function writeKeys(
     if (error instanceof CoreError && error.outcome === 'not-applied') retire(core, granted);
     throw error;
   }
+}
+
+/** A lease that may have been granted holds no key, and ends by itself. */
+function asNotDone(error: unknown): never {
+  throw error instanceof CoreError && error.outcome === 'unknown' ? coreError('unavailable', { cause: error }) : error;
 }
 
 /** A client of Redis has only the text to tell that from a refusal. */
