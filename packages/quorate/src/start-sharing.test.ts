@@ -10,8 +10,9 @@ import { type StartNodeSettings, startNode } from './start-node.ts';
 const directory = mkdtempSync(join(tmpdir(), 'quorate-sharing-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-// Below those that the system gives out, and no other test has them.
-const PORTS = [7693, 7694];
+// Below those that the system gives out, and no other test has them: nor this one under another Node.js, which may run beside it.
+const FIRST = 7300 + 20 * Number.parseInt(process.versions.node, 10);
+const PORTS = [FIRST, FIRST + 1];
 const settings = (at: number): StartNodeSettings => ({
   name: `n${at}`,
   dataDir: join(directory, `data${at}`),
@@ -24,7 +25,7 @@ const settings = (at: number): StartNodeSettings => ({
 });
 
 test('a node is not ready before it shares data', async () => {
-  const [httpPort, dataPort, absent] = [7695, 7696, 7697];
+  const [httpPort, dataPort, absent] = [FIRST + 2, FIRST + 3, FIRST + 4];
   const { tls: _, ...plain } = settings(0);
   const more = { dataDir: join(directory, 'ready'), httpPort, dataPort, dataSeeds: [`127.0.0.1:${absent}`] };
   const starting = startNode({ ...plain, ...more });
@@ -50,7 +51,7 @@ test('nodes with certificates share data with the key that lies beside them, and
 });
 
 test('a write of Redis needs a second node as soon as the cluster has one, and a node that reaches none says so', async () => {
-  const [port, httpPort, dataPort, redisPort, joinerPort] = [7686, 7687, 7688, 7689, 7690];
+  const [port, httpPort, dataPort, redisPort, joinerPort] = [FIRST + 5, FIRST + 6, FIRST + 7, FIRST + 8, FIRST + 9];
   const common = { etcdPort: false, logLevel: 'error' } as const;
   const initialCluster = { a: `127.0.0.1:${port}` };
   const own = { name: 'a', dataDir: join(directory, 'founder'), port, httpPort, dataPort, redisPort, initialCluster };
@@ -70,16 +71,16 @@ test('a write of Redis needs a second node as soon as the cluster has one, and a
 });
 
 test('nodes of two clusters that share data say so', async () => {
-  const dataSeeds = ['127.0.0.1:7680', '127.0.0.1:7682'];
+  const dataSeeds = [FIRST + 10, FIRST + 12].map((port) => `127.0.0.1:${port}`);
   const start = (name: string, dataPort: number) =>
     startNode({
       ...{ name, dataDir: join(directory, name), initialCluster: { [name]: '127.0.0.1:1' }, logLevel: 'error' },
       ...{ port: 0, httpPort: dataPort + 1, etcdPort: false, dataPort, dataSeeds },
     });
-  await using one = await start('one', 7680);
-  await using two = await start('two', 7682);
+  await using one = await start('one', FIRST + 10);
+  await using two = await start('two', FIRST + 12);
   await Promise.all([one, two].map((node) => node.ready({ members: 2 })));
-  for (const port of [7681, 7683])
+  for (const port of [FIRST + 11, FIRST + 13])
     expect(await (await fetch(`http://127.0.0.1:${port}/ready`)).json()).toMatchObject({
       warnings: expect.arrayContaining([expect.stringContaining('a node of another cluster')]),
     });
