@@ -31,6 +31,7 @@ describe('a calendar', () => {
     ['0 9 1,15 * 5', '01-02 01-09 01-15 01-16', 'either day'],
     ['0 9 1-7 * */7', '01-04 02-01 03-01 04-05', 'both days'],
     ['0 0 9 */31,1-7 * mon', '01-05 02-02 03-02 04-06', 'both days'],
+    ['0 9 * * 0-sun', '01-04 01-11 01-18 01-25', 'Sundays'],
     ['0 9 13 * *', '01-13 02-13 03-13 04-13', 'that day'],
   ])('%s is, as in a crontab, on %s: %s', async (cron, expected) => {
     const found = await times({ cron }, '2026-01-01T10:00Z', 4);

@@ -54,7 +54,7 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   const library = await import('croner');
   const domAndDow = needsBothDays(cron);
   const read = (pattern: string, timezone: string): Cron =>
-    new library.Cron(pattern, { timezone, paused: true, fixedTimeRule: 'no-wildcard', domAndDow });
+    new library.Cron(withOneSunday(pattern), { timezone, paused: true, fixedTimeRule: 'no-wildcard', domAndDow });
   const timesOf = ({ pattern, isWrittenOut }: Pattern): Times => {
     const times = timesIn(read(pattern, timeZone));
     return isWrittenOut ? withSkipped(times, timesIn(read(pattern, 'UTC')), new Zone(timeZone)) : times;
@@ -134,6 +134,9 @@ function needsBothDays(cron: string): boolean {
   const day = fields.length === 5 ? 2 : 3;
   return [fields[day], fields[day + 2]].some((field) => field?.includes('*'));
 }
+
+/** The library takes a `sun` that ends a range for 7, so that `0-sun` would be all days. */
+const withOneSunday = (pattern: string): string => pattern.replace(/\b0+-sun\b/gi, '0-0');
 
 /** Of a field that the library has found valid. */
 function valuesOf(field: string, size: number): readonly number[] {
