@@ -8,6 +8,7 @@ import type { ValueEdit } from './value-edit.ts';
 type Change = (edit: ValueEdit) => unknown;
 
 const BYTES = new Uint8Array([97]);
+const PATIENTLY = { timeout: 10_000, interval: 5 };
 const keyspaces: Keyspace[] = [];
 let nowMs = 0;
 let isInDoubt = false;
@@ -36,6 +37,17 @@ afterAll(async () => {
 async function atOnce(key: string, ...changes: readonly Change[]): Promise<void> {
   await Promise.all(changes.map((change, at) => keyspaces[at]!.edit(key, change)));
 }
+
+/** As `atOnce`, and the second is the later one by the clock. */
+async function oneAndLater(key: string, one: Change, later: Change): Promise<void> {
+  const first = keyspaces[0]!.edit(key, one);
+  for (const until = Date.now() + 5; Date.now() < until; );
+  await Promise.all([first, keyspaces[1]!.edit(key, later)]);
+}
+
+const setUntil = (atMs: number) => (edit: ValueEdit) => [edit.setText(BYTES, true), edit.expireAt(atMs)];
+const append: Change = (edit) => edit.setText(BYTES, true);
+const endsOf = (key: string): unknown[] => keyspaces.map((each) => each.read(key).expiresAt);
 
 test('a text that is set for good stays, though its old expiry is put off elsewhere', async () => {
   await atOnce('text', (edit) => [edit.setText(BYTES, true), edit.expireAt(1000)]);
@@ -70,21 +82,47 @@ test('nor does it end with an expiry that the text before it, which had none, is
 });
 
 test('the expiry of a text that has lost does not come back with an APPEND', async () => {
-  const lost = keyspaces[0]!.edit('appended', (edit) => [edit.setText(BYTES, true), edit.expireAt(1000)]);
-  for (const until = Date.now() + 5; Date.now() < until; );
-  await Promise.all([lost, keyspaces[1]!.edit('appended', (edit) => edit.setText(BYTES, false))]);
+  await oneAndLater('appended', setUntil(1000), (edit) => edit.setText(BYTES, false));
   await atOnce('appended', (edit) => edit.setText(BYTES, true));
   expect(keyspaces.map((each) => each.read('appended').expiresAt)).toEqual([undefined, undefined]);
 });
 
 test('a later text does not get the expiry of the one that it wins against, and may be given its own', async () => {
-  const lost = keyspaces[0]!.edit('later', (edit) => [edit.setText(BYTES, false), edit.expireAt(1000)]);
-  for (const until = Date.now() + 5; Date.now() < until; );
-  await Promise.all([lost, keyspaces[1]!.edit('later', (edit) => edit.setText(new Uint8Array([98]), false))]);
+  await oneAndLater('later', setUntil(1000), (edit) => edit.setText(new Uint8Array([98]), false));
   const seen = (): unknown[] => keyspaces.map((each) => [each.read('later').text?.[0], each.read('later').expiresAt]);
   expect(seen()).toEqual(Array(2).fill([98, undefined]));
   await atOnce('later', (edit) => edit.expireAt(2000));
   expect(seen()).toEqual(Array(2).fill([98, 2000]));
+});
+
+test.each([
+  [500, 1000],
+  [2000, 2000],
+])('an APPEND that wins against a text which ends at %i ends at the later of both times', async (other, end) => {
+  const key = `both end ${other}`;
+  await atOnce(key, setUntil(1000));
+  await oneAndLater(key, setUntil(other), append);
+  await expect.poll(() => endsOf(key), PATIENTLY).toEqual([end, end]);
+});
+
+test.each<[string, Change]>([
+  ['a text', append],
+  ['a field', (edit) => edit.setField('a', BYTES)],
+  ['a member', (edit) => edit.addMember('a')],
+])('%s that outlives a deletion ends when its key was to end', async (what, change) => {
+  const key = `${what} beside a deletion`;
+  await atOnce(key, (edit) => [change(edit), edit.expireAt(1000)]);
+  await atOnce(key, (edit) => edit.clear(), change);
+  await expect.poll(() => endsOf(key), PATIENTLY).toEqual([1000, 1000]);
+});
+
+test('a text with an expiry keeps it against an earlier one that was set to stay, and not against a PERSIST', async () => {
+  await atOnce('code', setUntil(1000));
+  await oneAndLater('code', (edit) => edit.setText(BYTES, false), setUntil(2000));
+  expect(endsOf('code')).toEqual([2000, 2000]);
+  await atOnce('code', setUntil(1000));
+  await oneAndLater('code', (edit) => edit.expireAt(undefined), setUntil(2000));
+  expect(endsOf('code')).toEqual([undefined, undefined]);
 });
 
 test('what two push at once stays together', async () => {
@@ -128,7 +166,6 @@ test('infinities of both signs leave a sorted set that can be read', async () =>
 });
 
 const textsOf = (key: string): string[] => keyspaces.map((each) => String.fromCharCode(...(each.read(key).text ?? [])));
-const PATIENTLY = { timeout: 10_000, interval: 5 };
 
 test.each<[string, Change]>([
   ['a text', (edit) => edit.setText(BYTES, false)],

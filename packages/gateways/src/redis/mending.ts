@@ -4,6 +4,7 @@
  */
 import type { CellChange, CellStore, Cells } from '@quorate/cluster/store';
 import { ADDED, EXPIRY } from './letters.ts';
+import { numberOf } from './numbers.ts';
 import { Removals } from './removals.ts';
 import { TAKEN, takenText } from './taken.ts';
 import type { ValueEdit } from './value-edit.ts';
@@ -37,10 +38,13 @@ export class Mending {
   }
 
   /** To be called with each change; `cells` and their value are those after it. */
-  follow(key: string, change: CellChange, cells: Cells, { type }: Value): void {
+  follow(key: string, change: CellChange, cells: Cells, { type, expiresAt }: Value): void {
     const { before } = change;
     if (type === 'none' && this.#keys.valueIn(key, before).type !== 'none') this.#removals.noteDeleted(key);
-    if (type !== 'none' && before.has(EXPIRY) && !cells.has(EXPIRY)) this.#endRest(key, before, cells);
+    if (type !== 'none' && expiresAt === undefined && before.has(EXPIRY)) {
+      if (cells.has(EXPIRY)) this.#endWinner(key, before, cells);
+      else this.#endRest(key, before, cells);
+    }
     const isUnsaid = this.#removals.follow(key, change, cells);
     const isLeftOver = type === 'none' && cells.has(TAKEN) && this.#removals.hasShares(key);
     if (!(isUnsaid || isLeftOver) || this.#due.has(key)) return;
@@ -49,8 +53,8 @@ export class Mending {
   }
 
   /**
-   * Another node has taken a key away with its expiry, and did not know of what was written here just before: that would stay for ever. A count gets the expiry back, which also
-   * ends what is added to it meanwhile: nobody gives it one, since `INCR` does not say 1. Anything else goes, if its time is over.
+   * Another node has taken a key away with its expiry, and did not know of what was written here just before: that would stay for ever. It gets the expiry back, or goes if its
+   * time is over. A count gets it in any case, which also ends what is added to it meanwhile: nobody gives it one, since `INCR` does not say 1.
    */
   #endRest(key: string, before: Cells, rest: Cells): void {
     const keys = this.#keys;
@@ -59,8 +63,26 @@ export class Mending {
     soon(async () => {
       const cells = keys.store.read(key);
       if (cells.size === 0 || cells.has(EXPIRY)) return;
-      if (isCount(cells)) await keys.edit(key, (edit) => edit.expireAt(expiresAt));
-      else if (expiresAt <= keys.nowMs() && isPartOf(cells, before)) await keys.edit(key, (edit) => edit.clear());
+      if (!isCount(cells) && !isPartOf(cells, before)) return;
+      const isOver = !isCount(cells) && expiresAt <= keys.nowMs();
+      await keys.edit(key, (edit) => (isOver ? edit.clear() : edit.expireAt(expiresAt)));
+    });
+  }
+
+  /**
+   * A text that kept the key's expiry, as by `APPEND`, has won against one whose own expiry replaced that. By their cells it looks as if it had been set to stay: only who had it
+   * before knows better, and gives it the longer of the two.
+   */
+  #endWinner(key: string, before: Cells, after: Cells): void {
+    const keys = this.#keys;
+    const { expiresAt } = keys.valueIn(key, before);
+    const others = after.all(EXPIRY);
+    if (expiresAt === undefined || others.some(({ length }) => length === 0)) return;
+    if (latestTextMs(after) !== latestTextMs(before)) return;
+    const endMs = Math.max(expiresAt, ...others.map(numberOf));
+    soon(async () => {
+      const cells = keys.store.read(key);
+      if (cells.size > 0 && isPartOf(cells, after)) await keys.edit(key, (edit) => edit.expireAt(endMs));
     });
   }
 
@@ -81,6 +103,8 @@ function soon(write: () => Promise<void>): void {
     .then(write)
     .catch(() => {});
 }
+
+const latestTextMs = (cells: Cells): number => Math.max(...cells.writers('s').map(({ atMs }) => atMs));
 
 /** A number that was only added to. */
 const isCount = (cells: Cells): boolean => cells.has(ADDED.s!) && !cells.has('s');

@@ -95,19 +95,37 @@ export class Value {
   }
 }
 
-/** Of several expiries that were set at once the longest counts, and never is the longest. */
+/** Of several expiries that were set at once the longest counts, and never is the longest, unless it was said of a text that has lost against one with an expiry. */
 function expiryOf(cells: Cells): number | undefined {
   const set = cells.all(EXPIRY);
-  if (set.length === 0 || set.some((bytes) => bytes.length === 0) || isOfLostTexts(cells)) return undefined;
-  return Math.max(...set.map(numberOf));
+  if (set.length === 0) return undefined;
+  const times = set.filter(({ length }) => length > 0);
+  const isEndless = times.length === set.length ? isOfLostTexts(cells) : !isNeverOverruled(cells);
+  return isEndless ? undefined : Math.max(...times.map(numberOf));
 }
+
+type Writer = ReturnType<Cells['writers']>[number];
+
+/** Whether that write of an expiry was for one of the texts that have lost. */
+const isForLost = (texts: readonly Writer[], { actor, atMs }: Writer): boolean =>
+  texts.some((text) => text.atMs > atMs) && texts.some((text) => text.actor === actor && text.atMs <= atMs);
 
 /** Each expiry was given to a text that has lost against a later one, written at the same time and without any. That has no cell to say so, for most keys have only one. */
 function isOfLostTexts(cells: Cells): boolean {
   const texts = cells.writers('s');
+  return texts.length > 1 && cells.writers(EXPIRY).every((writer) => isForLost(texts, writer));
+}
+
+/** Who wrote the latest text has given it an expiry, and each "never" was for another text. */
+function isNeverOverruled(cells: Cells): boolean {
+  const texts = cells.writers('s');
   if (texts.length < 2) return false;
-  const latestMs = Math.max(...texts.map(({ atMs }) => atMs));
-  const isLost = ({ actor, atMs }: (typeof texts)[number]): boolean =>
-    atMs < latestMs && texts.some((text) => text.actor === actor && text.atMs <= atMs);
-  return cells.writers(EXPIRY).every(isLost);
+  const latest = texts.reduce((one, other) => (other.atMs > one.atMs ? other : one));
+  const saysNever = ({ actor }: Writer): boolean =>
+    cells.shares(EXPIRY).some((share) => share.actor === actor && share.bytes.length === 0);
+  const expiries = cells.writers(EXPIRY);
+  return (
+    expiries.some(({ actor, atMs }) => actor === latest.actor && atMs >= latest.atMs) &&
+    expiries.filter(saysNever).every((writer) => isForLost(texts, writer))
+  );
 }
