@@ -1,9 +1,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { promisify } from 'node:util';
 import { expect, test, vi } from 'vitest';
 import { ConsulClient } from './consul/client.ts';
+import { consul } from './consul/consul.ts';
 import { Endpoints } from './endpoints.ts';
+import { etcd } from './etcd/etcd.ts';
 import { JsonCalls } from './etcd/json-calls.ts';
 
 test('what waits for a connection to a silent address goes to the next one, and is not sent there later', async () => {
@@ -28,6 +31,19 @@ test.each([200, 404, 429])('an address whose proxy answers %i is passed over', a
   expect(await new JsonCalls(endpoints).ask('/v3/kv/range', {})).toHaveProperty('header');
   expect(await new ConsulClient({ endpoints }).readAll('a')).toEqual([]);
   for (const server of servers) server.close().closeAllConnections();
+});
+
+test.each([consul, etcd])('close() of $name leaves none of its own connections open', async (open) => {
+  const server = createServer((_request, response) => response.end('{"Results":[],"header":{"revision":"1"}}'));
+  server.keepAliveTimeout = 0;
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const connections = promisify(server.getConnections.bind(server));
+  const shared = open({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
+  await Promise.allSettled(['a', 'b', 'c'].map((key) => shared.engine.records.list(key)));
+  expect(await connections()).toBe(3);
+  await shared.close();
+  await expect.poll(connections, { timeout: 10_000 }).toBe(0);
+  server.close();
 });
 
 test('tls with an address that does not use it is a warning', () => {

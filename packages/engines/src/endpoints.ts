@@ -99,6 +99,12 @@ export class Endpoints {
     throw failure;
   }
 
+  /** Ends the connections that are idle: a server takes only so many from one address. */
+  disconnect(): void {
+    const idle = Object.values(this.#agents).flatMap(({ freeSockets }) => Object.values(freeSockets).flat());
+    for (const socket of idle) socket?.destroy();
+  }
+
   /** The lines of an answer that goes on for as long as the server has something to say. Ends with the connection, and when nothing has come for `quietMs`. */
   async *follow(
     { method, path, body, headers }: Question,

@@ -43,6 +43,10 @@ export class EngineError extends Error {
   }
 }
 
+/** Also one of another copy of this package, as bundlers make them. */
+export const isEngineError = (error: unknown): error is EngineError =>
+  (error as Error | undefined)?.name === 'EngineError';
+
 export function invalid(message: string): EngineError {
   return new EngineError('invalid-argument', message);
 }

@@ -18,7 +18,7 @@ const poolOf = (asked: string[]) => {
 
 test('a query that nobody awaited is refused once its transaction has ended, since the connection is somebody else’s by then', async () => {
   const asked: string[] = [];
-  const transactions = new PostgresTransactions(poolOf(asked), 'record');
+  const transactions = new PostgresTransactions(poolOf(asked), 'record', () => expect.fail('nothing is stored'));
   const tx = await transactions.run(async (own) => {
     await (own as ReturnType<typeof poolOf>).query('in time');
     return own as ReturnType<typeof poolOf>;

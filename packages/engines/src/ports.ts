@@ -59,6 +59,11 @@ export interface Leases {
   take(request: TakeRequest): Promise<Taken>;
   /** False when the lease is over; it never comes back. */
   renew(name: string, token: bigint, ttlMs: number): Promise<boolean>;
+  /**
+   * Where who ends leases hears of a `take` or `renew` only after it was answered: how long ago he is known to have heard of that one. Its time counts from then, and it
+   * is renewed twice as often.
+   */
+  unheardMs?(token: bigint): number;
   /** Gives back whatever the attempt has: the lease, a place in the queue, or one of them that it has not heard of. False when it had nothing. */
   release(name: string, attempt: string): Promise<boolean>;
   /** Whether it is to be left to others for a moment, who waited when it was given back here last. Without it, who had to wait itself supposes so. */
@@ -178,4 +183,6 @@ export interface Engine<Tx = never> {
   readonly migration?: string;
   /** Creates it. Does no harm when it is there. */
   prepare?(): Promise<void>;
+  /** Ends connections that it has opened itself and that are idle. It can be asked again afterwards. */
+  disconnect?(): void;
 }

@@ -22,7 +22,7 @@ export function bindToProcess(env: EngineEnv): void {
 }
 
 /**
- * To be awaited before each refusal of a coordinator that is closed. A loop that asks again at once would keep holders from giving back, and timers from ending the
+ * To be awaited before each refusal that takes no time. A loop that asks again at once would keep holders from giving back, and timers from ending the
  * process. Not each time: a test that fakes time is to get its refusal.
  */
 export function brakeIn(env: EngineEnv): () => Promise<void> {

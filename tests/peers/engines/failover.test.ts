@@ -4,9 +4,9 @@ import { TcpLink } from '@quorate/engines/conformance';
 import { consul } from '@quorate/engines/consul';
 import { etcd } from '@quorate/engines/etcd';
 import { zookeeper } from '@quorate/engines/zookeeper';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { program } from '../own-server.fixture.ts';
-import { consulCluster, etcdCluster, type OwnCluster, zookeeperCluster } from './clusters.fixture.ts';
+import { consulCluster, etcdCluster, type Member, type OwnCluster, zookeeperCluster } from './clusters.fixture.ts';
 import { consulProgram } from './consul-server.fixture.ts';
 import { zookeeperClasses } from './zookeeper-server.fixture.ts';
 
@@ -161,6 +161,27 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
         await closed(...all);
       },
     );
+  },
+);
+
+test.skipIf(zookeeperClasses() === undefined)(
+  'on ZooKeeper, holders whose follower dies with news of their sessions are told before another has their locks',
+  limit,
+  async () => {
+    const cluster = await zookeeperCluster(zookeeperClasses()!);
+    onTestFinished(() => cluster.stop());
+    const leader = await cluster.leader();
+    const follower = cluster.members.find((member) => member !== leader)!;
+    const at = ({ port }: Member): Coordinator => zookeeper({ endpoints: [`127.0.0.1:${port}`], ttlMinMs: 1000 });
+    const [holder, other] = [at(follower), at(leader)];
+    const options = { ttlMs: TTL_MS, timeoutMs: 60_000 };
+    await holder.lock('before', options).run(() => {});
+    // The leader is about to end that session.
+    await pause(0.75 * TTL_MS);
+    const held = await holder.lock('late', options).take();
+    await follower.kill();
+    expect(await other.lock('late', options).run(() => held.signal.aborted)).toBe(true);
+    await closed(holder, other);
   },
 );
 

@@ -10,6 +10,8 @@ import { asked as askedOf, drivers, testPostgresConformance } from './postgres-c
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
 
+const ANEW = 'rollback and chain';
+
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
@@ -28,6 +30,15 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
 
   describe.each(Object.entries(drivers))('with %s', (schema, driver) => {
     testPostgresConformance({ env, driver, schema, server: () => server, door: () => server });
+
+    test('work that goes on in another transaction is not taken for done', async () => {
+      const { client, close } = driver.open(server.port);
+      const shared = postgres(client, { schema });
+      const begunAnew = (tx: PostgresClient): unknown => ('unsafe' in tx ? tx.unsafe(ANEW, []) : tx.query(ANEW));
+      await expect(shared.once('begun anew', begunAnew)).rejects.toThrow('leave out commit and rollback');
+      expect(await shared.once('begun anew', () => 'paid')).toBe('paid');
+      await close();
+    });
 
     test('a guard outside of a transaction is refused: it would protect nothing', async () => {
       const { client, transaction, close } = driver.open(server.port);

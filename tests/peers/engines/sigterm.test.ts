@@ -87,6 +87,22 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     expect(await terminated(program)).toEqual({ end: 3, said: '', held: 0 });
   });
 
+  test.each([
+    ['tries a lock that this process has', 'await lock().take();', 'await lock().tryTake();'],
+    ['tries a semaphore that this process has', 'await permits.take();', 'await permits.tryTake();'],
+    [
+      'enters a lock that is being given back',
+      'const held = await lock().take(); void held.release();',
+      'await lock().run(() => {}, { token: held.token }).catch(() => {});',
+    ],
+  ])('is heard beside a loop that %s', async (_what, before, call) => {
+    const program = `
+      process.once('SIGTERM', () => process.exit(3));
+      const permits = shared.semaphore(process.env.LOCK, { size: 1 });
+      ${before} ready(); for (;;) ${call}`;
+    expect(await terminated(program)).toMatchObject({ end: 3, said: '' });
+  });
+
   test('ends a process that holds nothing any more', async () => {
     const program = 'await lock().run(() => {}); await work({});';
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });

@@ -32,6 +32,18 @@ async function simulated(count: number, run: (env: Env, ...instances: Instance[]
 }
 
 describe('a cache', () => {
+  test('fetches anew what was kept while the engine’s clock was ahead', () =>
+    simulated(0, async (env) => {
+      let aheadMs = 3_600_000;
+      const [wall, monotonic] = [() => env.clock.wall() + aheadMs, () => env.clock.monotonic() + aheadMs];
+      const engine = new MemoryEngine({ ...env, clock: { wall, monotonic } as Env['clock'] });
+      const get = (value: string) => new Coordinator(engine, env).cache('c', () => value, { freshMs: 500 }).get('a');
+      expect(await get('old')).toBe('old');
+      await pause(env, 100);
+      aheadMs = 0;
+      expect([await get('new'), await get('newer')]).toEqual(['new', 'new']);
+    }));
+
   test('refreshes behind outside the lock of who asked, but refuses a load that would wait for its caller', () =>
     simulated(1, async (env, { shared }) => {
       const lock = shared.lock('k');

@@ -209,7 +209,8 @@ export class Cache<V> {
       const { taken, stored } = look;
       const present = stored && decode<V>(stored);
       const kept = present?.isForgotten === true ? undefined : present;
-      const ageMs = kept === undefined ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
+      const hasNoAge = kept === undefined || (kept.attempt === ended && kept.at > this.#time.now());
+      const ageMs = hasNoAge ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
       const isNew = kept !== undefined && stored!.revision !== known;
       const mayStand =
         (isNew && ageMs <= freshMs + staleMs) || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
@@ -225,8 +226,9 @@ export class Cache<V> {
       const goesByAge = lastsTooLong || this.#fetchers.goesByAge;
       const freshForMs = kept === undefined || goesByAge ? 0 : leftOf(kept, taken);
       // The lease of an old value must keep nobody from fetching. Who was to give it back may have failed to.
-      const isOutlived =
-        goesByAge && taken !== NOT_YET && kept !== undefined && ageMs > freshMs && kept.isFailing !== true;
+      const isOld = goesByAge && taken !== NOT_YET && kept !== undefined && ageMs > freshMs && kept.isFailing !== true;
+      // Nor one that is longer than any that is given: the engine's clock has been set back.
+      const isOutlived = isOld || freshForMs > freshMs + this.#fetchers.ttlMs + RETRY_MS;
       if (isOutlived && ended !== kept!.attempt) {
         ended = kept!.attempt;
         await leases.release(name, ended).catch((error: unknown) => this.#onError(key, error));

@@ -133,6 +133,8 @@ export const holderCases: readonly EngineCase[] = [
         const under = { name: 'given back', token: taken.token };
         const put = (): Promise<unknown> => client!.shared.engine.records.put('given back', bytes('x'), 0n, under);
         await expectCode(put, 'lease-lost', 'a write after the release');
+        const remove = (): Promise<unknown> => client!.shared.engine.records.put('given back', undefined, 0n, under);
+        await expectCode(remove, 'lease-lost', 'a removal of nothing after the release');
       }),
   },
   {

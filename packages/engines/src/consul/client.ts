@@ -64,6 +64,10 @@ export class ConsulClient {
     this.#headers = token === undefined ? {} : { 'x-consul-token': token };
   }
 
+  disconnect(): void {
+    this.#endpoints.disconnect();
+  }
+
   async transact(...operations: readonly Operation[]): Promise<Outcome> {
     const isRead = operations.every(({ Verb }) => Verb.startsWith('get'));
     const body = JSON.stringify(operations.map((KV) => ({ KV })));

@@ -56,7 +56,7 @@ export class ConsulRecords implements Records {
       // Deleting alone succeeds also where nothing is, and answers nothing.
       const operations = (['check-index', 'delete-cas'] as const).map((Verb) => ({ Verb, ...own }));
       if ((await write(this.#place, operations, under)) !== undefined) return { stored: true, revision: 0n };
-    }
+    } else if (under !== undefined) await write(this.#place, [], under);
     const revision = (await this.get(key))?.revision ?? 0n;
     return { stored: value === undefined && ifRevision === 0n && revision === 0n, revision };
   }

@@ -39,6 +39,7 @@ export class ConsulEngine implements Engine {
   readonly leases: Leases;
   readonly records: Records;
   readonly logs: Logs;
+  readonly #client: ConsulClient;
 
   constructor(options: ConsulOptions) {
     checkKnown('consul', options, OPTIONS);
@@ -49,9 +50,14 @@ export class ConsulEngine implements Engine {
     const client = new ConsulClient({ endpoints, token, tls });
     const leases = new ConsulLeases(client, prefix);
     const place = { client, leases, prefix };
+    this.#client = client;
     this.leases = leases;
     this.records = new ConsulRecords(place);
     this.logs = new ConsulLogs(place);
+  }
+
+  disconnect(): void {
+    this.#client.disconnect();
   }
 }
 

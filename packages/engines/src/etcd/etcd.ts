@@ -29,13 +29,21 @@ export interface EtcdOptions extends KeyspaceOptions {
 }
 
 export class EtcdEngine extends KeyspaceEngine {
+  readonly #keyspace: JsonKeyspace;
+
   constructor(options: EtcdOptions) {
     checkKnown('etcd', options, OPTIONS);
     const { endpoints, username, password, tls, env = ownEnv(), ...keyspace } = options;
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password: give both or none');
     const credentials = username === undefined ? undefined : { username, password: password! };
-    super('etcd', new JsonKeyspace(endpoints, credentials, tls), { ...keyspace, env }, TTL_MIN_MS);
+    const json = new JsonKeyspace(endpoints, credentials, tls);
+    super('etcd', json, { ...keyspace, env }, TTL_MIN_MS);
+    this.#keyspace = json;
+  }
+
+  disconnect(): void {
+    this.#keyspace.disconnect();
   }
 }
 

@@ -59,6 +59,10 @@ export class JsonCalls {
     this.#credentials = credentials;
   }
 
+  disconnect(): void {
+    this.#endpoints.disconnect();
+  }
+
   /** Undefined for a refusal that `isExpected`. */
   async ask(
     path: string,

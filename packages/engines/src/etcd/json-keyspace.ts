@@ -46,6 +46,10 @@ export class JsonKeyspace implements Keyspace {
     this.#calls = new JsonCalls(endpoints, credentials, tls);
   }
 
+  disconnect(): void {
+    this.#calls.disconnect();
+  }
+
   async txn(
     conditions: readonly Condition[],
     then: readonly Step[],

@@ -81,3 +81,11 @@ test('a request that was not begun can be repeated, however late the write shows
     expect(await judge(shared, payment(), {})).toHaveProperty('claim');
     await shared.close({ timeoutMs: 1 });
   }));
+
+test('the errors of an engine from another copy of the package are understood', async () => {
+  vi.resetModules();
+  const shared = (await import('../memory/index.ts')).memory();
+  await judge(shared, payment(), {});
+  expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status: 409 } });
+  await shared.close({ timeoutMs: 0 });
+});

@@ -1,7 +1,7 @@
 /** What an idempotent request gets, whatever the framework: draft-ietf-httpapi-idempotency-key-header-07, section 2. */
 import { checkAbove, checkFunction, NAME_MAX_BYTES } from '../arguments.ts';
 import type { Coordinator } from '../coordinator.ts';
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { EngineError, invalid, isEngineError, shown } from '../engine-error.ts';
 import type { Claim } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Answer, after, without } from './answer.ts';
@@ -101,11 +101,12 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     claimed.set(exchange, [...before, { shared, name }]);
     return { claim: { key: claim, preset, uploadRead: upload?.follow() } };
   } catch (error) {
-    const code = error instanceof EngineError ? error.code : undefined;
+    if (!isEngineError(error)) throw error;
+    const { code } = error;
     if (code === 'in-progress')
       return { answer: problem(409, 'The first request is in progress', 'Ask again in a moment for its answer.') };
     if (code === 'mismatch') return { answer: ANOTHER };
-    throw error instanceof EngineError && (error.retryable || code === 'closed') ? comeAgain(error) : error;
+    throw error.retryable || code === 'closed' ? comeAgain(error) : error;
   }
 }
 

@@ -46,7 +46,9 @@ export class Semaphore<Tx = never> {
   /** Undefined when all permits are taken. */
   async tryTake(options: TakeOptions = {}): Promise<Held<Tx> | undefined> {
     checkKnown('semaphore.tryTake', options, TRY);
-    return this.#take(false, options.signal);
+    const held = await this.#take(false, options.signal);
+    if (held === undefined) await this.#place.lines.brake();
+    return held;
   }
 
   /** Waits for a permit. */

@@ -43,7 +43,7 @@ export class Lines {
   readonly #wanted = new LruMap<number>(WANTED_MAX);
   readonly #brake: (() => Promise<void>) | undefined;
 
-  /** `brake` is awaited before whoever comes after `close` is refused. */
+  /** `brake`: see the method. */
   constructor(brake?: () => Promise<void>) {
     this.#brake = brake;
   }
@@ -58,9 +58,14 @@ export class Lines {
     this.#closing.abort(reason);
   }
 
+  /** To be awaited before a refusal for which the engine is not asked: who asks again at once must not keep the process from all else. */
+  async brake(): Promise<void> {
+    await this.#brake?.();
+  }
+
   /** For whoever comes after `close`. */
   async refuse(): Promise<never> {
-    await this.#brake?.();
+    await this.brake();
     throw this.closing.reason;
   }
 

@@ -83,7 +83,10 @@ export class Lock<Tx = never> {
   async tryTake(options: TakeOptions & TokenOption = {}): Promise<Held<Tx> | undefined> {
     checkKnown('lock.tryTake', options, TRY_OPTIONS);
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
-    return this.#place.lines.isEmpty(this.name) ? this.#take(false, options.signal) : undefined;
+    const { lines } = this.#place;
+    if (lines.isEmpty(this.name)) return this.#take(false, options.signal);
+    await lines.brake();
+    return undefined;
   }
 
   /** Runs `fn` while it has the lock, and gives what that gives. `fn` should stop when `held.signal` aborts, and write under `held.guard` or `held.token`. */

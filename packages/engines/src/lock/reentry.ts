@@ -23,8 +23,9 @@ export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: Abo
   signal?.throwIfAborted();
   const outer = [...place.holdings].find((held) => held.name === name && held.token === token && !held.isGuest);
   if (outer === undefined) return underOther(place, asked, signal);
-  if (outer.isOver) throw leaseLost(asked, ADVICE);
-  return underOwn(place, outer);
+  if (!outer.isOver) return underOwn(place, outer);
+  await place.lines.brake();
+  throw leaseLost(asked, ADVICE);
 }
 
 /** The holder is in this process: the engine need not be asked. */

@@ -84,7 +84,7 @@ export class Tenure {
       ttlMs,
       marginMs: ttlMs * MARGIN,
       // Not quite a third: three thirds may add up to more than the whole.
-      renewMs: ttlMs * 0.333,
+      renewMs: ttlMs * (leases.unheardMs === undefined ? 0.333 : 0.166),
       // Every question is answered before, if only by `limited`.
       retryMs: 2 * timeoutMs,
     });
@@ -225,7 +225,11 @@ export class Tenure {
     if (taken.token !== this.#token) this.#ordinal += 1;
     this.#token = taken.token;
     this.#failures = 0;
-    this.#step({ kind: 'granted', id, token: this.#ordinal });
+    this.#granted(id);
+  }
+
+  #granted(id: number): void {
+    this.#step({ kind: 'granted', id, token: this.#ordinal, ageMs: this.#leases.unheardMs?.(this.#token!) ?? 0 });
   }
 
   #busy(id: number, { retryAfterMs, holder, isTold }: Taken & { readonly kind: 'busy' }): void {
@@ -264,7 +268,8 @@ export class Tenure {
       const isAlive = await this.#leases.renew(name, this.#token!, ttlMs);
       releaseOwed(this.#env, this.#leases);
       this.#failures = 0;
-      this.#step(isAlive ? { kind: 'granted', id, token: this.#ordinal } : { kind: 'refused', id });
+      if (isAlive) this.#granted(id);
+      else this.#step({ kind: 'refused', id });
     } catch {
       // Until the deadline every error may pass.
       this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });

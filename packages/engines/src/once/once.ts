@@ -190,8 +190,10 @@ async function onceWithin<Tx>(
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));
   if (latest !== undefined) return latest;
   const reply = textOf(engine, key, await fn(tx));
-  const { stored } = await records.put(name, encodeAnswer(fingerprint, reply), 0n).catch(endedItself(key));
-  if (!stored) throw invalid(`${key} was done within its own work: use another key there`);
+  const answer = encodeAnswer(fingerprint, reply);
+  const adding = isNew ? transactions.add?.(tx, name, answer) : undefined;
+  const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(endedItself(key));
+  if (!isStored) throw invalid(`${key} was done within its own work: use another key there`);
   if (keepMs !== undefined) await records.expire!(name, keepMs);
   return reply;
 }

@@ -13,3 +13,6 @@ export const FORGETFUL = `set_config('synchronous_commit', 'off', true)`;
 /** Milliseconds. A time that has always been over is -infinity, from which one cannot subtract. */
 export const LEFT = (time: string): string =>
   `greatest(0, extract(epoch from greatest(${time}, clock_timestamp()) - clock_timestamp()) * 1000)::float8`;
+
+/** Tells one transaction of a connection from the next. */
+export const BEGUN = `(extract(epoch from now()) * 1e6)::bigint::text`;

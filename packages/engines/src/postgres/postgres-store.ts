@@ -2,7 +2,7 @@
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import { bytesOf, type Query, type Row } from './client.ts';
-import { GROWN } from './expressions.ts';
+import { BEGUN, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** `with held as (…)`: one row if the lease is held, or if none is asked for. `n`: the number of its first parameter. */
@@ -33,7 +33,7 @@ export function hasEndsIn({ expiry }: Tables): HasEnds {
 export class PostgresRecords implements Records {
   readonly #query: Query;
   readonly #record: string;
-  readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove', string>>;
+  readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
   readonly #expire: string;
   readonly #removeIfOver: string;
   readonly #hasEnds: HasEnds;
@@ -46,13 +46,17 @@ export class PostgresRecords implements Records {
     const written = (
       statement: string,
       also = '',
-    ): string => `with ${held(lease, 4)}, written as (${statement} returning rev)${also}
+      may = held(lease, 4),
+    ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
     const insert = `insert into ${record} (key, value, rev) select $1, $2::bytea, ${GROWN('$3::bigint')} from may on conflict do nothing`;
     // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
     const anew = `, ended as (delete from ${expiry} where key in (
   select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
+    const same = `may as materialized (select 1 where ${BEGUN} = $4)`;
     this.#statements = {
+      add: written(insert, '', same),
+      addAnew: written(insert, anew, same),
       insert: written(insert),
       insertAnew: written(insert, anew),
       update: written(
@@ -105,8 +109,8 @@ delete from ${expiry} where key in (select key from due)
   ): Promise<{ stored: boolean; revision: bigint }> {
     const { insert, insertAnew, update, remove } = this.#statements;
     const isNew = ifRevision === 0n;
-    // Removing what should not be there: only the present revision is asked for.
-    if (!(isNew && value === undefined)) {
+    // Removing what should not be there changes nothing: only a lease is to be judged.
+    if (!(isNew && value === undefined) || under !== undefined) {
       const statement =
         value === undefined ? remove : !isNew ? update : (await this.#hasEnds(this.#query)) ? insertAnew : insert;
       const parameters = [key, value ?? null, String(ifRevision), ...fenceOf(under)];
@@ -115,6 +119,13 @@ delete from ${expiry} where key in (select key from due)
     }
     const revision = (await this.get(key))?.revision ?? 0n;
     return { stored: isNew && value === undefined && revision === 0n, revision };
+  }
+
+  /** Whether a new record was stored. Undefined, and nothing is, when the transaction is not the one that has `BEGUN` then. */
+  async addWithin(begun: string, key: string, value: Uint8Array): Promise<boolean | undefined> {
+    const { add, addAnew } = this.#statements;
+    const [row] = await this.#query((await this.#hasEnds(this.#query)) ? addAnew : add, [key, value, '0', begun]);
+    return row?.['may'] === true ? typeof row['rev'] === 'string' : undefined;
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {

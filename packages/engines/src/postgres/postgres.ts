@@ -72,6 +72,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     const tables = tablesIn(schema);
     const query = queryOf(client, 'client', prepares);
     const hasEnds = hasEndsIn(tables);
+    const recordsIn = (tx: PostgresClient): PostgresRecords => new PostgresRecords(queryWithin(tx), tables, hasEnds);
     this.#query = query;
     this.migration = migrationOf(schema, tables);
     this.#created = createdBy(schema, this.migration).filter(
@@ -84,11 +85,11 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.records = new PostgresRecords(query, tables, hasEnds);
     this.logs = new PostgresLogs(query, tables);
     this.meters = new PostgresMeters(query, tables, () => env.random.stream('engine places').float());
-    this.transactions = new PostgresTransactions(client, tables.record);
+    this.transactions = new PostgresTransactions(client, tables.record, recordsIn);
     this.outboxes = new PostgresOutboxes(query, tables);
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
-      records: (tx) => new PostgresRecords(queryWithin(tx), tables, hasEnds),
+      records: recordsIn,
       logs: (tx) => new PostgresLogs(queryWithin(tx), tables),
     };
   }

@@ -1,5 +1,5 @@
 /** Transactions on the application's own client. */
-import { EngineError } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import { lend } from '../lent.ts';
 import type { Transactions } from '../once/transactions.ts';
 import {
@@ -11,6 +11,8 @@ import {
   queryWithin,
   saysReadOnly,
 } from './client.ts';
+import { BEGUN } from './expressions.ts';
+import type { PostgresRecords } from './postgres-store.ts';
 
 interface PgPoolClient extends PgClient {
   on(event: 'error', listener: () => void): unknown;
@@ -29,9 +31,13 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly #record: string;
   /** Those that may not be let write an answer: they only read, lack the right, or see for ever what there was when they began to look. */
   readonly #doubtful = new WeakSet<PostgresClient>();
+  /** As of their last claim. */
+  readonly #begun = new WeakMap<PostgresClient, string>();
+  readonly #recordsIn: (tx: PostgresClient) => PostgresRecords;
 
   /** `record`: the table. Names in one are not those in another. */
-  constructor(client: PostgresClient, record: string) {
+  constructor(client: PostgresClient, record: string, recordsIn: (tx: PostgresClient) => PostgresRecords) {
+    this.#recordsIn = recordsIn;
     this.client = client;
     this.#record = record;
   }
@@ -46,13 +52,20 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   /** The server gives it back with the transaction, also behind a pooler. Two names with one hash exclude each other for a moment, no more. */
   async claim(tx: PostgresClient, name: string): Promise<boolean> {
-    const statement = `select pg_try_advisory_xact_lock(hashtextextended($1, 0)) as done,
+    const statement = `select pg_try_advisory_xact_lock(hashtextextended($1, 0)) as done, ${BEGUN} as begun,
   current_setting('transaction_isolation') in ('repeatable read', 'serializable')
   or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful`;
     const [row] = await queryWithin(tx)(statement, [`${this.#record} ${name}`, this.#record]);
     if (row?.['doubtful'] === true) this.#doubtful.add(tx);
     else this.#doubtful.delete(tx);
+    this.#begun.set(tx, row?.['begun'] as string);
     return row?.['done'] === true;
+  }
+
+  async add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
+    const isStored = await this.#recordsIn(tx).addWithin(this.#begun.get(tx)!, name, value);
+    if (isStored === undefined) throw invalid('the transaction has ended, and this is another one');
+    return isStored;
   }
 
   /** Also for a new transaction: it looks while it claims. The server refuses to write where there is something that it must not show, and when it or the user may only read: before the work. */

@@ -73,6 +73,7 @@ export class Connection {
         fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { outcome: 'not-applied' });
       this.#socket.destroy();
       clearTimeout(this.#silence);
+      this.events.end();
       const { code, message, cause } = this.#failure;
       const lost = new EngineError(code, message, { cause });
       for (const waiting of this.#waiting.splice(0))
@@ -110,6 +111,11 @@ export class Connection {
 
   get isClosed(): boolean {
     return this.#failure !== undefined;
+  }
+
+  /** Open, and no answer is waited for. */
+  get isIdle(): boolean {
+    return !this.isClosed && this.#waiting.length === 0;
   }
 
   close(): void {

@@ -4,6 +4,7 @@
  */
 import { EngineError } from '../engine-error.ts';
 import { type Access, Connection, type Ticket, ZooKeeperRefusal } from './connection.ts';
+import { Hearing, type Timing } from './hearing.ts';
 import {
   type Acl,
   type Change,
@@ -21,19 +22,25 @@ import {
 
 const SILENT_MAX_MS = 5000;
 const NOTHING = new Uint8Array(0);
+/** A session is idle when it has asked nothing for that part of its time. */
+const IDLE_PART = 4;
+/** What a follower cannot answer by itself, and leases ask. */
+const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat];
 
 export class Session {
   readonly #access: Access;
   readonly #acl: Acl;
   readonly #timeoutMs: number;
+  readonly #hearing: Hearing | undefined;
   #ticket: Ticket;
   #connection: Connection | undefined;
   #opening: Promise<Connection> | undefined;
   #at = 0;
   #isOver = false;
 
-  constructor(access: Access, timeoutMs: number) {
+  constructor(access: Access, timeoutMs: number, timing?: Timing) {
     this.#access = access;
+    this.#hearing = timing && new Hearing(timing);
     // More has no place on the wire, and is more than any server grants.
     this.#timeoutMs = Math.min(Math.ceil(timeoutMs), 0x7fffffff);
     this.#acl = access.digest === undefined ? { scheme: 'world', id: 'anyone' } : { scheme: 'auth', id: '' };
@@ -47,6 +54,18 @@ export class Session {
 
   get id(): bigint {
     return this.#ticket.id;
+  }
+
+  /** How much of its time may have passed. */
+  get unheardMs(): number {
+    return this.#hearing?.unheardMs ?? 0;
+  }
+
+  /** Unless an answer is waited for. The next question connects to the same server again. */
+  disconnect(): void {
+    if (this.#connection?.isIdle !== true) return;
+    this.#connection.close();
+    this.#connection = undefined;
   }
 
   /** A server answers reads from its own copy, which may be behind. After this it has what the leader had committed when it was called. */
@@ -143,10 +162,6 @@ export class Session {
     }
   }
 
-  close(): void {
-    this.#connection?.close();
-  }
-
   async #optional<T>(type: number, path: string, read: (reader: WireReader) => T): Promise<T | undefined> {
     try {
       return await this.#ask(type, (writer) => writer.text(path).boolean(false), read);
@@ -161,9 +176,14 @@ export class Session {
     write: (writer: WireWriter) => void,
     read: (reader: WireReader, zxid: bigint) => T,
   ): Promise<T> {
+    // One that was idle may be about to end: of a new connection the leader hears at once.
+    if ((this.#hearing?.idleMs ?? 0) > this.#timeoutMs / IDLE_PART) this.disconnect();
     const connection = await this.#connected();
+    const answered = this.#hearing?.asks(BY_LEADER.includes(type));
     try {
-      return await connection.ask(type, write, read);
+      const answer = await connection.ask(type, write, read);
+      if (connection === this.#connection) answered?.();
+      return answer;
     } catch (error) {
       throw this.#translated(error);
     }
@@ -203,9 +223,11 @@ export class Session {
     if (this.#connection !== undefined) this.#at += 1;
     for (let i = 0; i < addresses.length; i++) {
       const address = addresses[this.#at % addresses.length]!;
+      const connected = this.#hearing?.connects();
       try {
         const { connection, ticket } = await Connection.open(address, this.#ticket, this.#access, silentMs);
         this.#accept(connection, ticket);
+        connected?.();
         return connection;
       } catch (error) {
         if (this.#isOver || (error as EngineError).code === 'refused') throw error;
@@ -236,10 +258,17 @@ export class Session {
 /** The sessions of one purpose, by their time. */
 export class Sessions {
   readonly #access: Access;
+  readonly #timing: Timing | undefined;
   readonly #sessions = new Map<number, Session>();
 
-  constructor(access: Access) {
+  /** `timing`: for those of leases. */
+  constructor(access: Access, timing?: Timing) {
     this.#access = access;
+    this.#timing = timing;
+  }
+
+  disconnect(): void {
+    for (const session of this.#sessions.values()) session.disconnect();
   }
 
   /** One that ended while nobody needed it costs nothing but another attempt. */
@@ -256,7 +285,7 @@ export class Sessions {
   #session(timeoutMs: number): Session {
     const present = this.#sessions.get(timeoutMs);
     if (present?.isOver === false) return present;
-    const session = new Session(this.#access, timeoutMs);
+    const session = new Session(this.#access, timeoutMs, this.#timing);
     this.#sessions.set(timeoutMs, session);
     return session;
   }

@@ -20,7 +20,8 @@ interface Place {
   until: number;
 }
 
-const RENEW_PART = 3;
+/** As often as a holder renews. */
+const RENEW_PART = 6;
 /** Between two looks for what nobody renews. */
 const SWEEP_MS = 500;
 /** For questions about names of others. */
@@ -131,6 +132,10 @@ export class ZooKeeperLeases implements Leases {
     }
     this.#places.delete(token);
     return false;
+  }
+
+  unheardMs(token: bigint): number {
+    return this.#places.get(token)?.session.unheardMs ?? 0;
   }
 
   release(name: string, attempt: string): Promise<boolean> {

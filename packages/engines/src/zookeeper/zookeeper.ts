@@ -10,6 +10,9 @@ import { Sessions } from './session.ts';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
 import { ZooKeeperLogs, ZooKeeperRecords } from './zookeeper-store.ts';
 
+/** Of the shortest session, which has two ticks: half a tick, and some time to spare. */
+const TELLS_PART = 0.3;
+
 const OPTIONS: Names<ZooKeeperOptions> = {
   endpoints: true,
   digest: true,
@@ -40,6 +43,7 @@ export class ZooKeeperEngine implements Engine {
   readonly leases: Leases;
   readonly records: Records;
   readonly logs: Logs;
+  readonly #sessions: readonly Sessions[];
 
   constructor(options: ZooKeeperOptions) {
     checkKnown('zookeeper', options, OPTIONS);
@@ -50,12 +54,19 @@ export class ZooKeeperEngine implements Engine {
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'hint', ttlMinMs };
     const access = { addresses: addressesIn(endpoints), digest, tls };
+    const timing = { clock: env.clock, tellsMs: ttlMinMs * TELLS_PART };
     // What is written must not keep a lease alive that nobody renews.
-    const leases = new ZooKeeperLeases(new Sessions(access), prefix, env.clock);
-    const place = { sessions: new Sessions(access), leases, prefix, drawId: () => drawId(env) };
+    const [ofLeases, ofData] = [new Sessions(access, timing), new Sessions(access)];
+    this.#sessions = [ofLeases, ofData];
+    const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock);
+    const place = { sessions: ofData, leases, prefix, drawId: () => drawId(env) };
     this.leases = leases;
     this.records = new ZooKeeperRecords(place);
     this.logs = new ZooKeeperLogs(place);
+  }
+
+  disconnect(): void {
+    for (const sessions of this.#sessions) sessions.disconnect();
   }
 }
 

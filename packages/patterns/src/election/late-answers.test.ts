@@ -47,6 +47,15 @@ describe('election by lease', () => {
     expect(step(1, { kind: 'refused', id: 1, holder: { leader: 'a', token: 7 } })).toEqual([]);
     expect([node.known, node.held(at(1))]).toEqual([undefined, undefined]);
   });
+  test('a grant that is older than its question ends earlier, and never later', () => {
+    const { node, step } = make();
+    step(5000, { kind: 'stand' });
+    expect(step(5100, { kind: 'granted', id: 1, token: 7, ageMs: 2100 })).toEqual(['leader']);
+    expect([node.held(at(11_999))?.token, node.held(at(12_000))]).toEqual([7, undefined]);
+    step(8000, { kind: 'tick' });
+    step(8500, { kind: 'granted', id: 2, token: 7, ageMs: 100 });
+    expect([node.held(at(16_999))?.token, node.held(at(17_000))]).toEqual([7, undefined]);
+  });
   test('a grant counts from its own question, also when others were asked since; their refusals take nothing away', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });

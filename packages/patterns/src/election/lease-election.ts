@@ -34,7 +34,13 @@ export type LeaseElectionInput =
   | { readonly kind: 'stand' }
   | { readonly kind: 'resign' }
   /** Answers carry the `id` of the request. `token`: higher than that of every grant before to anybody; unchanged by a renewal. */
-  | { readonly kind: 'granted'; readonly id: number; readonly token: number }
+  | {
+      readonly kind: 'granted';
+      readonly id: number;
+      readonly token: number;
+      /** How much of the lease has passed by now, where the store may count it from before the request. */
+      readonly ageMs?: number;
+    }
   | {
       readonly kind: 'refused';
       readonly id: number;
@@ -118,7 +124,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
       case 'resign':
         return this.#resign(out);
       case 'granted':
-        return this.#granted(input.id, input.token, now, out);
+        return this.#granted(input, now, out);
       case 'refused':
         return this.#refused(input, now, out);
       case 'failed':
@@ -148,8 +154,10 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     else out.push({ kind: 'renew', id: this.#id, ttlMs, token: this.#mine.token });
   }
 
-  #granted(id: number, number: number, now: Instant, out: LeaseElectionEffect[]): void {
-    const token = FencingToken.of(number);
+  #granted(input: LeaseElectionInput & { kind: 'granted' }, now: Instant, out: LeaseElectionEffect[]): void {
+    const { id, ageMs = 0 } = input;
+    expectAtLeast('ageMs', ageMs, 0);
+    const token = FencingToken.of(input.token);
     const question = this.#open.get(id);
     this.#open.delete(id);
     // A grant we no longer wait for must not stay behind and lock everybody out.
@@ -157,7 +165,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     // A renewal of a leadership that is over does not bring it back.
     if (question === undefined || (question.token !== undefined && question.token !== this.#mine?.token)) return;
     const { self, ttlMs, marginMs, renewMs } = this.#options;
-    const validUntil = Instant.add(question.sentAt, ttlMs - marginMs);
+    const validUntil = Instant.add(Instant.of(Math.min(question.sentAt, now - ageMs)), ttlMs - marginMs);
     if (now >= validUntil) return;
     if (this.#mine?.token === token) {
       this.#validUntil = Instant.of(Math.max(this.#validUntil, validUntil));

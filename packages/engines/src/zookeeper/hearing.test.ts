@@ -1,0 +1,39 @@
+import { Instant } from '@quorate/patterns/base';
+import { expect, test } from 'vitest';
+import { Hearing } from './hearing.ts';
+
+/** Connected at 0. Each call begins at the time that it is given, takes 10 ms, and gives when the leader is known to have heard. */
+function session() {
+  let now = 0;
+  const hearing = new Hearing({ clock: { monotonic: () => Instant.of(now) }, tellsMs: 1000 });
+  const timed = (at: number, begin: () => () => void): number => {
+    now = at;
+    const end = begin();
+    now += 10;
+    end();
+    return now - hearing.unheardMs;
+  };
+  const connect = (at: number): number => timed(at, () => hearing.connects());
+  connect(0);
+  return {
+    connect,
+    sync: (at: number): number => timed(at, () => hearing.asks(true)),
+    read: (at: number): number => timed(at, () => hearing.asks(false)),
+  };
+}
+
+test('a request counts when a later one has been to the leader, after the follower was pinged', () => {
+  const { sync, read } = session();
+  expect([sync(2000), sync(3005), read(3500), sync(3600), sync(5000)]).toEqual([0, 0, 0, 2000, 3600]);
+});
+
+test('a session that asks all the time is known to the leader since a ping before', () => {
+  const { sync, read } = session();
+  for (let at = 10; at < 10_000; at += 10) read(at);
+  expect(10_000 - sync(10_000)).toBeLessThan(1100);
+});
+
+test('a new connection counts at once', () => {
+  const { sync, connect } = session();
+  expect([sync(500), connect(600), sync(3000)]).toEqual([0, 600, 600]);
+});
