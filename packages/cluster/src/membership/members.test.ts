@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SimGroup } from './group.fixture.ts';
+import { addressOf, SimGroup } from './group.fixture.ts';
 import { checkedPackets } from './packet-seal.ts';
 
 const DAY_MS = 86_400_000;
@@ -42,6 +42,20 @@ test('a process whose seeds start after it finds them within seconds', async () 
   group.world.node('n0').start();
   await group.world.run({ forMs: 10 });
   await group.untilWhole(5000);
+});
+
+test('one that is no seed, and all others, who were started anew at once, know of each other within seconds', async () => {
+  const group = new SimGroup(4, { swim: { syncMs: DAY_MS } });
+  await group.untilWhole(10_000);
+  await group.world.run({ forMs: 30_000 });
+  const seeds = group.names.slice(0, 3);
+  for (const name of seeds) group.world.node(name).kill();
+  for (const name of seeds) group.world.node(name).start();
+  await group.world.run({ forMs: 5000 });
+  expect(group.isWhole).toBe(true);
+  expect(seeds.map((name) => group.of('n3').epochOf(addressOf(name)))).toEqual(
+    seeds.map((name) => group.of(name).epoch),
+  );
 });
 
 test('who is gone stays gone, though those who were cut off held him for living', async () => {

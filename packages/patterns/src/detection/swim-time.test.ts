@@ -114,9 +114,10 @@ describe('deaths that others report', () => {
       return ack?.kind === 'send' ? ack.message.updates : [];
     };
     for (let times = 0; times < 20; times++) ping([]);
-    expect(ping([])).toEqual([]);
-    expect(ping([{ member: 'c', state: of('suspect') }])).toEqual([{ member: 'c', state: of('alive', 1) }]);
-    expect(ping([{ member: 'a', state: of('dead') }])[0]).toEqual({ member: 'a', state: of('alive', 1) });
+    const own = { member: 'a', state: of('alive', 1) };
+    expect(ping([])).toEqual([own]);
+    expect(ping([{ member: 'c', state: of('suspect') }])).toEqual([{ member: 'c', state: of('alive', 1) }, own]);
+    expect(ping([{ member: 'a', state: of('dead') }])[0]).toEqual(own);
   });
   test('who left has said so himself', () => {
     const { hear, swim } = one();

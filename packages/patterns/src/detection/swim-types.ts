@@ -25,7 +25,7 @@ export interface SwimOptions {
   readonly maxHealthScore?: number;
   /** How often news is sent, times log10 of the cluster. 4 by default. */
   readonly retransmitMultiplier?: number;
-  /** Pieces of news on one message. 8 by default. */
+  /** Pieces of news on one message, beside what it says of its sender and its receiver. 8 by default. */
   readonly maxUpdates?: number;
   /**
    * So often news that waits goes to `relays` members by itself: then it is with all within a second or two, and without news nothing is sent. By default it only goes with

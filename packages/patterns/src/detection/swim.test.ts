@@ -232,7 +232,10 @@ describe('single steps', () => {
     const state = { epoch: 1, sequence: 0, rank: 'suspect' } as const;
     step(0, 'c', { kind: 'news', updates: [{ member: 'b', state, accuser: 'c' }] });
     const [ack] = step(1, 'b', { kind: 'ping', seq: 1, target: 'a', updates: [] });
-    expect(ack).toMatchObject({ to: 'b', message: { kind: 'ack', updates: [{ member: 'b', state }] } });
+    expect(ack).toMatchObject({
+      to: 'b',
+      message: { kind: 'ack', updates: [{ member: 'b', state }, { member: 'a' }] },
+    });
   });
   test('the accused refutes with a higher sequence', () => {
     const state = { epoch: 2, sequence: 3, rank: 'suspect' } as const;

@@ -8,6 +8,7 @@
  * - a death is judged by each member for itself: of others it is taken as a suspicion, and the accused is asked. Else two halves that meet again would
  *   bring each other the verdicts that they gave while they were cut off;
  * - whole tables are exchanged from time to time, with a living member and with one that should live, dead or seed: that heals partitions;
+ * - a ping and its answer say which run sends them: who has missed the news of a restart would else take the new run's answers for the old one's;
  * - a run of a member is numbered by its boot epoch; who hears of a later run of its own name reports `superseded`.
  *
  * Pure: no clock, no timers; randomness is injected. O(1) messages per period; O(members) per start of a probe.
@@ -195,7 +196,7 @@ export class Swim {
       case 'ping':
         // An address that was somebody else's: silence, so that the prober finds out.
         if (message.target === this.#options.self)
-          this.#send(from, { kind: 'ack', seq: message.seq, updates: this.#news(from) }, out);
+          this.#send(from, { kind: 'ack', seq: message.seq, updates: this.#greeting(from) }, out);
         return;
       case 'ping-req': {
         this.#seq += 1;
@@ -235,7 +236,7 @@ export class Swim {
   }
 
   #ping(to: string, seq: number, out: SwimEffect[]): void {
-    this.#send(to, { kind: 'ping', seq, target: to, updates: this.#news(to) }, out);
+    this.#send(to, { kind: 'ping', seq, target: to, updates: this.#greeting(to) }, out);
   }
 
   #verdict({ target, alive, healthDelta }: ProbeEffect & { kind: 'verdict' }, now: Instant, out: SwimEffect[]): void {
@@ -330,6 +331,13 @@ export class Swim {
     if (held === undefined || held.rank === 'alive') return updates;
     const accuser = this.#options.self;
     return [{ member: peer, state: held, accuser }, ...updates.filter(({ member }) => member !== peer)];
+  }
+
+  /** The same, and who says it. */
+  #greeting(peer: string): readonly MemberUpdate[] {
+    const { self } = this.#options;
+    const news = this.#news(peer);
+    return news.some(({ member }) => member === self) ? news : [...news, { member: self, state: this.#self }];
   }
 
   /** No accuser: most of it we only heard, and only who has noticed something himself may confirm a suspicion. */

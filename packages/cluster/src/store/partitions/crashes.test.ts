@@ -148,6 +148,18 @@ test('a drain that has passed over one that was cut off ends when all copies are
   expect(new Set(owners)).toEqual(new Set([3]));
 });
 
+test('one that was passed over in a drain, and is back, does not plan against another', async () => {
+  const apps = await filled('abcdefg');
+  // So that the drain lasts.
+  for (const name of 'fg') apps.world.node(name).kill();
+  apps.begin('e', (node) => node.drain());
+  const cut = apps.world.net.partition(['a'], [...'bcde']);
+  await apps.world.run({ forMs: 4000 });
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 12_000 });
+  expect(Math.max(...apps.node('b').ring.partitions.map(({ epoch }) => epoch))).toBeLessThan(20);
+});
+
 test('a drain that cannot go on says so once, and names who is away', async () => {
   const apps = await filled('abcde');
   const logged = vi.spyOn(apps.world.node('a'), 'logged');

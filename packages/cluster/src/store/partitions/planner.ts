@@ -44,7 +44,7 @@ export class Planner implements Disposable {
   readonly #used: Set<number> = new Set();
   /** Since when those have not been there. */
   readonly #away: Map<string, Instant> = new Map();
-  /** Owners that could not be reached while another one goes. Until then they count as gone, also when they are back. */
+  /** Owners that could not be reached while another one goes. Until then they count as gone; those that keep crashing also when they are back. */
   readonly #passedOver: Map<string, Instant> = new Map();
   readonly #crashLoops: CrashLoops;
   #seen = '';
@@ -292,7 +292,9 @@ export class Planner implements Disposable {
     const { env, ring, line } = this.#options;
     if (!this.#isAnyGoing) return this.#passedOver.clear();
     const now = env.clock.monotonic();
-    for (const [name, until] of this.#passedOver) if (now >= until) this.#passedOver.delete(name);
+    // One that is back takes itself for the one who plans, if its name is the least, and would undo each step of another.
+    const isBack = (name: string): boolean => line.isUp(name) && !this.#crashLoops.has(name);
+    for (const [name, until] of this.#passedOver) if (now >= until || isBack(name)) this.#passedOver.delete(name);
     for (const { name } of ring.keepers)
       if (!line.isUp(name) && ring.heldBy(name).length > 0)
         this.#passedOver.set(name, Instant.add(now, PASSED_OVER_MS));
