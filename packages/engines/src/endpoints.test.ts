@@ -51,3 +51,9 @@ test('tls with an address that does not use it is a warning', () => {
   for (const address of ['https://a:1', 'b:2']) new Endpoints('it', [address], 'example', {});
   expect(warn.mock.calls).toEqual([[expect.stringContaining('say https://b:2'), { code: 'QUORATE_WITHOUT_TLS' }]]);
 });
+
+test('an address with a path is a warning, unless that is where requests go anyway', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  for (const address of ['a:1', 'a:1/', 'a:1/v3', 'http://b:2/staging']) new Endpoints('it', [address], 'example');
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('path /staging'), { code: 'QUORATE_PATH_NOT_USED' }]]);
+});

@@ -69,6 +69,11 @@ export class Endpoints {
       const warning = `${service}: ${plain.host} is spoken to without TLS, although tls is given: say https://${plain.host}`;
       process.emitWarning(warning, { code: 'QUORATE_WITHOUT_TLS' });
     }
+    const nested = this.#urls.find(({ pathname }) => !/^\/(v\d+\/?)?$/.test(pathname));
+    if (nested !== undefined) {
+      const warning = `${service}: the path ${nested.pathname} is not used, and requests go to the root of ${nested.host}: keep applications apart with prefix`;
+      process.emitWarning(warning, { code: 'QUORATE_PATH_NOT_USED' });
+    }
     const options = { keepAlive: true, maxSockets: socketsMax };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }

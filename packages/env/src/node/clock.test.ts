@@ -20,6 +20,15 @@ test('the monotonic clock goes on from where it is when time is faked, and when 
   expect(after - faked).toBeLessThan(3_660_000);
 });
 
+test('faked time counts also when it has passed before the first reading', () => {
+  const clock = new NodeClock();
+  const before = clock.monotonic();
+  vi.useFakeTimers();
+  vi.advanceTimersByTime(3_600_000);
+  expect(clock.monotonic() - before).toBeGreaterThanOrEqual(3_600_000);
+  expect(clock.monotonic() - before).toBeLessThan(3_660_000);
+});
+
 test.each<[string, () => (ms: number) => void]>([
   [
     'node:test',

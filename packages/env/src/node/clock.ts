@@ -67,7 +67,9 @@ function fakedNow(now: () => number): number {
   }
   if (faked?.now !== now) {
     const lastMs = faked?.lastMs ?? platform.now() + aheadMs;
-    faked = { now, aheadMs: lastMs - performance.now(), lastMs };
+    // Those of Vitest, Jest and Sinon have a `clock`, and began at zero: they may have been advanced since.
+    const beganMs = 'clock' in performance ? 0 : performance.now();
+    faked = { now, aheadMs: lastMs - beganMs, lastMs };
   }
   faked.lastMs = Math.max(faked.lastMs, performance.now() + faked.aheadMs);
   return faked.lastMs;
