@@ -197,19 +197,23 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     return this.#places.working(async (worker) => {
       const log = keys.log(id);
       const { journal } = worker;
-      const [begun] = await journal.read(log);
+      const records = await journal.read(log);
+      const [begun] = records;
       if (begun?.kind !== 'begun') {
         const end = await this.#endOf(id);
         if (end !== undefined) return end;
         throw invalid(`there is no saga ${id}`);
       }
       const plan = worker.planFor(id, begun as Begun<I>);
-      const world = { log: journal, pause: async (): Promise<void> => {} };
+      // As it is now: a verdict is not about a step at which it gets stuck later.
+      const read = async (): Promise<typeof records> => records;
+      const world = { log: { read, append: journal.append.bind(journal) }, pause: async (): Promise<void> => {} };
       const resume = (): Promise<boolean> =>
         verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
       try {
         // Of one that is not stuck somebody takes care already.
-        const end = (await worker.adoptOne(id, resume)) ? await worker.go(id) : undefined;
+        const isMine = records.at(-1)?.kind === 'stuck' && (await worker.adoptOne(id, resume));
+        const end = isMine ? await worker.go(id) : undefined;
         if (end !== undefined) return end;
         for (;;) {
           // That it was stuck stays written for a moment after another has let it go on.

@@ -51,7 +51,7 @@ export class SagaWorker<Tx, I, R> {
   readonly #held: Held<Tx>;
   readonly #journal: SagaJournal<Tx, I, R>;
   readonly #running = new Map<string, Promise<Ended<R> | undefined>>();
-  /** Open, and perhaps without a journal yet: not left over. */
+  /** Open, and perhaps without a journal yet, or with one that still says stuck: not left over. */
   readonly #beginning = new Map<string, Promise<boolean>>();
   readonly #needs = new Set<Promise<unknown>>();
 
@@ -90,9 +90,15 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** Writes down that there is this saga. False when there was one with this id. */
-  async begin(id: string, input: I): Promise<boolean> {
-    while (this.#running.has(id)) await this.#running.get(id)!.catch(() => {});
-    const beginning = this.#begin(id, input).finally(() => this.#beginning.delete(id));
+  begin(id: string, input: I): Promise<boolean> {
+    return this.#alone(id, () => this.#begin(id, input));
+  }
+
+  /** While nothing else is done here about this saga. */
+  async #alone(id: string, begin: () => Promise<boolean>): Promise<boolean> {
+    const other = (): Promise<unknown> | undefined => this.#running.get(id) ?? this.#beginning.get(id);
+    while (other() !== undefined) await other()!.catch(() => {});
+    const beginning = begin().finally(() => this.#beginning.delete(id));
     this.#beginning.set(id, beginning);
     return beginning;
   }
@@ -113,11 +119,15 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** Takes over a saga that has no runner, if `resume` says so. */
-  async adoptOne(id: string, resume: () => Promise<boolean>): Promise<boolean> {
-    await this.#journal.note(this.#open(id), {});
-    const isMine = await resume();
-    if (!isMine) await this.#journal.forget(this.#open(id));
-    return isMine;
+  adoptOne(id: string, resume: () => Promise<boolean>): Promise<boolean> {
+    return this.#alone(id, async () => {
+      // Then that is for its runner to remove.
+      if (await this.#isOpen(id)) return resume();
+      await this.#journal.note(this.#open(id), {});
+      const isMine = await resume();
+      if (!isMine) await this.#journal.forget(this.#open(id));
+      return isMine;
+    });
   }
 
   get journal(): SagaJournal<Tx, I, R> {
@@ -126,7 +136,11 @@ export class SagaWorker<Tx, I, R> {
 
   /** To its end. Undefined when it is not this worker's any more. */
   go(id: string): Promise<Ended<R> | undefined> {
-    const running = this.#running.get(id) ?? this.#run(id).finally(() => this.#running.delete(id));
+    return this.#join(id, () => this.#run(id));
+  }
+
+  #join(id: string, run: () => Promise<Ended<R> | undefined>): Promise<Ended<R> | undefined> {
+    const running = this.#running.get(id) ?? run().finally(() => this.#running.delete(id));
     this.#running.set(id, running);
     return running;
   }
@@ -141,7 +155,9 @@ export class SagaWorker<Tx, I, R> {
         if (this.isOver) return;
         while (this.#beginning.has(id)) await this.#beginning.get(id)!.catch(() => {});
         const ended = new AbortController();
-        const going = this.go(id).catch((error: unknown) => failed(id, error));
+        // Since it was listed, it may have turned out to be another's.
+        const run = async (): Promise<Ended<R> | undefined> => ((await this.#isOpen(id)) ? this.#run(id) : undefined);
+        const going = this.#join(id, run).catch((error: unknown) => failed(id, error));
         all.push(going.finally(() => ended.abort()));
         await rest(env, ADOPTED_TURN_MS, ended.signal);
       }
@@ -152,6 +168,10 @@ export class SagaWorker<Tx, I, R> {
 
   #open(id: string): string {
     return `${this.#parts.keys.open}${this.number}/${id}`;
+  }
+
+  async #isOpen(id: string): Promise<boolean> {
+    return (await this.#journal.get(this.#open(id))) !== undefined;
   }
 
   async #run(id: string): Promise<Ended<R> | undefined> {

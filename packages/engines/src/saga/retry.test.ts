@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import type { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { type EngineEnv, pause } from '../world.ts';
+
+/** With a saga that is stuck at its only step, which takes a second from then on. */
+async function stuck(shared: Coordinator, env: EngineEnv) {
+  const tries = { count: 0 };
+  const run = async (): Promise<void> => {
+    tries.count += 1;
+    if (tries.count === 1) throw new Error('the carrier is down');
+    await pause(env, 1000);
+  };
+  const steps = [{ name: 'ship', attemptsMax: 1, run }];
+  expect((await shared.sagas('s', steps).run('1', 0)).kind).toBe('stuck');
+  // Until its place is given back.
+  await pause(env, 5000);
+  return { steps, tries };
+}
+
+test.each([0, 100])('a saga that is retried twice, %i ms apart, stays open for whoever comes next', (apartMs) =>
+  simulated(async (shared, env, engine) => {
+    const { steps, tries } = await stuck(shared, env);
+    const sagas = shared.sagas('s', steps);
+    const ends = Promise.all([sagas.retry('1'), pause(env, apartMs).then(() => sagas.retry('1'))]);
+    await pause(env, 500);
+    expect(await engine.records.list('saga/s/open/')).toHaveLength(1);
+    expect([(await ends).map(({ kind }) => kind), tries.count]).toEqual([['completed', 'completed'], 2]);
+    expect(await engine.records.list('saga/s/open/')).toEqual([]);
+  }),
+);
+
+test('a retry is not undone by the look for what was left at its place', () =>
+  simulated(async (shared, env, engine) => {
+    const { steps, tries } = await stuck(shared, env);
+    const [list, append] = [engine.records.list.bind(engine.records), engine.logs.append.bind(engine.logs)];
+    engine.records.list = (...given) => pause(env, 100).then(() => list(...given));
+    engine.logs.append = (...given) => pause(env, 200).then(() => append(...given));
+    expect([(await shared.sagas('s', steps).retry('1')).kind, tries.count]).toEqual(['completed', 2]);
+  }));
