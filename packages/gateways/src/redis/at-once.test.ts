@@ -125,6 +125,18 @@ test('a text with an expiry keeps it against an earlier one that was set to stay
   expect(endsOf('code')).toEqual([undefined, undefined]);
 });
 
+test.each<[string, Change]>([
+  ['with an expiry', setUntil(1000)],
+  ['by APPEND', append],
+])('a text that has won %s against one that was set to stay ends, also after another APPEND', async (how, later) => {
+  const key = `won ${how}`;
+  await atOnce(key, setUntil(1000));
+  await oneAndLater(key, (edit) => edit.setText(BYTES, false), later);
+  await expect.poll(() => endsOf(key), PATIENTLY).toEqual([1000, 1000]);
+  await atOnce(key, append);
+  expect(endsOf(key)).toEqual([1000, 1000]);
+});
+
 test('what two push at once stays together', async () => {
   const push = (items: string) => (edit: ValueEdit) => {
     for (const [at, place] of edit.placesAt(0, 3).entries())

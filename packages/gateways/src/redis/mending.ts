@@ -8,7 +8,7 @@ import { numberOf } from './numbers.ts';
 import { Removals } from './removals.ts';
 import { TAKEN, takenText } from './taken.ts';
 import type { ValueEdit } from './value-edit.ts';
-import type { Value } from './values.ts';
+import { isNeverOfLostTexts, type Value } from './values.ts';
 
 /** What mending needs of its keyspace. */
 export interface Mended {
@@ -70,14 +70,14 @@ export class Mending {
   }
 
   /**
-   * A text that kept the key's expiry, as by `APPEND`, has won against one whose own expiry replaced that. By their cells it looks as if it had been set to stay: only who had it
+   * A text that kept the key's expiry, as by `APPEND`, has won against one whose own expiry, or "never", replaced that. By their cells it looks as if it had been set to stay: only who had it
    * before knows better, and gives it the longer of the two.
    */
   #endWinner(key: string, before: Cells, after: Cells): void {
     const keys = this.#keys;
     const { expiresAt } = keys.valueIn(key, before);
-    const others = after.all(EXPIRY);
-    if (expiresAt === undefined || others.some(({ length }) => length === 0)) return;
+    const others = after.all(EXPIRY).filter(({ length }) => length > 0);
+    if (expiresAt === undefined || !isNeverOfLostTexts(after)) return;
     if (latestTextMs(after) !== latestTextMs(before)) return;
     const endMs = Math.max(expiresAt, ...others.map(numberOf));
     soon(async () => {

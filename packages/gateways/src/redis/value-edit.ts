@@ -51,11 +51,15 @@ export class ValueEdit {
     // One that does not count was that of another text, which goes now, and with it the reason.
     const endsExpiry =
       cells.all(EXPIRY).some(({ length }) => length > 0) && (!keepExpiry || this.value.expiresAt === undefined);
+    const { expiresAt } = this.value;
+    // Nor must the "never" of such a text begin to count.
+    const isContested = keepExpiry && expiresAt !== undefined && cells.all(EXPIRY).some(({ length }) => length === 0);
     this.isSetToStay ||= !keepExpiry;
     for (const name of cells.names) if (name !== 's' && !(keepExpiry && name === EXPIRY)) this.#edit.remove(name);
     this.#edit.set('s', bytes);
     // Like `PERSIST` it must win against who puts off that expiry at the same time.
     if (endsExpiry) this.expireAt(undefined);
+    if (isContested) this.expireAt(expiresAt);
   }
 
   add(by: number): number {

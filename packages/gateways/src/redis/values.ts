@@ -121,11 +121,14 @@ function isNeverOverruled(cells: Cells): boolean {
   const texts = cells.writers('s');
   if (texts.length < 2) return false;
   const latest = texts.reduce((one, other) => (other.atMs > one.atMs ? other : one));
+  return cells.writers(EXPIRY).some(({ actor }) => actor === latest.actor) && isNeverOfLostTexts(cells);
+}
+
+/** Each "never", if there is any, was said of a text that has lost. */
+export function isNeverOfLostTexts(cells: Cells): boolean {
+  const texts = cells.writers('s');
   const saysNever = ({ actor }: Writer): boolean =>
     cells.shares(EXPIRY).some((share) => share.actor === actor && share.bytes.length === 0);
-  const expiries = cells.writers(EXPIRY);
-  return (
-    expiries.some(({ actor, atMs }) => actor === latest.actor && atMs >= latest.atMs) &&
-    expiries.filter(saysNever).every((writer) => isForLost(texts, writer))
-  );
+  const nevers = cells.writers(EXPIRY).filter(saysNever);
+  return nevers.every((writer) => isForLost(texts, writer));
 }
