@@ -310,6 +310,22 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
+  test('who asks a quota for more than is left keeps nobody from the rest', () =>
+    asked((client) =>
+      asked(async (other) => {
+        await postgres(client, { schema: 'greedy' }).prepare();
+        const [one, two] = [client, other].map((each) =>
+          postgres(each, { schema: 'greedy' }).limit('x', { max: 5, windowMs: 60_000 }),
+        );
+        await one!.take();
+        // So that what it locks stays locked.
+        await client.query('begin');
+        expect((await one!.tryTake({ amount: 5 })).taken).toBe(false);
+        expect((await two!.tryTake({ amount: 2 })).taken).toBe(true);
+        await client.query('commit');
+      }),
+    ));
+
   test('rows of limits that nobody has used for an hour go when others are added', () =>
     asked(async (client) => {
       const open = () => postgres(client, { schema: 'tidy' });

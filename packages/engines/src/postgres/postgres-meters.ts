@@ -78,11 +78,13 @@ union all select false, greatest(1, ${wait})::float8 from ${meter} where name = 
     // One that was reset has been free since -infinity, from which some versions cannot subtract: others may be just taking it.
     // No join with those that are free: for a name that the statistics do not know, it would go through all places for each.
     const places = `from ${quota} where name = $1 and place < $3::int`;
+    // Who cannot have enough of them locks none: others would go without.
+    const free = `${places} and free_at <= clock_timestamp()`;
     this.#quota = {
       take: `update ${quota} set free_at = ${END('$3')}
 where name = $1 and place = $2::int and free_at <= clock_timestamp() returning 1 as taken`,
       spend: `with free as materialized (
-  select place ${places} and free_at <= clock_timestamp() limit $2::int for update skip locked
+  select place ${free} and (select count(*) from (select ${free} limit $2::int) as some_free) = $2::int limit $2::int for update skip locked
 ), spent as (
   update ${quota} q set free_at = ${END('$4')}
   where q.name = $1 and q.place = any (array(select place from free)) and (select count(*) from free) = $2::int returning q.place

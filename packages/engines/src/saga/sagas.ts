@@ -189,7 +189,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     return found;
   }
 
-  /** Lets a stuck saga go on, and gives its end. `verdict`: what has become of its step; without it, the step is tried again. */
+  /** Lets a stuck saga go on, and gives its end. `verdict`: what has become of its step; without it, the step is tried again. After `lease-lost`, ask again. */
   async retry(id: string, verdict?: StepVerdict<R>): Promise<Ended<R>> {
     this.#checkId(id);
     if (verdict !== undefined) checkVerdict(verdict);
