@@ -9,7 +9,7 @@ import type { Run, Shares } from '../disk/shares.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Holdings } from './holdings.ts';
 import type { Line } from './line.ts';
-import { majority, type Place } from './placement.ts';
+import { keyOf, majority, type Place } from './placement.ts';
 import type { Ring } from './ring.ts';
 
 export interface ComebackOptions {
@@ -40,6 +40,8 @@ export class Comeback {
   #renamingUntil: Instant;
   /** It has begun, and a core has not committed all of it yet. */
   #isRenaming = false;
+  /** What it has kept under the name that it had; undefined until it has begun. */
+  #renamed: ReadonlySet<string> | undefined;
   #isBack: boolean;
   #marks = 0;
   #markAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
@@ -80,7 +82,7 @@ export class Comeback {
     this.#vouch();
     if (!this.#isBack || !shares.isKept) return;
     if (this.#was !== undefined && !present.has(this.#was)) this.#takeOver(this.#was);
-    else this.#isRenaming = false;
+    else this.#endRenaming();
     await this.#mark();
   }
 
@@ -130,19 +132,28 @@ export class Comeback {
       ring.join({ ...ring.runOf(run.name), name: run.name, zone, was: this.#was, run: run.id });
   }
 
-  /** What was kept by this process under the name that it had is kept by it under the one that it has. */
+  /** What was kept by this process under the name that it had is kept by it under the one that it has. Again and again: of owners that do so at once only one has its way. */
   #takeOver(formerly: string): void {
     const { env, ring, line } = this.#options;
     if (!this.#isRenaming && env.clock.monotonic() >= this.#renamingUntil) return;
-    this.#renamingUntil = Instant.of(0);
+    const kept = this.#renamed ?? new Set(ring.heldBy(formerly).map(keyOf));
+    this.#renamed = kept;
+    const left = (): Place[] => ring.heldBy(formerly).filter((place) => kept.has(keyOf(place)));
     const renamed = (names: readonly string[]): readonly string[] => [
       ...new Set(names.map((name) => (name === formerly ? line.self : name))),
     ];
-    for (const place of ring.heldBy(formerly)) {
+    for (const place of left()) {
       const { owners, next } = ring.at(place)!;
       ring.change(place, { owners: renamed(owners), next: renamed(next) });
     }
-    this.#isRenaming = ring.heldBy(formerly).length > 0;
-    if (!this.#isRenaming) ring.leave(formerly);
+    this.#isRenaming = left().length > 0;
+    const isListed = ring.keepers.some(({ name }) => name === formerly);
+    if (isListed && ring.heldBy(formerly).length === 0) ring.leave(formerly);
+  }
+
+  /** Who answers to that name once this process has given it up is somebody else. */
+  #endRenaming(): void {
+    this.#isRenaming = false;
+    if (this.#renamed !== undefined) this.#renamingUntil = Instant.of(Number.NEGATIVE_INFINITY);
   }
 }
