@@ -128,8 +128,8 @@ export const takenBack: readonly TakenBack[] = [
     family: 'election',
     kernel: 'lease election',
     file: 'patterns/dist/election/lease-election.js',
-    find: 'const validUntil = Instant.add(question.sentAt, ttlMs - marginMs);',
-    replace: 'const validUntil = Instant.add(now, ttlMs - marginMs);',
+    find: 'Math.min(question.sentAt, now - ageMs)',
+    replace: 'now - ageMs',
   },
   {
     name: 'only the answer to the last question counts, so that a slow store never gives a lease',

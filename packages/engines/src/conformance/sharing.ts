@@ -320,6 +320,8 @@ export const sharingConformance: readonly SharingCase[] = [
         follow().catch(() => {});
         await a!.join('ann', 'Ann');
         await eventually(subject.env, 'ann', [{ id: 'ann', data: 'Ann' }], () => c!.list());
+        // Those who come between two looks are one change, in no order.
+        await eventually(subject.env, 'who came first', ['+ann'], async () => seen);
         await b!.join('ben');
         await eventually(subject.env, 'both', ['ann', 'ben'], async () => (await c!.list()).map(({ id }) => id));
         await eventually(subject.env, 'who came', ['+ann', '+ben'], async () => seen);

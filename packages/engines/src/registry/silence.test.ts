@@ -18,9 +18,9 @@ test('a question that is never answered ends in time, and settings and instances
     const through = <Port extends object>(port: Port): Port =>
       new Proxy(port, {
         get(_target, name) {
-          const method = Reflect.get(port, name) as (...parameters: unknown[]) => unknown;
+          const method = Reflect.get(port, name) as ((...parameters: unknown[]) => unknown) | undefined;
           // Without hints.
-          if (name === 'watch' || name === 'released') return undefined;
+          if (method === undefined || name === 'watch' || name === 'released') return undefined;
           return (...parameters: unknown[]) => (isSilent ? new Promise(() => {}) : method.apply(port, parameters));
         },
       });
