@@ -4,8 +4,11 @@ import { type EngineEnv, limited } from './world.ts';
 
 const ANSWER_MS = 5000;
 
+/** Methods of ports that ask nobody, and give no promise: what stands before a port leaves them as they are. */
+export const AT_ONCE: readonly PropertyKey[] = ['awaited', 'unheardMs'] satisfies (keyof Leases)[];
+
 /** No questions: they last, or ask nobody. */
-const OTHERS: readonly PropertyKey[] = ['released', 'watch', 'awaited'] satisfies (keyof Leases | keyof Records)[];
+const OTHERS: readonly PropertyKey[] = ['released', 'watch', ...AT_ONCE];
 
 /** The same port, none of whose questions waits for ever: a connection may die without a word. What has not been answered in time rejects with `timed-out`. */
 export function inTime<Port extends Leases | Records | Logs | OutboxStore<never>>(

@@ -1,5 +1,6 @@
 import { Bells } from '../bells.ts';
 import { EngineError } from '../engine-error.ts';
+import { AT_ONCE } from '../in-time.ts';
 import type { OutboxEngine } from '../outbox/outbox-store.ts';
 import type { Engine } from '../ports.ts';
 import type { Link, LinkMode } from './subject.ts';
@@ -39,8 +40,7 @@ export class PortLink implements Link {
         if (name === 'released' || name === 'watch')
           return (what: string, signal: AbortSignal, ...more: unknown[]) =>
             this.#follow(method.call(port, what, signal, ...more), signal, name === 'watch');
-        // Known without asking.
-        if (name === 'awaited') return method.bind(port);
+        if (AT_ONCE.includes(name)) return method.bind(port);
         return (...parameters: unknown[]) => this.#ask(() => method.apply(port, parameters));
       },
     });

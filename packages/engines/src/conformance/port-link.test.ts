@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { inTime } from '../in-time.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { PortLink } from './port-link.ts';
+
+test('what a port knows without asking is no promise behind a link or a time limit', () =>
+  simulated(async (_shared, env, engine) => {
+    const leases = Object.assign(engine.leases, { awaited: () => true, unheardMs: () => 7 });
+    const linked = new PortLink().before<never>(engine);
+    for (const port of [linked.leases, inTime(env, leases)])
+      expect([port.awaited?.('a'), port.unheardMs?.(1n)]).toEqual([true, 7]);
+    const shared = new Coordinator(linked, env);
+    expect(await shared.lock('a').run(({ signal }) => signal.aborted)).toBe(false);
+    await shared.close();
+  }));
