@@ -32,3 +32,23 @@ test('what a node has passed on to a leader that falls silent is not waited for 
     });
   }
 });
+
+test('a read and a renewal at a leader that is cut from its peers, and not from clients, go on to the next one', async () => {
+  for (const seed of [1n, 2n, 3n]) {
+    const cluster = new SimCluster({ seed });
+    await cluster.run(async (app) => {
+      const [reader, holder] = [await app.connect(), await app.connect()];
+      await reader.put('key', 'value');
+      const lease = await holder.lease(4);
+      // Until just before it is renewed.
+      await app.sleep(1250);
+      const leader = cluster.leader!;
+      cluster.world.net.partition([leader], cluster.others(leader));
+      const cutAt = app.env.clock.monotonic();
+      await reader.get('key');
+      expect(app.env.clock.monotonic() - cutAt).toBeLessThan(2000);
+      await app.sleep(6000);
+      expect(lease.signal.aborted).toBe(false);
+    });
+  }
+});

@@ -21,6 +21,7 @@ export class NativeServer {
   readonly #dirty: Set<ServedClient> = new Set();
   readonly #subscription: Disposable;
   readonly #absence: LeaderAbsence;
+  readonly #leaders: Disposable;
   #compactRevision: number;
   #progressAt: Instant | undefined;
   #stopped = false;
@@ -38,6 +39,9 @@ export class NativeServer {
     });
     this.#absence = new LeaderAbsence(env, backend.view, () => {
       for (const session of this.#sessions) session.endWatches();
+    });
+    this.#leaders = backend.view.onChange(() => {
+      if (backend.view.leader === undefined) for (const session of this.#sessions) session.leaderLost();
     });
   }
 
@@ -77,6 +81,7 @@ export class NativeServer {
     this.#stopped = true;
     this.#subscription[Symbol.dispose]();
     this.#absence[Symbol.dispose]();
+    this.#leaders[Symbol.dispose]();
     for (const session of [...this.#sessions]) session.closed();
   }
 }

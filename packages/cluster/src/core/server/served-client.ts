@@ -68,6 +68,8 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   /** For whom requests are served: until somebody says his password, for the name in the certificate, if there is one. */
   #core: CheckedCore;
   readonly #trail: ClientTrail | undefined;
+  /** Requests that wait for a leader's word, and may be repeated anywhere. */
+  readonly #unconfirmed: Set<{ readonly id: number }> = new Set();
   #flushing = false;
   #closed = false;
   #unanswered = 0;
@@ -116,6 +118,12 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   /** This node may have been left behind: the client must watch from another one. */
   endWatches(): void {
     this.#watches.end(coreError('no-leader'));
+  }
+
+  /** This node knows no leader any more, and may be the only one that does not: what waits for one is better asked elsewhere. */
+  leaderLost(): void {
+    for (const { id } of this.#unconfirmed) this.#refuseElsewhere(id);
+    this.#unconfirmed.clear();
   }
 
   closed(): void {
@@ -271,15 +279,17 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   }
 
   #range(id: number, request: RangeRequest): void {
-    const job: ReadJob = {
+    const job: ReadJob & { readonly id: number } = {
+      id,
       ready: (error) => {
-        if (this.#closed) return;
+        if (!this.#unconfirmed.delete(job) || this.#closed) return;
         if (error === undefined) this.#ranged(id, request);
         else this.refuse(id, error, this.#backend.view.leader);
       },
     };
+    this.#unconfirmed.add(job);
     const refused = this.#backend.reads.add(job);
-    if (refused !== undefined) this.refuse(id, refused);
+    if (refused !== undefined && this.#unconfirmed.delete(job)) this.refuse(id, refused);
   }
 
   #ranged(id: number, request: RangeRequest): void {
@@ -309,7 +319,10 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   #keepAlive(id: number, lease: number, forward: boolean): void {
     const { view, leaderLeases } = this.#backend;
     if (!view.leads && (!forward || view.leader === undefined)) return this.#refuseElsewhere(id);
+    const request = { id };
+    this.#unconfirmed.add(request);
     leaderLeases.keepAlive(lease, (error, ttlSeconds) => {
+      if (!this.#unconfirmed.delete(request)) return;
       if (error === undefined) this.answer(id, (writer) => writer.uint(ttlSeconds));
       else this.refuse(id, error, view.leader);
     });
