@@ -8,7 +8,7 @@ import {
 import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { ConnectionOptions } from 'node:tls';
 import { certificateFault } from './certificates.ts';
-import { EngineError, invalid, messageOf, shown } from './engine-error.ts';
+import { EngineError, invalid, messageOf, shownAddress } from './engine-error.ts';
 
 export interface Question {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -62,7 +62,8 @@ export class Endpoints {
     this.#service = service;
     this.#tls = tls;
     const isList = Array.isArray(endpoints) && endpoints.length > 0;
-    if (!isList) throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shown(endpoints)}`);
+    if (!isList)
+      throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shownAddress(endpoints)}`);
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
     const plain = this.#urls.find(({ protocol }) => protocol === 'http:');
     if (tls !== undefined && plain !== undefined) {
@@ -198,5 +199,5 @@ function parsed(endpoint: string, example: string): URL {
   const text = typeof endpoint === 'string' && !endpoint.includes('://') ? `http://${endpoint}` : endpoint;
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined;
   if (url !== undefined && /^https?:$/.test(url.protocol) && url.hostname !== '') return url;
-  throw invalid(`endpoints must hold addresses such as ${example}, not ${shown(endpoint)}`);
+  throw invalid(`endpoints must hold addresses such as ${example}, not ${shownAddress(endpoint)}`);
 }

@@ -63,6 +63,11 @@ export function shown(value: unknown): string {
   return typeof value === 'object' && value !== null ? (value.constructor?.name ?? 'an object') : String(value);
 }
 
+/** As `shown`, without what may be a login: messages end up in logs. */
+export function shownAddress(address: unknown): string {
+  return shown(typeof address === 'string' ? address.replace(/^([a-z]*:?\/+)?.*@/is, '$1…@') : address);
+}
+
 /** What an error of a client says. One that tried several addresses says nothing by itself. */
 export function messageOf(error: unknown): string {
   const { message, errors, code } = (error ?? {}) as { message?: unknown; errors?: unknown; code?: unknown };

@@ -93,3 +93,9 @@ describe('a target in Kafka', () => {
     expect(() => kafkaTarget(producer, { topics: 'a' } as never)).toThrow('topic');
   });
 });
+
+test('an error within the client is not blamed on its serializers', async () => {
+  const send = () => Promise.reject(new TypeError("Cannot read properties of undefined (reading 'host')"));
+  const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
+  await expect(kafkaTarget({ send }, { topic: 'a' })(delivery)).rejects.toThrow(/\(reading 'host'\)$/);
+});

@@ -73,7 +73,7 @@ function refusal(topic: string, error: unknown): EngineError {
     return new EngineError('refused', `topic ${topic} cannot take this message: ${messageOf(poison)}`, {
       cause: error,
     });
-  const advice = causes.some((each) => each instanceof TypeError)
+  const advice = causes.some(({ code }) => code === 'ERR_INVALID_ARG_TYPE')
     ? '; a Producer of @platformatic/kafka must be made with { serializers: stringSerializers }'
     : '';
   const reasons = [...new Set(causes.map(messageOf))].join(', ');

@@ -24,7 +24,8 @@ export interface Access<Tx = never> {
 
 /**
  * Many readers, or one writer. Everybody comes through one gate: a reader takes a place behind it and lets the next one through, a writer stays in it until all places are
- * free. So nobody overtakes a writer, whose token is that of the gate and grows from one writer to the next.
+ * free. So no reader passes a writer who has the gate; for the gate he waits as for any lock, in turn only where the engine keeps an order. His token is that of the gate,
+ * and grows from one writer to the next.
  */
 export class ReadWriteLock<Tx = never> {
   readonly name: string;

@@ -79,6 +79,8 @@ test('2xx counts also when its body has been read or cloned, or is a stream of N
 test('what cannot be used is refused at once, and no secret is told', () => {
   const told = (receiver: unknown) => () => webhookTarget(receiver as never);
   expect(told({ url: 'a.example', secret })).toThrow("url must be an address of http or https, not 'a.example'");
+  expect(told({ url: 'https://ann:p@ssword@a.example:x', secret })).toThrow("not 'https://…@a.example:x'");
+  expect(told({ url: 'ann:password@a.example', secret })).toThrow("not '…@a.example'");
   expect(told({ url: 'https://a.example', secret: 'secret' })).toThrow(/^secret must be whsec_ and 24 to 64 bytes/);
   expect(told({ url: 'https://a.example', secret: secret.replace('whsec', 'whsk') })).toThrow('a pair of keys');
   expect(told({ url: 'https://a.example' })).toThrow(/^secret must be/);

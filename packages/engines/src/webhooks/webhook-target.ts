@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { EngineError, invalid, shownAddress } from '../engine-error.ts';
 import type { Deliver, Delivery } from '../outbox/delivery.ts';
 import { ownEnv } from '../own-env.ts';
 
@@ -85,7 +85,7 @@ function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetc
   checkKnown('webhookTarget', receiver, RECEIVER);
   const { url, secret, fetch = globalThis.fetch as WebhookFetch } = receiver ?? {};
   if (!URL.canParse(url) || !/^https?:/i.test(url))
-    throw invalid(`url must be an address of http or https, not ${shown(url)}`);
+    throw invalid(`url must be an address of http or https, not ${shownAddress(url)}`);
   checkFunction('fetch', fetch);
   const keys = [secret].flat().map(keyOf);
   if (keys.length === 0) throw invalid('secret must be one at least');

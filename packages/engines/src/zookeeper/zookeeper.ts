@@ -1,7 +1,7 @@
 import type { ConnectionOptions } from 'node:tls';
 import { checkAbove, checkKnown, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
-import { invalid, shown } from '../engine-error.ts';
+import { invalid, shown, shownAddress } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
 import type { Engine, Guarantees, Leases, Logs, Records } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
@@ -79,12 +79,12 @@ export function zookeeper(options: ZooKeeperOptions): Coordinator {
 
 function addressesIn(endpoints: readonly string[]): readonly Address[] {
   if (!Array.isArray(endpoints) || endpoints.length === 0)
-    throw invalid(`endpoints must be a list of addresses such as 127.0.0.1:2181, not ${shown(endpoints)}`);
+    throw invalid(`endpoints must be a list of addresses such as 127.0.0.1:2181, not ${shownAddress(endpoints)}`);
   return endpoints.map((endpoint) => {
     const [, host, port] = /^(\[[0-9a-f:.]+\]|[^:/\s]+):(\d{1,5})$/i.exec(String(endpoint)) ?? [];
     const advice = /:\d+\//.test(String(endpoint)) ? ': give the path as prefix' : '';
     if (host === undefined)
-      throw invalid(`endpoints must hold addresses such as 127.0.0.1:2181, not ${shown(endpoint)}${advice}`);
+      throw invalid(`endpoints must hold addresses such as 127.0.0.1:2181, not ${shownAddress(endpoint)}${advice}`);
     return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
   });
 }
