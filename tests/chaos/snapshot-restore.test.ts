@@ -82,6 +82,18 @@ describe('quorate snapshot restore', () => {
     expect(stranger.status).toBe(2);
   });
 
+  test('another attempt with the same file and token is another cluster', async () => {
+    await using cluster = await ProcessCluster.prepare(3);
+    const ids = [];
+    for (const [at, node] of cluster.nodes.entries()) {
+      const attempt = at === 0 ? [] : ['--attempt', '2'];
+      const { out } = await quorate(['snapshot', 'restore', file, '--config', node.configFile, ...attempt]);
+      ids.push(/new cluster (\d+)/.exec(out)![1]);
+    }
+    expect(ids[1]).not.toBe(ids[0]);
+    expect(ids[2]).toBe(ids[1]);
+  });
+
   test('three restored members make a new cluster with the state, which goes on from there and takes in another', async () => {
     await using cluster = await ProcessCluster.prepare(3);
     for (const node of cluster.nodes) {

@@ -78,6 +78,8 @@ interface RestoreFlags {
   readonly dataDir?: string;
   readonly initialCluster?: string;
   readonly clusterToken?: string;
+  readonly attempt?: string;
+  readonly skipHashCheck: boolean;
 }
 
 function restoreCommand(): Command {
@@ -89,15 +91,20 @@ function restoreCommand(): Command {
     .option('--data-dir <directory>', 'its data directory; must be empty, or not exist')
     .option('--initial-cluster <cluster>', 'all founding members: name=host:port,…')
     .option('--cluster-token <text>', 'keeps clusters with the same members apart')
+    .option(
+      '--attempt <text>',
+      'tells the cluster from one that was restored from this file before; the same for all members',
+    )
     .addOption(skipHashCheck())
-    .action(async (file: string, { config, skipHashCheck, ...flags }: RestoreFlags & { skipHashCheck: boolean }) => {
+    .action(async (file: string, { config, skipHashCheck, attempt, ...flags }: RestoreFlags) => {
       const settings = loadSettings({ flags, environment: {}, file: config });
       const { name, initialCluster, clusterToken } = settings;
       const { fileBytes, digest, chunks, etcdUsers } = await openSnapshotFile(file, { skipHashCheck });
       using env = createNodeEnv({ log: { level: 'warn' } });
       const dataDirectory = resolve(settings.dataDir);
       using _ = explainedInterrupt(`no node starts with what is in ${dataDirectory}: remove that, and repeat`);
-      const given = { name, dataDirectory, initialCluster, clusterToken, origin: digest };
+      const origin = attempt === undefined ? digest : `${digest} ${attempt}`;
+      const given = { name, dataDirectory, initialCluster, clusterToken, origin };
       const { clusterId } = await restoreDataDirectory(
         env,
         given,

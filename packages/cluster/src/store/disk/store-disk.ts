@@ -213,7 +213,7 @@ async function firstFree(
     if (!(error instanceof StorageError)) throw error;
     if (error.code === 'in-use' && others.length > 0) return firstFree(env, others, owner, cluster);
     if (error.code !== 'foreign') throw error;
-    const message = `${path} holds data of another application than "${cluster}": choose another directory`;
+    const message = `${path} holds data of another application than "${cluster}": give it the name that it had (cluster, or the clusterToken of a node), or choose another directory`;
     throw new StorageError('foreign', message, { cause: error });
   }
 }
