@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SimApps } from './apps.fixture.ts';
 
 test('a process that has started before it has all the data says so, until it has', async () => {
@@ -13,4 +13,28 @@ test('a process that has started before it has all the data says so, until it ha
   expect(state()).toEqual([true, false]);
   await apps.world.run({ until: () => !apps.node('c').isArriving, forMs: 300_000 });
   expect(state()).toEqual([false, true]);
+});
+
+async function withNewcomer(): Promise<SimApps> {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 250 });
+  await apps.add('b');
+  expect(apps.node('b').isArriving).toBe(true);
+  return apps;
+}
+
+test('a drain waits until a newcomer has the stores without replicas', async () => {
+  const apps = await withNewcomer();
+  await apps.within('a', (node) => node.drain().then(() => node.stop()));
+  expect(await apps.within('b', (node) => node.store('large').keys())).toHaveLength(1500);
+});
+
+test('who stops before that says so', async () => {
+  const apps = await withNewcomer();
+  const logged = vi.spyOn(apps.world.node('a'), 'logged');
+  await apps.within('a', (node) => node.stop());
+  expect(logged.mock.calls.filter(([, message]) => message.includes('while data is on its way'))).toHaveLength(1);
 });

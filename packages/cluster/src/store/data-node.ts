@@ -249,9 +249,9 @@ export class DataNode implements AsyncDisposable {
     return this.#publications.subscribeToAll(listener);
   }
 
-  /** Gives all that this process keeps of stores with `replicas` to others, which goes on under reads and writes. Resolves when it keeps nothing any more, and can stop without a copy less. */
+  /** Gives all that this process keeps of stores with `replicas` to others, which goes on under reads and writes. Resolves when it keeps nothing any more, the others have all of the other stores, and it can stop without a copy less. */
   async drain(): Promise<void> {
-    await this.#host.partitions.leave();
+    await this.#host.drain();
   }
 
   /** Tells the others, and ends. Idempotent. */

@@ -18,7 +18,7 @@ import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
 import { Standstill } from './standstill.ts';
 import type { StoreHost } from './store-host.ts';
-import { within } from './within.ts';
+import { pause, within } from './within.ts';
 import { WriteTimes } from './write-times.ts';
 
 export interface HostConfig {
@@ -36,6 +36,7 @@ export interface HostConfig {
 
 /** How long a process that stops waits for others to take what they lack. */
 const FLUSH_MS = 2000;
+const LOOK_MS = 100;
 /** In which an application opens its stores itself, or crashes again. */
 const OPENING_MS = 2000;
 
@@ -131,14 +132,29 @@ export class Host implements StoreHost {
     await this.#partitions?.caughtUp(until, signal);
   }
 
+  /** Resolves when others have all that this process has, of all stores. Rejects as `Partitions.leave`. */
+  async drain(): Promise<void> {
+    await this.partitions.leave();
+    const { heard, reachable } = this.replicator;
+    while (heard.size < reachable.size) {
+      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it has');
+      await pause(this.#env, LOOK_MS);
+    }
+  }
+
   /** Takes no more writes, and sees to it that the others have what only this process has. */
   async flush(): Promise<void> {
     if (this.#disk === undefined) await this.#partitions?.handOver();
     this.#isClosed = true;
-    await Promise.all([
-      within(this.#env, FLUSH_MS, this.replicator.compareWithAll()),
-      this.#partitions?.flush(FLUSH_MS),
-    ]);
+    let isLate = true;
+    const compared = this.replicator.compareWithAll().then(() => {
+      isLate = false;
+    });
+    await Promise.all([within(this.#env, FLUSH_MS, compared), this.#partitions?.flush(FLUSH_MS)]);
+    if (isLate && this.replicator.heard.size === 0)
+      this.#env.log.warn(
+        'this process stops while data is on its way between it and the others, who lack what only it has: await drain() first',
+      );
   }
 
   written(): Promise<void> | undefined {

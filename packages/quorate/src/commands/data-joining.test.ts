@@ -26,6 +26,11 @@ test('what a process that leaves gives to whom is said before', () => {
     partitions: 0,
     takers: [],
   });
+  const newcomer = [member('a:1'), member('b:1', { isHeard: false })];
+  expect(leavingText('a:1', newcomer, { keepers: [], partitions: [] }, 2)).toMatchObject({
+    plan: 'a:1 gives back what it holds for others, of 2 partitions; it waits until its data has reached b:1',
+    partitions: 2,
+  });
   expect([1, 2].map(leftText)).toEqual(['1 partition is left', '2 partitions are left']);
 });
 

@@ -1,29 +1,30 @@
 /** `leave`, also called `drain`: a process gives away what it keeps, before it is stopped for good. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoreError } from '@quorate/cluster/client';
-import type { SeenMember, SeenRing } from '@quorate/cluster/store';
+import type { DataClient, SeenMember, SeenRing } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { address } from './arguments.ts';
 import { counted } from './counted.ts';
 import { print } from './with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
-const LOOK_MS = 500;
+const LOOK_MS = 250;
 const GONE = 'only a process that runs can leave: one that has died is replaced by itself, which quorate ring shows';
 
 interface Leaving {
   readonly plan: string;
-  /** How many it keeps, or is to keep. */
+  /** How many it keeps, is to keep, or holds for others. */
   readonly partitions: number;
   /** Who gets them. */
   readonly takers: readonly string[];
 }
 
-/** What would come of it; an `objection` when it would have no end, or leave data behind. */
+/** What would come of it; an `objection` when it would have no end, or leave data behind. `lent`: partitions that it holds for others. */
 export function leavingText(
   leaving: string,
   members: readonly SeenMember[],
   { keepers, partitions }: SeenRing,
+  lent: number = 0,
 ): { readonly objection: string } | Leaving {
   const others = members.filter(({ address, state, isConnected }) => {
     return address !== leaving && state === 'alive' && isConnected;
@@ -44,20 +45,35 @@ export function leavingText(
     };
   const copies = takers.length < replicas ? `; then there are ${takers.length} copies instead of ${replicas}` : '';
   const given = `gives ${counted(kept.length, 'partition')} to ${takers.join(', ')}${copies}`;
-  if (kept.length === 0) return { plan: `${leaving} keeps nothing that others lack`, partitions: 0, takers: [] };
-  return { plan: `${leaving} ${given}`, partitions: kept.length, takers };
+  const lacking = others.filter(({ isHeard }) => isHeard === false).map(({ address }) => address);
+  const deeds = [
+    ...(kept.length > 0 ? [given] : []),
+    ...(lent > 0 ? [`gives back what it holds for others, of ${counted(lent, 'partition')}`] : []),
+    ...(lacking.length > 0 ? [`waits until its data has reached ${lacking.join(', ')}`] : []),
+  ];
+  const plan = `${leaving} ${deeds.join('; it ') || 'keeps nothing that others lack'}`;
+  return { plan, partitions: kept.length + lent, takers: kept.length > 0 ? takers : [] };
 }
 
 export function leftText(left: number): string {
   return left === 0 ? 'it keeps nothing any more: stop it' : `${counted(left, 'partition is', 'partitions are')} left`;
 }
 
+async function drain(client: DataClient, tell: (text: string) => void): Promise<void> {
+  for (let before = 0; ; ) {
+    const { left, isDone = left === 0 } = await client.ask({ ask: 'drain' });
+    if (isDone) return tell(leftText(0));
+    if (left > 0 && left !== before) tell(leftText(left));
+    before = left;
+    await pause(LOOK_MS);
+  }
+}
+
 export function leaveCommand(name: string): Command {
-  return dataCommand(
-    name,
-    'give what a process keeps of stores with replicas to others, before it is stopped for good',
-    [`quorate ${name} 10.0.0.3:7414 --dry-run   # what would be given to whom`, `quorate ${name} 10.0.0.3:7414`],
-  )
+  return dataCommand(name, 'see to it that others have all that a process has, before it is stopped for good', [
+    `quorate ${name} 10.0.0.3:7414 --dry-run   # what would be given to whom`,
+    `quorate ${name} 10.0.0.3:7414`,
+  ])
     .argument('<address>', 'its data port, as quorate members shows it', address)
     .option('--dry-run', 'only say what would be done', false)
     .action(async (endpoints: string, flags: DataFlags & { dryRun: boolean }) => {
@@ -67,17 +83,13 @@ export function leaveCommand(name: string): Command {
         const members = await client.ask({ ask: 'members' });
         // It may be reached at another address than the one that others know.
         const leaving = members.find(({ isSelf }) => isSelf)!.address;
-        const said = leavingText(leaving, members, await client.ask({ ask: 'ring' }));
+        const { partitionsLent } = await client.ask({ ask: 'figures' });
+        const said = leavingText(leaving, members, await client.ask({ ask: 'ring' }), partitionsLent);
         if ('objection' in said) throw new Error(said.objection);
         const { plan, ...facts } = said;
         const tell = flags.json ? () => {} : print;
         tell(plan);
-        for (let before = Number.NaN; !flags.dryRun && before !== 0; ) {
-          const { left } = await client.ask({ ask: 'drain' });
-          if (left !== before) tell(leftText(left));
-          if (left > 0) await pause(LOOK_MS);
-          before = left;
-        }
+        if (!flags.dryRun) await drain(client, tell);
         const outcome = flags.dryRun ? 'planned' : 'drained';
         if (flags.json) print(JSON.stringify({ outcome, address: leaving, ...facts }, null, 2));
       }).catch((error: unknown) => {

@@ -31,6 +31,11 @@ test('one that is waited for is shown with how surprising its silence is', () =>
   expect(notes).toEqual(['silent, suspicion 12', 'silent, suspicion above 99']);
 });
 
+test('one that has not got all data yet, or given it, has a note', () => {
+  const members = [member('a:1', { isHeard: false }), member('b:1', { isHeard: true })];
+  expect(membersText(members, startedMs).match(/\S+ .*on its way/g)).toEqual([expect.stringMatching(/^a:1/)]);
+});
+
 test('the ring is shown by who keeps how much, and what is on its way', () => {
   const partition = (of: Partial<SeenPartition>): SeenPartition => {
     return { replicas: 2, partition: 0, epoch: 1, owners: ['a:1', 'b:1'], next: [], ...of };

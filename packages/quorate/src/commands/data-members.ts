@@ -17,17 +17,21 @@ const STATES: Readonly<Record<SeenMember['state'], string>> = {
 const SUSPICION_SHOWN = 99;
 
 export function membersText(members: readonly SeenMember[], nowMs: number): string {
-  const rows = members.map(({ address, state, sinceMs, startedMs, isConnected, isSelf, suspicion = 0 }) => {
-    const isThere = state === 'alive' || state === 'suspect';
-    const note = isSelf ? 'has answered' : isThere && !isConnected ? 'no connection for data' : silenceText(suspicion);
-    return [address, STATES[state], ageOf(sinceMs, nowMs), new Date(startedMs).toISOString().slice(0, 19), note];
+  const rows = members.map((member) => {
+    const { address, state, sinceMs, startedMs } = member;
+    const started = new Date(startedMs).toISOString().slice(0, 19);
+    return [address, STATES[state], ageOf(sinceMs, nowMs), started, noteOf(member)];
   });
   return columns([['ADDRESS', 'STATE', 'FOR', 'STARTED (UTC)', 'NOTES'], ...rows]);
 }
 
-function silenceText(suspicion: number): string {
-  if (suspicion === 0) return '';
-  return `silent, suspicion ${suspicion > SUSPICION_SHOWN ? `above ${SUSPICION_SHOWN}` : suspicion}`;
+function noteOf({ state, isSelf, isConnected, isHeard, suspicion = 0 }: SeenMember): string {
+  const isThere = state === 'alive' || state === 'suspect';
+  if (isSelf) return 'has answered';
+  if (isThere && !isConnected) return 'no connection for data';
+  if (suspicion !== 0)
+    return `silent, suspicion ${suspicion > SUSPICION_SHOWN ? `above ${SUSPICION_SHOWN}` : suspicion}`;
+  return isThere && isHeard === false ? 'data is on its way' : '';
 }
 
 export function ringText({ keepers, partitions }: SeenRing): string {

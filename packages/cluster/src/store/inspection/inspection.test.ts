@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
+import type { DataNode } from '../data-node.ts';
 import { asked } from './asked.fixture.ts';
 import type { Answers } from './questions.ts';
 
@@ -62,10 +63,38 @@ test('a process that is drained says how much it still keeps, and in the end not
   await apps.world.run({ forMs: 10_000 });
   const { partitions } = await asked(apps, { ask: 'ring' });
   const kept = partitions.filter(({ owners }) => owners.includes('a:7500')).length;
-  expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: kept });
+  expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: kept, isDone: false });
   expect(kept).toBeGreaterThan(0);
   await apps.world.run({ forMs: 120_000 });
-  expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: 0 });
+  expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: 0, isDone: true });
+});
+
+async function untilDrained(apps: SimApps): Promise<void> {
+  while ((await asked(apps, { ask: 'drain' })).isDone !== true) await apps.world.run({ forMs: 500 });
+}
+
+test('who waits for a drain that too few stay for is told', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void node.store('orders', { replicas: 3 }));
+  await apps.world.run({ forMs: 10_000 });
+  await asked(apps, { ask: 'drain' });
+  for (const name of ['b', 'c']) apps.begin(name, (node) => node.drain().catch(() => {}));
+  await expect(untilDrained(apps)).rejects.toThrow('a:7500 stays: it takes 2 processes that stay');
+});
+
+test('a process that keeps no partition is not drained while it holds what owners that are away lack', async () => {
+  const apps = new SimApps('abcde', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const orders = (node: DataNode) => node.store('orders', { replicas: 3, sloppy: true });
+  for (const name of 'cde') await apps.within(name, async (node) => void orders(node));
+  await apps.world.run({ forMs: 10_000 });
+  for (const name of 'cde') await apps.world.settle(apps.world.node(name).stop());
+  for (const name of 'ab') await apps.within(name, async (node) => void orders(node));
+  await apps.world.run({ forMs: 2000 });
+  await apps.within('a', (node) => orders(node).set('lent', 1));
+  expect(apps.node('a').figures).toMatchObject({ partitions: 0, partitionsLent: 1 });
+  expect(await asked(apps, { ask: 'drain' })).toMatchObject({ left: 1, isDone: false });
 });
 
 test('processes that did not know of each other share data once one is told where another is', async () => {

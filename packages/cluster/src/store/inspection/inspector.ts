@@ -1,5 +1,5 @@
 /** Answers operators: what this process knows of the others, and what it holds. */
-import { BytesError } from '@quorate/patterns/base';
+import { BytesError, reasonOf } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
 import { findAddress } from '../../protocol/addresses.ts';
 import { ClientFrame } from '../../protocol/operations.ts';
@@ -25,6 +25,8 @@ import { Siblings } from './siblings.ts';
 
 const KEYS_AT_ONCE = 1000;
 const HOT_KEYS = 100;
+/** Within which who waits for a drain asks again. Who asks later wants a new one. */
+const ASKS_AGAIN_MS = 10_000;
 const NO_PARTITIONS: PartitionFigures = {
   partitions: 0,
   partitionsMoving: 0,
@@ -60,7 +62,7 @@ export class Inspector {
   readonly #of: Inspected;
   #suspicions = 0;
   #deaths = 0;
-  #draining: Promise<void> | undefined;
+  #draining: 'goes on' | 'done' | { readonly failure: string; readonly atMs: number } | undefined;
   readonly #siblings: Siblings = new Siblings();
 
   constructor(inspected: Inspected) {
@@ -157,13 +159,22 @@ export class Inspector {
   }
 
   #drain(): SeenDraining {
-    const { members, drain, ring } = this.#of;
-    // Whoever asks sees by the number how it goes; what goes wrong ends with the process, or is tried again.
-    this.#draining ??= drain().catch(() => {
+    const { members, drain, ring, partitionFigures, wallMs } = this.#of;
+    const before = this.#draining;
+    if (typeof before === 'object') {
       this.#draining = undefined;
-    });
-    const left = ring().partitions.filter(({ owners, next }) => [...owners, ...next].includes(members.self)).length;
-    return { address: members.self, left };
+      if (wallMs() - before.atMs < ASKS_AGAIN_MS) throw new TypeError(`${members.self} stays: ${before.failure}`);
+    }
+    if (this.#draining === undefined) {
+      this.#draining = 'goes on';
+      drain().then(
+        () => (this.#draining = 'done'),
+        (error: unknown) => (this.#draining = { failure: reasonOf(error), atMs: wallMs() }),
+      );
+    }
+    const kept = ring().partitions.filter(({ owners, next }) => [...owners, ...next].includes(members.self)).length;
+    const left = kept + (partitionFigures()?.partitionsLent ?? 0);
+    return { address: members.self, left, isDone: left === 0 && this.#draining === 'done' };
   }
 
   #members(): SeenMember[] {

@@ -20,7 +20,7 @@ export type Question =
   | { readonly ask: 'key'; readonly store: string; readonly key: string }
   /** Who keeps the keys of stores that not all processes have. */
   | { readonly ask: 'ring' }
-  /** Give the partitions that this process keeps to others, and say how many are left: to be asked again until there are none. */
+  /** Give the partitions that this process keeps to others, and say how many are left: to be asked again until it is done. */
   | { readonly ask: 'drain' }
   /** Look for others at these data ports too, and share data with them from then on. */
   | { readonly ask: 'join'; readonly seeds: readonly string[] }
@@ -100,8 +100,10 @@ export interface SeenSiblings {
 export interface SeenDraining {
   /** The process that gives them away. */
   readonly address: string;
-  /** Partitions that it still keeps. */
+  /** Partitions that it still keeps, or holds for others. */
   readonly left: number;
+  /** Others have all that it has, of all stores. An earlier release does not say. */
+  readonly isDone?: boolean;
 }
 
 /** What one process does, as the mean of the last ten to twenty seconds. */
