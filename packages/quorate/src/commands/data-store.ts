@@ -2,7 +2,7 @@
 import type { DataFigures, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { Command } from 'commander';
 import { wholeNumber } from './arguments.ts';
-import { columns } from './columns.ts';
+import { columns, withoutControls } from './columns.ts';
 import { counted } from './counted.ts';
 import { heatOfAll, hotText } from './data-heat.ts';
 import { keyOf, keysOf, storesOf } from './data-holdings.ts';
@@ -47,7 +47,7 @@ export function storeCommand(): Command {
     .action(async (store: string, prefix: string | undefined, flags: DataFlags) => {
       const found = await keysOf(flags, store, prefix);
       if (flags.json) print(JSON.stringify(found, null, 2));
-      else for (const key of found) print(key);
+      else for (const key of found) print(withoutControls(key));
     });
   const get = dataCommand('get', 'show what a key holds: all values, also those that were set at once')
     .argument('<store>')

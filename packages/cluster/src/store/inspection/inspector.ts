@@ -11,19 +11,10 @@ import type { Records } from '../records.ts';
 import type { Replicator } from '../replicator.ts';
 import type { Heat } from './heat.ts';
 import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './holdings-seen.ts';
-import type {
-  Answers,
-  DataFigures,
-  Question,
-  SeenDraining,
-  SeenKey,
-  SeenKeys,
-  SeenMember,
-  SeenStore,
-} from './questions.ts';
+import { KeyPages } from './key-pages.ts';
+import type { Answers, DataFigures, Question, SeenDraining, SeenKey, SeenMember, SeenStore } from './questions.ts';
 import { Siblings } from './siblings.ts';
 
-const KEYS_AT_ONCE = 1000;
 const HOT_KEYS = 100;
 /** Within which who waits for a drain asks again. Who asks later wants a new one. */
 const ASKS_AGAIN_MS = 10_000;
@@ -76,18 +67,19 @@ export class Inspector {
 
   /** Hears one connection's questions. */
   attend(client: ClientConnection): ClientHandler {
+    const pages = new KeyPages();
     return {
       frame: (kind, payload) => {
         if (kind !== ClientFrame.question) return client.close('this is a data port: ask it about data');
-        client.send(ClientFrame.answer, encoder.encode(JSON.stringify(this.#reply(payload))));
+        client.send(ClientFrame.answer, encoder.encode(JSON.stringify(this.#reply(payload, pages))));
       },
       closed: () => {},
     };
   }
 
-  #reply(payload: Uint8Array): { readonly answer: unknown } | { readonly error: string } {
+  #reply(payload: Uint8Array, pages: KeyPages): { readonly answer: unknown } | { readonly error: string } {
     try {
-      return { answer: this.answer(JSON.parse(decoder.decode(payload)) as Question) };
+      return { answer: this.answer(JSON.parse(decoder.decode(payload)) as Question, pages) };
     } catch (error) {
       if (error instanceof SyntaxError || error instanceof TypeError || error instanceof BytesError)
         return { error: error.message };
@@ -96,14 +88,14 @@ export class Inspector {
   }
 
   /** Throws `TypeError` for what cannot be answered. */
-  answer(question: Question): Answers[keyof Answers] {
+  answer(question: Question, pages: KeyPages = new KeyPages()): Answers[keyof Answers] {
     switch (question?.ask) {
       case 'members':
         return this.#members();
       case 'stores':
         return this.#stores();
       case 'keys':
-        return this.#keys(question);
+        return pages.page(question, () => this.#keysIn(question.store));
       case 'key':
         return this.#key(question);
       case 'ring': {
@@ -208,13 +200,8 @@ export class Inspector {
     return [...stores.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  #keys({ store, prefix = '', after, limit = KEYS_AT_ONCE }: Question & { ask: 'keys' }): SeenKeys {
-    const keys = this.#spaces(store)
-      .flatMap(([, namespace]) => keysIn(namespace, this.#of.wallMs()).filter((key) => key.startsWith(prefix)))
-      .sort();
-    const rest = after === undefined ? keys : keys.filter((key) => key > after);
-    const count = Math.min(Math.max(1, limit), KEYS_AT_ONCE);
-    return { keys: rest.slice(0, count), hasMore: rest.length > count };
+  #keysIn(store: string): string[] {
+    return this.#spaces(store).flatMap(([, namespace]) => keysIn(namespace, this.#of.wallMs()));
   }
 
   #key({ store, key }: Question & { ask: 'key' }): SeenKey {
