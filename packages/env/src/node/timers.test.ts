@@ -136,6 +136,17 @@ describe('timers that were set while `setTimeout` was another function, which is
     vi.unstubAllGlobals();
     expect(clear).not.toHaveBeenCalled();
   });
+
+  test('a faked timer that could not be cleared sets no other when it fires', () => {
+    const armed: (() => void)[] = [];
+    vi.stubGlobal('setTimeout', (fire: () => void) => ({ priorityQueuePosition: armed.push(fire) }));
+    const timers = new NodeTimers(clock);
+    timers.at(Instant.of(5000), () => {});
+    timers.at(Instant.of(4000), () => {});
+    armed[0]!();
+    vi.unstubAllGlobals();
+    expect(armed).toHaveLength(2);
+  });
 });
 
 describe('event-loop delay', () => {

@@ -25,10 +25,8 @@ export class NodeTimers implements Timers {
   /** When the platform's timer is to fire. */
   #firesAt = Number.POSITIVE_INFINITY;
   #sequence = 0;
-  readonly #fire = (): void => {
-    if (isFake(this.#armedBy, this.#handle)) countFaked(this.#firesAt - this.#clock.monotonic());
-    this.#fireDue();
-  };
+  /** Tells the platform's timer that counts from those that could not be cleared. */
+  #arming = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -67,16 +65,24 @@ export class NodeTimers implements Timers {
     const delayMs = Math.min(TIMEOUT_MAX_MS, Math.max(0, Math.ceil(first.when - now)));
     this.#armedFor = first.when;
     this.#firesAt = now + delayMs;
-    this.#handle = setTimeout(this.#fire, delayMs);
+    const arming = this.#arming;
+    this.#handle = setTimeout(() => this.#fire(arming), delayMs);
+  }
+
+  #fire(arming: number): void {
+    if (arming !== this.#arming) return;
+    if (isFake(this.#armedBy, this.#handle)) countFaked(this.#firesAt - this.#clock.monotonic());
+    this.#fireDue();
   }
 
   /**
    * A faked timer is cleared only while the same fake is in place, and one of `node:test` never: asked to clear a timer of before its last reset, it would
-   * forget another one in its stead. What is left there does no harm when it fires.
+   * forget another one in its stead. What is left there does nothing when it fires.
    */
   #disarm(): void {
     const handle = this.#handle;
     this.#handle = undefined;
+    this.#arming += 1;
     if (handle === undefined) return;
     if (this.#armedBy === native.setTimeout) native.clearTimeout(handle);
     else if (this.#armedBy === setTimeout && !isOfNodeTest(handle)) clearTimeout(handle);
