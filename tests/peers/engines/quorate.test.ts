@@ -51,6 +51,14 @@ describe('a node of Quorate', () => {
       restart,
     }));
 
+  test('a log that is larger than one answer may be is read whole', async () => {
+    await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 });
+    const { logs } = quorate(client).engine;
+    const numbers = Array.from({ length: 19 }, (_, at) => at);
+    for (const at of numbers) await logs.append('large', BigInt(at), new Uint8Array(900_000).fill(at));
+    expect((await logs.read('large', 0n, 100)).map(([first]) => first)).toEqual(numbers);
+  });
+
   test('a client that was closed, and what is none, is told what to do', async () => {
     const client = await connect({ env, endpoints: cluster.endpoints });
     const shared = quorate(client);

@@ -259,14 +259,17 @@ export class Cache<V> {
     const { env, lines } = this.#place;
     const since = env.clock.monotonic();
     const look = async (): Promise<Look | undefined> => {
-      const release = () => this.#leases.release(name, attempt).catch(() => {});
+      const looking = this.#look(name, attempt, known);
+      const leave = async (): Promise<void> => {
+        if ((await looking).taken.kind === 'taken') await this.#fetchers.leave({ name, attempt }, lines.closing);
+      };
       try {
-        const [found] = await Promise.all([this.#look(name, attempt, known), this.#time.look()]);
+        const [found] = await Promise.all([looking, this.#time.look()]);
         if (!lines.closing.aborted) return found;
-        if (found.taken.kind === 'taken') await release();
+        await leave();
         return undefined;
       } catch (error) {
-        void release();
+        leave().catch(() => {});
         throw error;
       }
     };
@@ -294,10 +297,15 @@ export class Cache<V> {
     const before = this.#fetchers.goesByAge ? await this.#records.get(name) : undefined;
     if (isTooEarly(before)) return { taken: NOT_YET, stored: before };
     const taken = await this.#fetchers.take(name, attempt);
-    const stored = await this.#records.get(name);
-    if (taken.kind === 'busy' || !isTooEarly(stored)) return { taken, stored };
-    await this.#leases.release(name, attempt);
-    return { taken: NOT_YET, stored };
+    try {
+      const stored = await this.#records.get(name);
+      if (taken.kind === 'busy' || !isTooEarly(stored)) return { taken, stored };
+      await this.#leases.release(name, attempt);
+      return { taken: NOT_YET, stored };
+    } catch (error) {
+      if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#place.lines.closing);
+      throw error;
+    }
   }
 
   /** Fetches, and lets the others know. */

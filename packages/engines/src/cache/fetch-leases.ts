@@ -84,7 +84,7 @@ export class FetchLeases {
   }
 
   /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last. */
-  async leave({ name, attempt }: Filler, closing: AbortSignal): Promise<void> {
+  async leave({ name, attempt }: Omit<Filler, 'token'>, closing: AbortSignal): Promise<void> {
     const until = this.#env.clock.monotonic() + this.ttlMs;
     do {
       try {

@@ -165,8 +165,14 @@ export class KeyspaceLogs implements Logs {
     if (limit < 1) return [];
     const within = this.#log(log);
     const range = { kind: 'range', from: within + digits(from), within, limit } as const;
-    const { found } = await this.#place.keyspace.txn([], [range]);
-    return found[0]!.map(({ value }) => value);
+    try {
+      return (await this.#place.keyspace.txn([], [range])).found[0]!.map(({ value }) => value);
+    } catch (error) {
+      if (limit === 1 || !isTooLarge(error)) throw error;
+    }
+    const half = Math.floor(limit / 2);
+    const first = await this.read(log, from, half);
+    return first.length < half ? first : [...first, ...(await this.read(log, from + BigInt(half), limit - half))];
   }
 
   async remove(log: string, under?: Fence): Promise<void> {
@@ -178,6 +184,10 @@ export class KeyspaceLogs implements Logs {
     return `${this.#place.prefix}/log/${encodeURIComponent(name)}/`;
   }
 }
+
+/** Quorate bounds its answers. */
+const isTooLarge = (error: unknown): boolean =>
+  (error as { cause?: { code?: unknown } }).cause?.code === 'request-too-large';
 
 /** So that keys are in the order of their numbers. */
 const digits = (position: bigint): string => String(position).padStart(20, '0');
