@@ -47,3 +47,7 @@ test('bytes that hold no JSON are refused', () => {
   writer.text('{');
   expect(() => jsonCodec.read(new StateReader(writer.take()))).toThrow('a value must be JSON');
 });
+
+test('a hole in a list is null for who writes it, as for all who get it', () => {
+  expect(jsonCodec.keep!(new Array(2))).toStrictEqual([null, null]);
+});

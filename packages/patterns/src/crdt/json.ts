@@ -8,7 +8,9 @@ export type Json = string | number | boolean | null | readonly Json[] | { readon
 export function frozenJson(value: unknown, where: string): Json {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
     return value as Json;
-  if (Array.isArray(value)) return Object.freeze(value.map((each, at) => frozenJson(each, `${where}[${at}]`)));
+  // A hole arrives as null.
+  if (Array.isArray(value))
+    return Object.freeze(Array.from(value, (each, at) => (at in value ? frozenJson(each, `${where}[${at}]`) : null)));
   if (isPlain(value)) {
     const known = Object.entries(value).filter(([, each]) => each !== undefined);
     return Object.freeze(Object.fromEntries(known.map(([name, each]) => [name, frozenJson(each, `${where}.${name}`)])));
