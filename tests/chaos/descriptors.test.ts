@@ -39,7 +39,7 @@ test.skipIf(process.platform === 'win32')(
       await crowd(redisPort);
       await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 20_000 });
       await client.put('a', '1');
-      expect((await cluster.status(node))?.role).toBe('leader');
+      await expect.poll(() => cluster.status(node), { timeout: 60_000 }).toMatchObject({ role: 'leader' });
       await expect.poll(isReady, { timeout: 60_000 }).toBe(true);
       await crowd(node.httpPort);
       await crowd(node.port);

@@ -198,14 +198,16 @@ export const mutants: readonly Mutant[] = [
     file: 'cluster/dist/core/server/served-client.js',
     find: `#range(id, request) {
         const job = {
+            id,
             ready: (error) => {
-                if (this.#closed)
+                if (!this.#unconfirmed.delete(job) || this.#closed)
                     return;`,
     replace: `#range(id, request) {
         const permitted = this.#core.access.toReading(request) === undefined;
         const job = {
+            id,
             ready: (error) => {
-                if (this.#closed)
+                if (!this.#unconfirmed.delete(job) || this.#closed)
                     return;
                 if (error === undefined && permitted)
                     return this.#found(id, this.#backend.readNow(request));`,
