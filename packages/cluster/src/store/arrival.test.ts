@@ -32,7 +32,26 @@ test('a drain waits until a newcomer has the stores without replicas', async () 
   expect(await apps.within('b', (node) => node.store('large').keys())).toHaveLength(1500);
 });
 
-test('who stops before that says so', async () => {
+test('a drain is refused when the only one who could take the data ends meanwhile', async () => {
+  const apps = await withNewcomer();
+  const drained = apps.world.node('a').call(() => apps.node('a').drain());
+  apps.world.node('b').kill();
+  await expect(apps.world.settle(drained)).rejects.toThrow('no other process has taken all');
+});
+
+test('a drain waits for writes that are still on their way', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  apps.world.net.degrade({ bytesPerMs: 1000 });
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', async (node) => {
+    await node.store('large').setMany(entries);
+    await node.drain();
+  });
+  expect(apps.node('b').figures.keys).toBeGreaterThanOrEqual(1500);
+});
+
+test('who stops while a newcomer lacks its data says so', async () => {
   const apps = await withNewcomer();
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
   await apps.within('a', (node) => node.stop());

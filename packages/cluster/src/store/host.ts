@@ -37,6 +37,8 @@ export interface HostConfig {
 /** How long a process that stops waits for others to take what they lack. */
 const FLUSH_MS = 2000;
 const LOOK_MS = 100;
+/** So long a process that drains goes on trying once nobody has taken its data. */
+const NOBODY_MS = 15_000;
 /** In which an application opens its stores itself, or crashes again. */
 const OPENING_MS = 2000;
 
@@ -132,12 +134,19 @@ export class Host implements StoreHost {
     await this.#partitions?.caughtUp(until, signal);
   }
 
-  /** Resolves when others have all that this process has, of all stores. Rejects as `Partitions.leave`. */
+  /** Resolves when others have all that this process has, of all stores; at once for one that is alone. Rejects as `Partitions.leave`, and when nobody takes it. */
   async drain(): Promise<void> {
+    const isAlone = this.replicator.reachable.size === 0;
     await this.partitions.leave();
-    const { heard, reachable } = this.replicator;
-    while (heard.size < reachable.size) {
+    if (isAlone && this.replicator.reachable.size === 0) return;
+    for (let until: number | undefined; !(await this.replicator.giveAll()); ) {
       if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it has');
+      until ??= this.monotonic() + NOBODY_MS;
+      if (this.monotonic() >= until) {
+        const message =
+          'no other process has taken all that this one has: they do not answer, or their disks have failed';
+        throw new CoreError('unavailable', message, { retryable: true });
+      }
       await pause(this.#env, LOOK_MS);
     }
   }
@@ -146,14 +155,12 @@ export class Host implements StoreHost {
   async flush(): Promise<void> {
     if (this.#disk === undefined) await this.#partitions?.handOver();
     this.#isClosed = true;
-    let isLate = true;
-    const compared = this.replicator.compareWithAll().then(() => {
-      isLate = false;
-    });
-    await Promise.all([within(this.#env, FLUSH_MS, compared), this.#partitions?.flush(FLUSH_MS)]);
-    if (isLate && this.replicator.heard.size === 0)
+    const ends: boolean[] = [];
+    const compared = this.replicator.compareWithEach().map((each) => each.then((isDone) => ends.push(isDone)));
+    await Promise.all([within(this.#env, FLUSH_MS, Promise.all(compared)), this.#partitions?.flush(FLUSH_MS)]);
+    if (ends.length < compared.length && !ends.includes(true))
       this.#env.log.warn(
-        'this process stops while data is on its way between it and the others, who lack what only it has: await drain() first',
+        'this process stops while data is on its way between it and the others, who may lack what only it has: await drain() first',
       );
   }
 

@@ -122,15 +122,27 @@ export class Replicator implements Disposable {
 
   /** Whether all that those had who can be reached is here now, and they have all that was here. */
   async compareWithAll(): Promise<boolean> {
+    return (await Promise.all(this.compareWithEach())).every(Boolean);
+  }
+
+  /** The same for each of them. */
+  compareWithEach(): Promise<boolean>[] {
     this.#send();
-    const done = await Promise.all(
-      [...this.#reachable].map(async (peer) => {
-        // One that is under way may have passed what was written since.
-        await this.#comparing.get(peer);
-        return this.#compare(peer);
-      }),
-    );
-    return done.every(Boolean);
+    return [...this.#reachable].map((peer) => this.#compareAnew(peer));
+  }
+
+  /** Gives all that is here to those who can be reached. Whether one at least has it now, on his disk if he has one. */
+  async giveAll(): Promise<boolean> {
+    this.#send();
+    const nothing = new ByteWriter(8);
+    writeChanges([], nothing);
+    const payload = nothing.take();
+    const given = [...this.#reachable].map(async (peer) => {
+      if (!(await this.#compareAnew(peer))) return false;
+      // Changes are acknowledged once all before them is written.
+      return (await this.#ask(peer, Question.changes, payload).catch(() => undefined)) !== undefined;
+    });
+    return (await Promise.all(given)).includes(true);
   }
 
   [Symbol.dispose](): void {
@@ -256,6 +268,12 @@ export class Replicator implements Disposable {
       if (peers.length > 0) void this.#compare(peers[randomBelow(() => random.float(), peers.length)]!);
       this.#compareLater();
     });
+  }
+
+  async #compareAnew(peer: NodeId): Promise<boolean> {
+    // One that is under way may have passed what was written since.
+    await this.#comparing.get(peer);
+    return this.#compare(peer);
   }
 
   /** Whether both have the same now, but for what was written meanwhile. */

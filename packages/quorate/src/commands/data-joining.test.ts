@@ -2,7 +2,7 @@ import type { SeenMember, SeenPartition } from '@quorate/cluster/store';
 import { expect, test, vi } from 'vitest';
 import { startWithoutCore } from '../start-without-core.ts';
 import { joinCommand, joiningText } from './data-join.ts';
-import { leaveCommand, leavingText, leftText } from './data-leave.ts';
+import { leaveCommand, leavingText, leftText, shortText } from './data-leave.ts';
 
 const member = (address: string, more: Partial<SeenMember> = {}): SeenMember => {
   return { address, state: 'alive', sinceMs: 0, startedMs: 0, isConnected: true, isSelf: false, ...more };
@@ -31,6 +31,10 @@ test('what a process that leaves gives to whom is said before', () => {
     plan: 'a:1 gives back what it holds for others, of 2 partitions; it waits until its data has reached b:1',
     partitions: 2,
   });
+  expect(shortText({ keepers, partitions })).toBeUndefined();
+  expect(shortText({ keepers, partitions: [keptBy('b:1', 'c:1')] })).toBe(
+    '1 partition has fewer copies than replicas says',
+  );
   expect([1, 2].map(leftText)).toEqual(['1 partition is left', '2 partitions are left']);
 });
 

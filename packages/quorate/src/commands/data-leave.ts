@@ -59,14 +59,26 @@ export function leftText(left: number): string {
   return left === 0 ? 'it keeps nothing any more: stop it' : `${counted(left, 'partition is', 'partitions are')} left`;
 }
 
+/** Undefined when all copies are there. */
+export function shortText({ partitions }: SeenRing): string | undefined {
+  const { length } = partitions.filter(({ owners, replicas }) => owners.length < replicas);
+  return length === 0
+    ? undefined
+    : `${counted(length, 'partition has', 'partitions have')} fewer copies than replicas says`;
+}
+
 async function drain(client: DataClient, tell: (text: string) => void): Promise<void> {
   for (let before = 0; ; ) {
     const { left, isDone = left === 0 } = await client.ask({ ask: 'drain' });
-    if (isDone) return tell(leftText(0));
+    if (isDone) break;
     if (left > 0 && left !== before) tell(leftText(left));
     before = left;
     await pause(LOOK_MS);
   }
+  // One who was to take them may have gone meanwhile.
+  const short = shortText(await client.ask({ ask: 'ring' }));
+  if (short !== undefined) tell(short);
+  tell(leftText(0));
 }
 
 export function leaveCommand(name: string): Command {

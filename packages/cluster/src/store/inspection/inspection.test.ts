@@ -65,8 +65,9 @@ test('a process that is drained says how much it still keeps, and in the end not
   const kept = partitions.filter(({ owners }) => owners.includes('a:7500')).length;
   expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: kept, isDone: false });
   expect(kept).toBeGreaterThan(0);
-  await apps.world.run({ forMs: 120_000 });
-  expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: 0, isDone: true });
+  await untilDrained(apps);
+  // Who asks once more gets a drain of its own: there may be more to give by now.
+  expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: 0, isDone: false });
 });
 
 async function untilDrained(apps: SimApps): Promise<void> {

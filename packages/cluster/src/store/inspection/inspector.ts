@@ -53,7 +53,8 @@ export class Inspector {
   readonly #of: Inspected;
   #suspicions = 0;
   #deaths = 0;
-  #draining: 'goes on' | 'done' | { readonly failure: string; readonly atMs: number } | undefined;
+  /** How it has ended is told once. */
+  #draining: 'goes on' | { readonly failure?: string; readonly atMs: number } | undefined;
   readonly #siblings: Siblings = new Siblings();
 
   constructor(inspected: Inspected) {
@@ -153,20 +154,20 @@ export class Inspector {
   #drain(): SeenDraining {
     const { members, drain, ring, partitionFigures, wallMs } = this.#of;
     const before = this.#draining;
-    if (typeof before === 'object') {
-      this.#draining = undefined;
-      if (wallMs() - before.atMs < ASKS_AGAIN_MS) throw new TypeError(`${members.self} stays: ${before.failure}`);
-    }
-    if (this.#draining === undefined) {
+    const end = typeof before === 'object' && wallMs() - before.atMs < ASKS_AGAIN_MS ? before : undefined;
+    if (typeof before === 'object') this.#draining = undefined;
+    if (end?.failure !== undefined) throw new TypeError(`${members.self} stays: ${end.failure}`);
+    const kept = ring().partitions.filter(({ owners, next }) => [...owners, ...next].includes(members.self)).length;
+    const left = kept + (partitionFigures()?.partitionsLent ?? 0);
+    const isDone = left === 0 && end !== undefined;
+    if (!isDone && this.#draining === undefined) {
       this.#draining = 'goes on';
       drain().then(
-        () => (this.#draining = 'done'),
+        () => (this.#draining = { atMs: wallMs() }),
         (error: unknown) => (this.#draining = { failure: reasonOf(error), atMs: wallMs() }),
       );
     }
-    const kept = ring().partitions.filter(({ owners, next }) => [...owners, ...next].includes(members.self)).length;
-    const left = kept + (partitionFigures()?.partitionsLent ?? 0);
-    return { address: members.self, left, isDone: left === 0 && this.#draining === 'done' };
+    return { address: members.self, left, isDone };
   }
 
   #members(): SeenMember[] {
