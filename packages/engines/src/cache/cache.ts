@@ -161,18 +161,22 @@ export class Cache<V> {
   async #remove(name: string): Promise<boolean> {
     const [records, leases] = [this.#records, this.#leases];
     const { loadMs } = this.#options;
+    const { closing } = this.#place.lines;
     const attempt = drawId(this.#place.env);
     const stored = await records.get(name);
     if (stored !== undefined) await leases.release(name, decode<V>(stored).attempt);
     try {
-      const isFetched = (await this.#fetchers.take(name, attempt)).kind === 'busy';
+      const isFetched = (await this.#fetchers.take(name, attempt, closing)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
       // Should who fetches die, nobody else would remove it.
       if (isFetched && answer.stored) await records.expire?.(name, 2 * loadMs);
       return answer.stored;
     } finally {
-      await leases.release(name, attempt);
+      await leases.release(name, attempt).catch((error: unknown) => {
+        void this.#fetchers.leave({ name, attempt }, closing);
+        throw error;
+      });
     }
   }
 
@@ -296,7 +300,7 @@ export class Cache<V> {
     };
     const before = this.#fetchers.goesByAge ? await this.#records.get(name) : undefined;
     if (isTooEarly(before)) return { taken: NOT_YET, stored: before };
-    const taken = await this.#fetchers.take(name, attempt);
+    const taken = await this.#fetchers.take(name, attempt, this.#place.lines.closing);
     try {
       const stored = await this.#records.get(name);
       if (taken.kind === 'busy' || !isTooEarly(stored)) return { taken, stored };
@@ -313,7 +317,7 @@ export class Cache<V> {
     const { freshMs, staleIfErrorMs } = this.#options;
     const by = { attempt: filler.attempt, token: String(filler.token) };
     const now = this.#time.now();
-    const { lines } = this.#place;
+    const { env, lines } = this.#place;
     let isClosed = false;
     // Another instance fetches it then, rather than wait for this one or be told of its end.
     const giveUp = (): void => {
@@ -327,8 +331,10 @@ export class Cache<V> {
       // That there is nothing is an answer, too.
       if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
       const kept = { value, at: this.#time.now(), freshMs, ...by };
+      const fetchedAt = env.clock.monotonic();
       const answer = await this.#keep(key, filler, kept, revision, freshMs);
-      return { value, ageMs: answer === undefined ? freshMs : 0, revision: answer ?? 0n };
+      const ageMs = answer === undefined ? freshMs : Math.min(freshMs, env.clock.monotonic() - fetchedAt);
+      return { value, ageMs, revision: answer ?? 0n };
     } catch (error) {
       if (isClosed) throw error;
       const failedAt = this.#time.now();

@@ -1,24 +1,49 @@
 import { expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
-test('nobody waits for the lease of one whom the engine left just after it gave that', () =>
-  simulated(async (shared, env, engine) => {
-    const [link, take] = [new PortLink(), engine.leases.take.bind(engine.leases)];
+test.each(['arrived', 'was lost'])(
+  'nobody waits for the lease of one whom the engine left just after it gave that, whose answer %s',
+  (end) =>
+    simulated(async (shared, env, engine) => {
+      const [link, take] = [new PortLink(), engine.leases.take.bind(engine.leases)];
+      const cut = new Coordinator(link.before<never>(engine), env);
+      engine.leases.take = (request) => {
+        engine.leases.take = take;
+        return take(request).finally(() => {
+          link.set('cut');
+          if (end === 'was lost')
+            throw new EngineError('unavailable', 'the connection was reset', { outcome: 'unknown' });
+        });
+      };
+      const options = { freshMs: 300, onError: () => {} };
+      expect(await cut.cache('rates', () => 1, options).get('EUR')).toBe(1);
+      await pause(env, 2000);
+      link.set('pass');
+      await pause(env, 1500);
+      const since = env.clock.monotonic();
+      expect(await shared.cache('rates', () => 2, options).get('EUR')).toBe(2);
+      expect(env.clock.monotonic() - since).toBeLessThan(100);
+      await Promise.all([cut.close(), shared.close()]);
+    }),
+);
+
+test('a value grows older while a silent engine is to store it', () =>
+  simulated(async (_shared, env, engine) => {
+    const link = new PortLink();
     const cut = new Coordinator(link.before<never>(engine), env);
-    engine.leases.take = (request) => {
-      engine.leases.take = take;
-      return take(request).finally(() => link.set('cut'));
+    let loads = 0;
+    const load = (): number => {
+      if (loads === 0) link.set('hold');
+      return ++loads;
     };
-    const options = { freshMs: 300, onError: () => {} };
-    expect(await cut.cache('rates', () => 1, options).get('EUR')).toBe(1);
-    await pause(env, 2000);
+    const cache = cut.cache('rates', load, { freshMs: 1000, onError: () => {} });
+    expect(await cache.get('EUR')).toBe(1);
+    await pause(env, 800);
+    expect(await cache.get('EUR')).toBe(2);
     link.set('pass');
-    await pause(env, 1500);
-    const since = env.clock.monotonic();
-    expect(await shared.cache('rates', () => 2, options).get('EUR')).toBe(2);
-    expect(env.clock.monotonic() - since).toBeLessThan(100);
-    await Promise.all([cut.close(), shared.close()]);
+    await cut.close();
   }));

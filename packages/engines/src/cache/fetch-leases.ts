@@ -4,7 +4,7 @@
  */
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
-import { releaseOrOwe, releaseOwed } from '../lock/owed.ts';
+import { owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
 import type { Engine, Fence, Leases, Taken } from '../ports.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
 
@@ -54,7 +54,7 @@ export class FetchLeases {
   }
 
   /** When it rejects, what the engine gives all the same is given back, however late. */
-  async take(name: string, attempt: string): Promise<Taken> {
+  async take(name: string, attempt: string, closing: AbortSignal): Promise<Taken> {
     const [env, leases, { ttlMs }] = [this.#env, this.#patient, this];
     const taking = leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
     try {
@@ -62,8 +62,15 @@ export class FetchLeases {
       releaseOwed(env, leases);
       return taken;
     } catch (error) {
-      const giveBack = () => releaseOrOwe(leases, { name, attempt, until: env.clock.monotonic() + 2 * ttlMs });
-      void taking.then(giveBack, giveBack);
+      const giveBack = async (mayBeGiven: boolean): Promise<void> => {
+        const release = { name, attempt, until: env.clock.monotonic() + 2 * ttlMs };
+        if (!mayBeGiven) await releaseOrOwe(leases, release);
+        else if (!(await this.leave(release, closing))) owe(leases, release);
+      };
+      void taking.then(
+        ({ kind }) => giveBack(kind === 'taken'),
+        (cause: unknown) => giveBack(cause instanceof EngineError && cause.outcome === 'unknown'),
+      );
       throw error;
     }
   }
@@ -83,16 +90,18 @@ export class FetchLeases {
     return work.finally(() => ended.abort());
   }
 
-  /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last. */
-  async leave({ name, attempt }: Omit<Filler, 'token'>, closing: AbortSignal): Promise<void> {
+  /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last; false when that was in vain. */
+  async leave({ name, attempt }: Omit<Filler, 'token'>, closing: AbortSignal): Promise<boolean> {
     const until = this.#env.clock.monotonic() + this.ttlMs;
     do {
       try {
-        return void (await this.#leases.release(name, attempt));
+        await this.#leases.release(name, attempt);
+        return true;
       } catch {
         await rest(this.#env, AGAIN_MS, closing);
       }
     } while (!closing.aborted && this.#env.clock.monotonic() < until);
+    return false;
   }
 
   /** He has done: for so long nobody is to fetch. */
