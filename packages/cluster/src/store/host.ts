@@ -13,7 +13,7 @@ import { Writers } from './gone.ts';
 import { Heat } from './inspection/heat.ts';
 import { CoreLine, type OwnCore } from './partitions/core-line.ts';
 import { whenCountedOn } from './partitions/inheritance.ts';
-import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
+import { LOOK_MS, NOBODY_MS, type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
 import { Standstill } from './standstill.ts';
@@ -36,9 +36,6 @@ export interface HostConfig {
 
 /** How long a process that stops waits for others to take what they lack. */
 const FLUSH_MS = 2000;
-const LOOK_MS = 100;
-/** So long a process that drains goes on trying once nobody has taken its data. */
-const NOBODY_MS = 15_000;
 /** In which an application opens its stores itself, or crashes again. */
 const OPENING_MS = 2000;
 
@@ -134,7 +131,7 @@ export class Host implements StoreHost {
     await this.#partitions?.caughtUp(until, signal);
   }
 
-  /** Resolves when others have all that this process has, of all stores; at once for one that is alone. Rejects as `Partitions.leave`, and when nobody takes it. */
+  /** Resolves when others have all that this process has, of all stores; without waiting for one that reaches nobody. Rejects as `Partitions.leave`, and when nobody takes it. */
   async drain(): Promise<void> {
     const isAlone = this.replicator.reachable.size === 0;
     await this.partitions.leave();

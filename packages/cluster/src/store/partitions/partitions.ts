@@ -33,9 +33,9 @@ import { StoreTypes } from './store-types.ts';
 import { Sweep } from './sweep.ts';
 import { type WriteSettings, Writes } from './writes.ts';
 
-const LOOK_MS = 100;
+export const LOOK_MS = 100;
 /** So long a process that drains waits while there is nobody to take its part. */
-const NOBODY_MS = 15_000;
+export const NOBODY_MS = 15_000;
 /** Without a partition less, until that is worth a warning. */
 const STALLED_MS = 30_000;
 const HAND_OVER_MS = 7000;
