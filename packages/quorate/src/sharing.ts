@@ -30,7 +30,7 @@ export interface Sharing {
   ready(options: ReadyOptions): Promise<void>;
   /** Numbers to watch, as this process has them: who is there, what was sent, compared, and found to differ. */
   figures(): DataFigures;
-  /** Gives what this process keeps of stores with `replicas` to others, which go on reading and writing, and waits until they have all of the other stores. Before `stop`, when it is not to come back. */
+  /** Gives what this process keeps of stores with `replicas` to others, which go on reading and writing, and waits until they have all of the other stores. Before `stop`, when it is not to come back. Rejects when for 15 seconds nobody takes it, as in a cut. */
   drain(): Promise<void>;
 }
 

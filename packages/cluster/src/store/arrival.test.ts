@@ -39,6 +39,32 @@ test('a drain is refused when the only one who could take the data ends meanwhil
   await expect(apps.world.settle(drained)).rejects.toThrow('no other process has taken all');
 });
 
+test.each([500, 60_000])('a drain is refused %i ms into a cut, and ends when that has healed', async (forMs) => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const cut = apps.world.net.partition(['a'], ['b', 'c']);
+  await apps.world.run({ forMs });
+  await apps.within('a', (node) => node.store('notes').set('key', 1));
+  await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('no other process has taken all');
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 30_000 });
+  await apps.within('a', (node) => node.drain().then(() => node.stop()));
+  expect(await apps.within('b', (node) => node.store('notes').get('key'))).toBe(1);
+});
+
+test.each([
+  { other: 'has left', keys: ['key'] },
+  { other: 'has died', keys: [] },
+])('nobody can miss anything when the only other $other, and the keys are $keys', async ({ other, keys }) => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  await apps.within('a', (node) => node.store('notes').setMany(keys.map((key) => [key, 1])));
+  if (other === 'has left') await apps.within('b', (node) => node.stop());
+  else apps.world.node('b').kill();
+  await apps.world.run({ forMs: 30_000 });
+  await expect(apps.within('a', (node) => node.drain())).resolves.toBeUndefined();
+});
+
 test('a drain waits for writes that are still on their way', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();

@@ -52,6 +52,7 @@ export class Host implements StoreHost {
   readonly actor: string;
   readonly writers: Writers;
   readonly #env: Env;
+  readonly #members: Members;
   readonly #disk: StoreDisk | undefined;
   readonly #feeds: Set<{ end(): void }> = new Set();
   readonly #ongoing: Map<string, Disposable> = new Map();
@@ -68,6 +69,7 @@ export class Host implements StoreHost {
     { compareMs, disk, zone, replaceMs, core: own }: HostConfig,
   ) {
     this.#env = env;
+    this.#members = members;
     this.#disk = disk;
     void disk?.failed.then((reason) => {
       this.#diskFailure = reason;
@@ -131,12 +133,12 @@ export class Host implements StoreHost {
     await this.#partitions?.caughtUp(until, signal);
   }
 
-  /** Resolves when others have all that this process has, of all stores; without waiting for one that reaches nobody. Rejects as `Partitions.leave`, and when nobody takes it. */
+  /** Resolves when others have all that this process has, of all stores; at once for one that is alone. Rejects as `Partitions.leave`, and when nobody takes it. */
   async drain(): Promise<void> {
-    const isAlone = this.replicator.reachable.size === 0;
+    const reachedNobody = this.replicator.reachable.size === 0;
     await this.partitions.leave();
-    if (isAlone && this.replicator.reachable.size === 0) return;
     for (let until: number | undefined; !(await this.replicator.giveAll()); ) {
+      if (reachedNobody && this.#isAlone) return;
       if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it has');
       until ??= this.monotonic() + NOBODY_MS;
       if (this.monotonic() >= until) {
@@ -146,6 +148,14 @@ export class Host implements StoreHost {
       }
       await pause(this.#env, LOOK_MS);
     }
+  }
+
+  /** Nobody can miss what it has. Those that it takes for dead may be beyond a cut. */
+  get #isAlone(): boolean {
+    if (this.replicator.reachable.size > 0) return false;
+    const { self, all } = this.#members;
+    const isEmpty = [...this.records.namespaces].every(({ size }) => size === 0);
+    return isEmpty || all.every(({ member, state }) => member === self || state.rank === 'left');
   }
 
   /** Takes no more writes, and sees to it that the others have what only this process has. */

@@ -80,6 +80,7 @@ describe('ids', () => {
       expect(codeOf(() => ids.next())).toBe('none');
       await pause(env, 500);
       expect(codeOf(() => ids.next())).toBe('unavailable');
+      expect(() => ids.next()).toThrow(/has no other yet: ./);
       link.set('pass');
       await pause(env, 3000);
       expect(BigInt(ids.next())).toBeGreaterThan(before);

@@ -7,7 +7,7 @@ import {
   type WorkerIdLeaseInput,
 } from '@quorate/patterns/ids';
 import { checkAbove, checkName } from '../arguments.ts';
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
 import type { Place } from '../lock/lock.ts';
 import { type EngineEnv, orAborted } from '../world.ts';
 import { Numbers } from './numbers.ts';
@@ -97,11 +97,12 @@ export class Ids implements AsyncDisposable {
     if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
     const { clock } = this.#env;
     const generator = this.#generator;
-    if (this.#lease.grant(clock.monotonic())?.fencingToken !== generator?.token || generator === undefined)
-      throw new EngineError('unavailable', `${this.name}: this process has lost its number, and has no other yet`, {
-        outcome: 'not-applied',
-        cause: this.#problem,
-      });
+    if (this.#lease.grant(clock.monotonic())?.fencingToken !== generator?.token || generator === undefined) {
+      const cause = this.#problem;
+      const why = cause === undefined ? 'it was not renewed in time, or the engine has forgotten it' : messageOf(cause);
+      const message = `${this.name}: this process has lost its number, and has no other yet: ${why}`;
+      throw new EngineError('unavailable', message, { outcome: 'not-applied', cause });
+    }
     // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it, and leave room for more.
     const { notAfter } = this.#lease.grant(clock.monotonic())!;
     const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, notAfter - AHEAD_MS / 2)));

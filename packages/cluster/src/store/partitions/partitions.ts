@@ -309,7 +309,7 @@ export class Partitions implements Disposable {
       if (clock.monotonic() >= warnAt) {
         warnAt = Instant.of(Number.POSITIVE_INFINITY);
         this.#env.log.warn(
-          'no partition has been given away for half a minute: one moves only while most of its owners are there',
+          'no partition has been given away for half a minute: one moves only while most of its owners are there, and the disk of who gets it works',
           { left, away: this.#lost.join() },
         );
       }
