@@ -1,7 +1,9 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
+import type { Held } from './lock/held.ts';
+import type { TakeOptions } from './lock/lock.ts';
 import { memory } from './memory/index.ts';
 import { pause } from './world.ts';
 
@@ -39,4 +41,33 @@ test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', a
     }
   };
   await world.settle(node.call(abortEach), 60_000);
+});
+
+const takes: Record<string, (shared: Coordinator, options: TakeOptions) => Promise<Held | undefined>> = {
+  'a lock': (shared, options) => shared.lock('x').take(options),
+  'a lock that is tried': (shared, options) => shared.lock('x').tryTake(options),
+  'a permit': (shared, options) => shared.semaphore('x', { size: 1 }).take(options),
+  'a write lock': (shared, options) => shared.readWriteLock('x').write.take(options),
+  'a read lock': (shared, options) => shared.readWriteLock('x').read.take(options),
+};
+
+test.each(Object.keys(takes))('%s is held or is not, at whichever moment its signal aborts', async (name) => {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const abortEach = async (env: Env): Promise<void> => {
+    for (let turns = 0; turns < 120; turns++) {
+      const shared = memory(env);
+      const controller = new AbortController();
+      const taking = takes[name]!(shared, { signal: controller.signal }).catch(() => undefined);
+      for (let turn = 0; turn < turns; turn++) await undefined;
+      controller.abort();
+      const held = await taking;
+      await pause(env, 1000);
+      const tokens = (await shared.engine.leases.held!('')).map(({ token }) => token);
+      expect(tokens, `after ${turns} turns`).toEqual(held === undefined ? [] : [held.token]);
+      await shared.close({ timeoutMs: 0 });
+    }
+  };
+  await world.settle(node.call(abortEach), 600_000);
 });

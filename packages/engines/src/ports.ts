@@ -111,6 +111,8 @@ export interface Records {
   expire?(key: string, afterMs: number): Promise<void>;
   /** Removes the record if its time is up, and says whether it did. Without it, the engine does so by itself, soon. */
   removeIfOver?(key: string): Promise<boolean>;
+  /** Only says so: for who has joined a transaction, while another one may be removing the record. */
+  isOver?(key: string): Promise<boolean>;
   /** Yields what is there, the latest last, and then what changes; `revision` undefined: it was removed. Without it, `list` is asked now and then. */
   watch?(
     prefix: string,

@@ -215,4 +215,28 @@ export const onceCases: readonly EngineCase[] = [
         expectEqual(await pay({ keepMs: 1 }), 2, 'the same for who would keep it for a time');
       }),
   },
+  {
+    name: 'of several who come together when the time of an answer is up, none gets it',
+    run: (subject) =>
+      withClients(subject, 2, async (...clients) => {
+        if (clients[0]!.shared.engine.records.removeIfOver === undefined) return;
+        const key = `report ${drawId(subject.env)}`;
+        await clients[0]!.shared.once(key, () => 'old', { keepMs: 1 });
+        await pause(subject.env, 50);
+        const work = (): Promise<string> => pause(subject.env, 100).then(() => 'new');
+        const calls = [...clients, ...clients].map(({ shared }) => shared.once(key, work, { keepMs: 3_600_000 }));
+        const answers = (await Promise.allSettled(calls)).flatMap((end) => ('value' in end ? [end.value] : []));
+        expectEqual([...new Set(answers)], ['new'], 'the answers');
+      }),
+  },
+  {
+    name: 'an answer can be kept for longer than the engine counts',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { shared } = client!;
+        if (shared.engine.records.expire === undefined) return;
+        const [key, options] = [`deed ${drawId(subject.env)}`, { keepMs: Number.MAX_SAFE_INTEGER }];
+        for (const answer of [1, 2]) expectEqual(await shared.once(key, () => answer, options), 1, 'the answer');
+      }),
+  },
 ];

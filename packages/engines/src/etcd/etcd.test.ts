@@ -1,5 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { etcd } from './index.ts';
 
@@ -47,6 +48,22 @@ test('a load balancer that finds no member is no other kind of server', async ()
   const server = createServer((_request, response) => response.writeHead(503).end('<h1>Service Unavailable</h1>'));
   const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).engine;
   await expect(leases.held!('')).rejects.toMatchObject({ code: 'unavailable', retryable: true });
+  server.close();
+});
+
+test('a watch that is cut while it catches up goes on behind the last change that it got', async () => {
+  const starts: string[] = [];
+  const server = createServer(async (request, response) => {
+    const { create_request: watch } = (await json(request)) as { create_request?: { start_revision: string } };
+    if (watch === undefined)
+      return response.end(JSON.stringify({ header: { revision: '1' }, responses: [{ response_range: {} }] }));
+    starts.push(watch.start_revision);
+    const events = [{ kv: { key: btoa('quorate/record/a'), mod_revision: watch.start_revision } }];
+    return response.end(`${JSON.stringify({ result: { header: { revision: '5000' }, events } })}\n`);
+  });
+  const { records } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).engine;
+  for await (const _ of records.watch!('', new AbortController().signal)) if (starts.length === 2) break;
+  expect(starts).toEqual(['2', '3']);
   server.close();
 });
 

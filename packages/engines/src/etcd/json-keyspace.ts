@@ -29,7 +29,6 @@ interface WireTxn {
 }
 interface WireWatch {
   readonly result?: {
-    readonly header: { readonly revision: string };
     readonly canceled?: boolean;
     readonly compact_revision?: string;
     readonly events?: readonly { readonly type?: string; readonly kv: WireKeyValue }[];
@@ -95,11 +94,13 @@ export class JsonKeyspace implements Keyspace {
         if (result?.compact_revision !== undefined) yield undefined;
         return;
       }
-      const changes = (result.events ?? []).map(({ type, kv }) => ({
+      const { events = [] } = result;
+      const changes = events.map(({ type, kv }) => ({
         key: text(kv.key),
         revision: type === 'DELETE' ? undefined : BigInt(kv.mod_revision),
       }));
-      if (changes.length > 0) yield { revision: BigInt(result.header.revision), changes };
+      // The header has the newest revision, also while older ones come, a thousand at a time.
+      if (changes.length > 0) yield { revision: BigInt(events.at(-1)!.kv.mod_revision), changes };
     }
   }
 }

@@ -4,6 +4,9 @@ import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import { type Change, type Condition, type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
 import { type KeyspaceLeases, leaseOf } from './keyspace-leases.ts';
 
+/** Of etcd and of Quorate: 285 years. */
+const LEASE_SECONDS_MAX = 9_000_000_000;
+
 /** Writes if all conditions hold. Gives what the key has otherwise. */
 async function write(
   { keyspace, leases }: Place,
@@ -75,7 +78,7 @@ export class KeyspaceRecords implements Records {
     if (present === undefined) return;
     const { value, modRevision } = present;
     const lease = leaseOf(`${own} ${modRevision}`);
-    await keyspace.grant(lease, Math.ceil(afterMs / 1000));
+    await keyspace.grant(lease, Math.min(Math.ceil(afterMs / 1000), LEASE_SECONDS_MAX));
     const isSame = { key: own, target: 'mod', result: 'equal', revision: modRevision } as const;
     await keyspace.txn([isSame], [{ kind: 'put', key: own, value, lease }]);
   }

@@ -162,6 +162,8 @@ export class Lock<Tx = never> {
         });
         abort = {
           handleEvent() {
+            // Too late: it is the caller's, who is about to hear so, and gives it back himself.
+            if (held !== undefined) return;
             reject(signal?.aborted === true ? signal.reason : lines.closing.reason);
             void lines.leaves(tenure.end());
           },

@@ -51,10 +51,16 @@ export function checkKeep<Tx>({ name, records }: Engine<Tx>, keepMs: number | un
 /**
  * What is kept, unless its time is up: the engine may not have removed it yet. Only who keeps answers for a time asks for that, so that the others need no second question.
  */
-export async function inTime(records: Records, name: string, keepMs: number | undefined): Promise<Stored | undefined> {
+export async function inTime(
+  records: Records,
+  name: string,
+  keepMs: number | undefined,
+  ask: 'removeIfOver' | 'isOver' = 'removeIfOver',
+): Promise<Stored | undefined> {
   const stored = await records.get(name);
-  const isOver = stored !== undefined && keepMs !== undefined && (await records.removeIfOver?.(name)) === true;
-  return isOver ? undefined : stored;
+  if (stored === undefined || keepMs === undefined || records[ask] === undefined) return stored;
+  // If it is not, another may just have removed what was read.
+  return (await records[ask](name)) ? undefined : records.get(name);
 }
 
 export interface Request {

@@ -184,7 +184,7 @@ async function onceWithin<Tx>(
   const records = engine.joined!.records(tx);
   const isMine = await transactions.claim(tx, name);
   // Also when somebody has it: it may be one who is being given the answer of before.
-  const before = answerTo(key, fingerprint, await inTime(records, name, isMine ? keepMs : undefined));
+  const before = answerTo(key, fingerprint, await inTime(records, name, keepMs, isMine ? 'removeIfOver' : 'isOver'));
   if (before !== undefined) return before;
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));

@@ -36,6 +36,7 @@ export class PostgresRecords implements Records {
   readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
   readonly #expire: string;
   readonly #removeIfOver: string;
+  readonly #isOver: string;
   readonly #hasEnds: HasEnds;
 
   /** `hasEnds`: one for all that are made of the same tables. */
@@ -70,6 +71,7 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
   select key from ${expiry} where key = $1 and until < clock_timestamp() for update skip locked
 ), ended as (delete from ${expiry} where key in (select key from due))
 delete from ${record} where key in (select key from due) returning 1 as done`;
+    this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
     // Waits for nobody: what another transaction has is left to the next one.
     this.#expire = `with noted as (
   insert into ${expiry} (key, until) values ($1, clock_timestamp() + $2::float8 * interval '1 millisecond')
@@ -89,6 +91,10 @@ delete from ${expiry} where key in (select key from due)
 
   async removeIfOver(key: string): Promise<boolean> {
     return (await this.#query(this.#removeIfOver, [key])).length > 0;
+  }
+
+  async isOver(key: string): Promise<boolean> {
+    return (await this.#query(this.#isOver, [key])).length > 0;
   }
 
   /** Who adds one takes some away whose time is up, so that there is never much to do. */
