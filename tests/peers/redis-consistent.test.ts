@@ -43,6 +43,20 @@ test('one of many takes a lock, and it goes when its time is over', async () => 
   expect(await clients[0].ttl(key)).toBe(100);
 });
 
+test.each([
+  ['TTL consistent:renewed', 600],
+  ['EXPIRE consistent:renewed 900', 1],
+])('a key that another renews in the midst of %s is there', async (line, expected) => {
+  await clients[0].set('consistent:renewed', 'me', 'EX', 100);
+  const status = vi.spyOn(core.core, 'leaseStatus').mockImplementationOnce(async (id) => {
+    await clients[1].set('consistent:renewed', 'me', 'EX', 600);
+    await expect.poll(async () => (await core.core.leaseStatus(id)).remainingSeconds).toBe(-1);
+    return core.core.leaseStatus(id);
+  });
+  expect(await answers(clients[0], line)).toEqual([expected]);
+  status.mockRestore();
+});
+
 test('a write whose leader was lost is not said to be refused', async () => {
   const write = vi.spyOn(core.core, 'write');
   write.mockRejectedValueOnce(coreError('unavailable', { outcome: 'unknown' }));

@@ -12,7 +12,7 @@ export interface DataHost {
   readonly records: Records;
   readonly replicator: Replicator;
   readonly suspicions: Suspicions;
-  readonly standstill: Pick<Standstill, 'over'>;
+  readonly standstill: Pick<Standstill, 'over' | 'doubt'>;
   /** Counts what is done with keys: see `inspection/heat.ts`. */
   readonly heat: { note(kind: 'read' | 'write', store: string, key: string): void };
   /** What this process has of data that not all have. */

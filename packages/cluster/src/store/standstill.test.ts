@@ -43,3 +43,37 @@ test('what it publishes then arrives, in its order', async () => {
   );
   expect(heard).toEqual([1, 2, 3]);
 });
+
+test.each(['set', 'delete'] as const)(
+  'a %s that an owner finds when it goes on does not replace what was acknowledged since',
+  async (call) => {
+    const apps = new SimApps('abcd');
+    await apps.untilAllMet();
+    const keys = Array.from({ length: 100 }, (_, i) => `key ${i}`);
+    const setAll = (value: string) => apps.within('a', (node) => spread(node).setMany(keys.map((key) => [key, value])));
+    for (const name of apps.names) await apps.within(name, async (node) => void spread(node));
+    await apps.world.run({ forMs: 15_000 });
+    await setAll('first');
+    apps.world.node('b').pause(8000);
+    const early = await apps.within('a', (node) =>
+      Promise.allSettled(keys.map((key) => (call === 'set' ? spread(node).set(key, 'old') : spread(node).delete(key)))),
+    );
+    expect(early.filter(({ status }) => status === 'rejected').length).toBeGreaterThan(0);
+    await setAll('new');
+    await apps.world.run({ forMs: 20_000 });
+    expect(await apps.within('c', (node) => spread(node).getMany(keys))).toEqual(keys.map(() => 'new'));
+  },
+);
+
+test('writes that all owners have stood still for, not long enough to be given up, are done once', async () => {
+  const apps = new SimApps('abcd');
+  await apps.untilAllMet();
+  const counts = (node: DataNode) => node.store('counts', { type: 'counter', replicas: 3 });
+  for (const name of apps.names) await apps.within(name, async (node) => void counts(node));
+  await apps.world.run({ forMs: 15_000 });
+  const addAll = () => apps.within('a', (node) => Promise.all(KEYS.map((key) => counts(node).add(key, 1))));
+  await addAll();
+  for (const name of 'bcd') apps.world.node(name).pause(1600);
+  await addAll();
+  expect(await apps.within('a', (node) => counts(node).getMany(KEYS))).toEqual(KEYS.map(() => 2));
+});

@@ -24,6 +24,7 @@ export class Standstill implements Disposable {
   #tickedAt: Instant;
   #timer: Disposable;
   #over: Promise<void> | undefined;
+  #count = 0;
   #isClosed = false;
 
   constructor(env: Pick<Env, 'clock' | 'timers'>, transport: PeerTransport) {
@@ -42,6 +43,12 @@ export class Standstill implements Disposable {
   over(): Promise<void> | undefined {
     this.#look();
     return this.#over;
+  }
+
+  /** For a question that comes now. The function says whether this process has stood still just before, or since: then who has asked may have given up long ago. */
+  doubt(): () => boolean {
+    const count = this.over() === undefined ? this.#count : undefined;
+    return () => this.over() !== undefined || count !== this.#count;
   }
 
   [Symbol.dispose](): void {
@@ -63,6 +70,7 @@ export class Standstill implements Disposable {
     const now = this.#env.clock.monotonic();
     if (now - this.#tickedAt < STILL_MS || this.#isClosed) return;
     this.#tickedAt = now;
+    this.#count += 1;
     const until = Instant.add(now, WAIT_MAX_MS);
     const answers = Promise.all([...this.#reachable].map((peer) => this.#hear(peer, until)));
     const over = within(this.#env, WAIT_MAX_MS, answers).then(() => {

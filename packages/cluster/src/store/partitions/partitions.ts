@@ -132,7 +132,7 @@ export class Partitions implements Disposable {
     this.#reads = new Reads(quorum, this.#earlier);
     this.#follow = (followed, follower) => new Following(quorum, followed, follower);
     this.#news = news;
-    this.#writes = new Writes(quorum, this.#reads);
+    this.#writes = new Writes(quorum, this.#reads, host.standstill);
     this.#listing = new Listing(quorum, this.#reads, this.#earlier);
     this.#exchange = new Exchange({ ...quorum, pace, compareMs });
     this.#sweep = new Sweep(quorum, this.#writes);

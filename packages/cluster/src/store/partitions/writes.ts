@@ -14,6 +14,7 @@ import type { KindName } from '../kinds.ts';
 import { expectSameType } from '../other-type.ts';
 import type { Change } from '../records.ts';
 import { Sight, seenOf } from '../seen.ts';
+import type { Standstill } from '../standstill.ts';
 import { carryingMs } from '../store-options.ts';
 import { pause, within } from '../within.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
@@ -25,14 +26,18 @@ const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 /** After which somebody else is given what an owner has not answered for, where that is allowed. */
 const PATIENCE_MS = 500;
+/** Its caller may have written the key again meanwhile, through another owner, and a late write would replace that. */
+const STOOD_STILL = 'the process that was to write it has stood still';
 
 export type WriteSettings = ReadSettings;
 
 export class Writes {
   readonly #options: QuorumOptions;
   readonly #reads: Reads;
+  readonly #standstill: Pick<Standstill, 'doubt'>;
 
-  constructor(options: QuorumOptions, reads: Reads) {
+  constructor(options: QuorumOptions, reads: Reads, standstill: Pick<Standstill, 'doubt'>) {
+    this.#standstill = standstill;
     this.#options = options;
     this.#reads = reads;
   }
@@ -68,7 +73,7 @@ export class Writes {
       });
     const until = Instant.add(env.clock.monotonic(), leftMs);
     try {
-      await this.#make(target, edit, { copies, answers, isSloppy, until, sight });
+      await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#standstill.doubt());
       return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
     } catch (error) {
       // Whoever has asked says himself which key it is about.
@@ -126,17 +131,25 @@ export class Writes {
       why = answer.why;
       expectSameType(why);
     }
+    if (why === STOOD_STILL) return why;
     if (why !== undefined) throw notWritten(target, why);
     if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
     await this.#make(target, edit, settings);
     return undefined;
   }
 
-  async #make<K extends KindName>(target: Target<K>, edit: Edit, settings: WriteSettings): Promise<void> {
+  async #make<K extends KindName>(
+    target: Target<K>,
+    edit: Edit,
+    settings: WriteSettings,
+    mayBeLate?: () => boolean,
+  ): Promise<void> {
     const { ring, line, holdings, news } = this.#options;
     const { place, namespace, kind, key } = target;
     const keys = keysIn(kind, edit);
+    if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
     const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
+    if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
     const placement = ring.at(place)!;
     const { copies, isSloppy } = settings;
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));

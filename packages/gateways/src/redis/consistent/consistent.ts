@@ -6,7 +6,7 @@ import { keySpecOf, keysAmong } from '../commands/specs.ts';
 import { type Keyspace, nameOf } from '../keyspace.ts';
 import type { Login } from '../login.ts';
 import { NO_LIST, Refusal, type Reply } from '../reply.ts';
-import { readKeys, writeKeys } from './core-keys.ts';
+import { isOutdated, readKeys, writeKeys } from './core-keys.ts';
 import { Scripts } from './scripts/scripts.ts';
 import { Turns } from './turns.ts';
 import { View } from './view.ts';
@@ -95,6 +95,7 @@ export class Consistent {
   async #attempt(core: Core, work: Work, run: (keyspace: Keyspace) => Promise<Reply>): Promise<Reply> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const held = await readKeys(core, work.keys, work.asksTime);
+      if (await isOutdated(core, held)) continue;
       for (const [key, revision] of work.watched ?? [])
         if ((held.get(key)!.kv?.modRevision ?? 0) !== revision) return NO_LIST;
       const view = new View(held, Math.floor(this.#env.clock.wall()));

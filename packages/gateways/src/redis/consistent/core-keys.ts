@@ -23,6 +23,13 @@ export async function readKeys(core: Core, keys: readonly string[], withTimes: b
   return new Map(keys.map((key, at) => [key, held[at]!]));
 }
 
+/** Whether a key that seems to have no time left has been written since it was read: then it is its lease of before that is gone. */
+export async function isOutdated(core: Core, held: ReadonlyMap<string, Held>): Promise<boolean> {
+  const ended = [...held].flatMap(([key, { remainingMs }]) => (remainingMs === 0 ? [key] : []));
+  const again = await readKeys(core, ended, false);
+  return ended.some((key) => again.get(key)!.kv?.modRevision !== held.get(key)!.kv!.modRevision);
+}
+
 async function heldOf(core: Core, kv: KeyValue | undefined, withTimes: boolean): Promise<Held> {
   if (!withTimes || kv === undefined || kv.lease === 0) return { kv, remainingMs: undefined };
   const { grantedSeconds, remainingSeconds } = await core.leaseStatus(kv.lease);
