@@ -121,6 +121,10 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await expect(shared.lock('x').take()).rejects.toMatchObject({ code: 'not-prepared' });
     await shared.prepare();
     expect(await shared.once('x', () => 'done')).toBe('done');
+    await pool.promise().query('truncate callbacks.quorate_claim');
+    await expect(shared.once('y', () => 'done')).rejects.toMatchObject({ code: 'not-prepared' });
+    await shared.prepare();
+    expect(await shared.once('y', () => 'done')).toBe('done');
     const guard = (): Promise<void> => shared.engine.joined!.guard(pool, 'x', 1n);
     await expect((async () => guard())()).rejects.toThrow('tx must be a connection within a transaction');
     expect(() => mysql({} as never)).toThrow('client must be a pool of mysql2 or mysql2/promise');

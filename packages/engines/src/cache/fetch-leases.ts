@@ -64,8 +64,7 @@ export class FetchLeases {
     } catch (error) {
       const giveBack = async (mayBeGiven: boolean): Promise<void> => {
         const release = { name, attempt, until: env.clock.monotonic() + 2 * ttlMs };
-        if (!mayBeGiven) await releaseOrOwe(leases, release);
-        else if (!(await this.leave(release, closing))) owe(leases, release);
+        await (mayBeGiven ? this.leave(release, closing) : releaseOrOwe(leases, release));
       };
       void taking.then(
         ({ kind }) => giveBack(kind === 'taken'),
@@ -90,18 +89,18 @@ export class FetchLeases {
     return work.finally(() => ended.abort());
   }
 
-  /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last; false when that was in vain. */
-  async leave({ name, attempt }: Omit<Filler, 'token'>, closing: AbortSignal): Promise<boolean> {
+  /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last, and owes it then: an engine that restarts may begin its time anew. */
+  async leave({ name, attempt }: Omit<Filler, 'token'>, closing: AbortSignal): Promise<void> {
     const until = this.#env.clock.monotonic() + this.ttlMs;
     do {
       try {
         await this.#leases.release(name, attempt);
-        return true;
+        return;
       } catch {
         await rest(this.#env, AGAIN_MS, closing);
       }
     } while (!closing.aborted && this.#env.clock.monotonic() < until);
-    return false;
+    owe(this.#patient, { name, attempt, until: until + this.ttlMs });
   }
 
   /** He has done: for so long nobody is to fetch. */

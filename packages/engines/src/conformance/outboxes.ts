@@ -230,6 +230,36 @@ export const outboxCases: readonly EngineCase[] = [
       expectEqual([...new Set(seen.map(({ what }) => what))], ['a1', 'a2', 'a3', 'a4', 'a5'], 'the order');
     },
   ),
+  ...(['before', 'after'] as const).map((when) =>
+    outboxCase(
+      `a former relay that removes a message ${when} it is set aside strands none behind it`,
+      1,
+      async ({ subject, outbox }, client) => {
+        const store = (client!.shared.engine as OutboxEngine<unknown>).outboxes!;
+        for (const message of ['a1', 'a2']) await send(client!, outbox, message);
+        const seen: string[] = [];
+        let refused: number | undefined;
+        const deliver = async (each: Delivery<number>): Promise<void> => {
+          if (shown(each) !== 'a1') return void seen.push(shown(each));
+          refused = each.position;
+          if (when === 'before') await store.remove(outbox.name, [refused]);
+          throw Object.assign(new Error('has come already'), { retryable: false });
+        };
+        const controller = new AbortController();
+        const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50 });
+        if (when === 'after') {
+          for (let i = 0; i < 400 && (await outbox.parked()).length === 0; i++) await pause(subject.env, 50);
+          await store.remove(outbox.name, [refused!]);
+          expectEqual(await outbox.drop('a'), 1, 'what was set aside');
+        }
+        await send(client!, outbox, 'a3');
+        await until(subject, 'the last message', () => seen.includes('a3'));
+        controller.abort();
+        await relaying;
+        expectEqual(seen, ['a2', 'a3'], 'what was delivered');
+      },
+    ),
+  ),
   {
     ...outboxCase(
       'no message is lost when the server is killed, and those of a key keep their order',

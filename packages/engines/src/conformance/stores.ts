@@ -103,6 +103,9 @@ export const storeCases: readonly EngineCase[] = [
         await logs.append('log 2', 0n, bytes('stays'));
         const former = { name: 'log', token: 1n };
         await expectCode(() => logs.remove!('log', former), 'lease-lost', 'who never had the lease removes it');
+        await first!.shared.lock('log').run(async () => {
+          await expectCode(() => logs.remove!('log', { name: 'log', token: 0n }), 'lease-lost', 'the token 0');
+        });
         await logs.remove('log');
         expectEqual((await logs.read('log', 0n, 9)).length, 0, 'entries after the removal');
         expectEqual(await logs.append('log', 0n, bytes('anew')), true, 'position 0 after the removal');

@@ -102,6 +102,8 @@ export class KeyspaceLeases implements Leases {
 
   /** The key that must exist for as long as the lease is held. */
   async find({ name, token }: Fence): Promise<KeyValue | undefined> {
+    // To the server, 0 is any.
+    if (token <= 0n) return undefined;
     const line = this.#line(name);
     const range = { kind: 'range', from: line, within: line, createRevision: token } as const;
     return (await this.#keyspace.txn([], [range])).found[0]?.[0];

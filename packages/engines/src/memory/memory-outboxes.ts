@@ -54,13 +54,14 @@ export class MemoryOutboxes implements OutboxStore<never> {
     for (const position of positions) this.#outbox(outbox).remove(position);
   }
 
-  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void> {
+  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
     this.#leases.check(under);
     const [entry] = this.#outbox(outbox).after(position - 1, 1);
-    if (entry?.position !== position) return;
+    if (entry?.position !== position) return this.#outbox(outbox).park(position, holdsKey, why);
     if (!this.#outbox(outbox).park(position, holdsKey, why))
       throw new EngineError('unavailable', `no more messages of outbox ${outbox} can be parked`);
     this.#aside.set(entry.message.id, { ...entry.message, why, holdsKey });
+    return true;
   }
 
   async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {

@@ -116,13 +116,15 @@ on duplicate key update last = last_insert_id(last + ?)`;
     await this.#delete(this.#parts.ask, await this.#at(outbox, positions));
   }
 
-  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void> {
+  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
     const { within, transactions, guard } = this.#parts;
     const found = await this.#at(outbox, [position]);
-    await transactions.run(async (tx) => {
+    return transactions.run(async (tx) => {
       await guard(tx, under);
       const park = (rows: string): string => `update ${rows} set why = ?, holds = ? where pos = ?`;
       await this.#each(within(tx), found, park, [bytes(why), holdsKey ? 1 : 0, position]);
+      const look = (rows: string): string => `select seq from ${rows} where pos = ? for update`;
+      return (await this.#each(within(tx), found, look, [position])).length > 0;
     });
   }
 
@@ -157,7 +159,7 @@ on duplicate key update last = last_insert_id(last + ?)`;
   }
 
   async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {
-    await this.#each(ask, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined}`);
+    await this.#each(ask, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined} where why is null`);
   }
 
   async list(): Promise<readonly OutboxStatus[]> {

@@ -50,7 +50,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   constructor(client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
     this.client = client;
     this.#record = record;
-    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
+    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS})`;
   }
 
   async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
@@ -93,7 +93,10 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
 
   /** Two names that share a row exclude each other for a moment, no more. */
   async claim(tx: MysqlClient, name: string): Promise<boolean> {
-    return (await queryWithin(tx)(this.#claim, [bytes(name)])).count > 0;
+    const query = queryWithin(tx);
+    if ((await query(`${this.#claim} for update skip locked`, [bytes(name)])).count > 0) return true;
+    if ((await query(this.#claim, [bytes(name)])).count > 0) return false;
+    throw new EngineError('not-prepared', 'the table quorate_claim has been emptied: call prepare() again');
   }
 
   /** Only a row that is there can be read as it is now: looking for one that is not would lock the gap in which others insert theirs. So one is tried. */

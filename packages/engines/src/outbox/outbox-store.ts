@@ -52,10 +52,16 @@ export interface OutboxStore<Tx> {
     limit: number,
     keys: readonly string[],
   ): Promise<readonly NumberedMessage[]>;
-  /** These have been delivered. */
+  /** These have been delivered, perhaps by a former relay. What has been set aside meanwhile stays: others may wait behind it. */
   remove(outbox: string, positions: readonly number[]): Promise<void>;
-  /** Sets a message aside; `holdsKey`: and nothing of its key is read any more. */
-  park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void>;
+  /** Sets a message aside; `holdsKey`: and nothing of its key is read any more. False when there is none at that position. */
+  park(
+    outbox: string,
+    position: number,
+    holdsKey: boolean,
+    why: string,
+    under: Fence,
+  ): Promise<boolean> | Promise<void>;
   /** What was set aside, not those that wait behind it; the oldest first. */
   parked(outbox: string, limit: number): Promise<readonly AsideMessage[]>;
   /** Those that are not empty, by their names. */

@@ -3,6 +3,7 @@ import { Bells } from '../bells.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
+import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Engine } from '../ports.ts';
@@ -117,8 +118,11 @@ export class Outbox<Tx = never, M = unknown> {
     const lock = new Lock(this.#place, `outbox/${this.name}`, ttlMs === undefined ? {} : { ttlMs });
     const own = { store: this.#store, outbox: this.name, bells: this.#bells };
     const parts = { ...own, env, engine: engine.name, deliver, pollMs };
+    const serve = async (term: Held<Tx>): Promise<void> => {
+      for (let isOver = false; !isOver; ) isOver = await new RelayTerm(parts, rest, term).run();
+    };
     try {
-      await new Election(lock, env).run((term) => outsideAll(() => new RelayTerm(parts, rest, term).run()), { signal });
+      await new Election(lock, env).run((term) => outsideAll(() => serve(term)), { signal });
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;

@@ -85,6 +85,7 @@ export class RelayTerm<Tx, M> {
   /** The kernel's last question. */
   #readId = 0;
   #isStopping = false;
+  #isAstray = false;
   #settle: () => void = () => {};
   #fail: (error: unknown) => void = () => {};
 
@@ -105,8 +106,8 @@ export class RelayTerm<Tx, M> {
     this.#kernel = new OutboxRelay({ ...rest, ...own });
   }
 
-  /** Until the office is lost, or this instance is to leave it: then what is being delivered is waited for. */
-  async run(): Promise<void> {
+  /** Until the office is lost, or this instance is to leave it: then what is being delivered is waited for. False when another term has to read all anew. */
+  async run(): Promise<boolean> {
     const { signal } = this.#term;
     const bells = new AbortController();
     const ended = new Promise<void>((resolve, reject) => {
@@ -119,7 +120,7 @@ export class RelayTerm<Tx, M> {
     this.#term.whenOver(this.#settle);
     void this.#listen(bells.signal);
     try {
-      if (signal.aborted) return;
+      if (signal.aborted) return true;
       this.#step({ kind: 'start', acknowledgedTo: 0 });
       await ended;
     } finally {
@@ -131,6 +132,7 @@ export class RelayTerm<Tx, M> {
       for (const each of this.#sending) each.abort(signal.reason);
     }
     await this.#removing;
+    return !this.#isAstray;
   }
 
   #stop(reason: unknown): void {
@@ -191,14 +193,17 @@ export class RelayTerm<Tx, M> {
   /** Until it is answered, and nothing is read meanwhile: the message may be parked already, and its key may have been let go on under other positions. */
   async #park({ position, holdsKey, why }: Effect<'park'>): Promise<void> {
     const { env, store, outbox, pollMs } = this.#parts;
-    const park = async (): Promise<true> => {
-      await store.park(outbox, position, holdsKey, why, this.#term);
-      return true;
-    };
+    const park = (): Promise<boolean | undefined> =>
+      this.#ask('parking', async () => (await store.park(outbox, position, holdsKey, why, this.#term)) !== false);
     await this.#inTurn(async () => {
-      while ((await this.#ask('parking', park)) === undefined && !this.#isStopping)
+      let isFound = await park();
+      for (; isFound === undefined && !this.#isStopping; isFound = await park())
         await rest(env, pollMs, this.#term.signal);
-      if (!this.#isStopping) this.#step({ kind: 'parked', position, isDone: true });
+      if (this.#isStopping) return;
+      if (isFound === true || !holdsKey) return this.#step({ kind: 'parked', position, isDone: true });
+      // A former relay or an operator has removed it: nothing holds those behind it, which this one has read past.
+      this.#isAstray = true;
+      this.#stop(undefined);
     });
   }
 

@@ -70,10 +70,10 @@ from (select) one left join (
 where name = $1 and m.pos > $2::bigint and why is null and ${isFree}
   and (key in (select json_array_elements_text($4::text::json) collate "C")) is true order by m.pos limit $3::int`;
     this.#remove = `delete from ${outbox}
-where name = $1 and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))`;
+where name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))`;
     this.#park = `with held as materialized (${held(5, 'true')}), parked as (
-  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and exists (select from held))
-select exists (select from held) as may`;
+  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and exists (select from held) returning 1)
+select exists (select from held) as may, exists (select from parked) as found`;
     this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
 where name = $1 and why is not null order by pos limit $2::int`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
@@ -130,11 +130,12 @@ select count(*)::int as count from aside`;
     await this.#query(this.#remove, [outbox, JSON.stringify(positions)]);
   }
 
-  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void> {
+  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
     const text = why.replaceAll('\0', '');
     const fence = [under.name, String(under.token)];
     const [row] = await this.#query(this.#park, [outbox, String(position), text, holdsKey, ...fence]);
     if (row?.['may'] !== true) throw leaseLost(under);
+    return row['found'] === true;
   }
 
   async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Delivery } from '../outbox/delivery.ts';
 import { webhookTarget } from './index.ts';
 import { signature, type WebhookFetch } from './webhook-target.ts';
@@ -95,4 +95,14 @@ test.each([
   const fetch = async () => new Response(null, { status: 429, headers });
   const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
   await expect(delivered).rejects.toMatchObject({ retryable: true, retryAfterMs });
+});
+
+test.each([
+  ['a phrase that is long enough to give twenty-four bytes', 1],
+  [`whsec_${btoa('x'.repeat(32))}`, 0],
+])('the secret %s gives %i warnings', (given, count) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  webhookTarget({ url: 'https://a.example', secret: given });
+  expect(warn).toHaveBeenCalledTimes(count);
+  warn.mockRestore();
 });

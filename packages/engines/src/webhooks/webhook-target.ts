@@ -111,5 +111,9 @@ function keyOf(secret: unknown): Buffer {
   const key = typeof secret === 'string' ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64') : Buffer.alloc(0);
   if (key.length < 24 || key.length > 64)
     throw invalid('secret must be whsec_ and 24 to 64 bytes in base64: openssl rand -base64 32 makes the second part');
+  if (!/^(whsec_)?[A-Za-z\d+/]+=*\s*$/.test(secret as string))
+    process.emitWarning('the secret of a webhook is no base64, so receivers may make another key of it, or none', {
+      code: 'QUORATE_WEBHOOK',
+    });
   return key;
 }
