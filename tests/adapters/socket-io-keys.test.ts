@@ -32,3 +32,17 @@ test('servers hear those of their own key, and no others', async () => {
   expect(heard).toEqual(['admin']);
   for (const io of servers) await io.of('/').adapter.close();
 });
+
+test('a server that has stood still for longer than others may be silent still counts them', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const adapter = socketIoAdapter(node, { heartbeatInterval: 600_000, heartbeatTimeout: 300_000 });
+  const [here, other] = [1, 2].map(() => new Server({ adapter: adapter as never }).of('/').adapter);
+  await vi.waitFor(async () => expect(await here!.serverCount()).toBe(2), 20_000);
+  const { now } = Date;
+  const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 400_000);
+  await new Promise((resolve) => setTimeout(resolve, 1500));
+  const count = await here!.serverCount();
+  later.mockRestore();
+  await Promise.all([here!.close(), other!.close()]);
+  expect(count).toBe(2);
+});

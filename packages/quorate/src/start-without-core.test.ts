@@ -49,3 +49,14 @@ test('beyond this machine a key is enough, and nothing is not', async () => {
   await (await startWithoutCore({ ...beyond, key: one })).stop();
   await expect(startWithoutCore({ ...beyond, key: 'secret' })).rejects.toThrow(/^key 1: expected a key/);
 });
+
+test.each([
+  [{ port: Number.NaN }, 'port: expected a whole number from 0 to 65535, got NaN'],
+  [{ port: 'tcp://10.0.0.1:7600' }, "got 'tcp://10.0.0.1:7600'"],
+  [{ port: '' }, "got ''"],
+  [{ port: 70_000 }, 'got 70000'],
+  [{ advertise: '' }, "advertise: expected a host, or host:port, got ''"],
+  [{ advertise: 'pod:undefined' }, "got 'pod:undefined'"],
+])('%o is refused', async (given, message) => {
+  await expect(startWithoutCore({ core: false, port: 0, seeds: [], ...given } as never)).rejects.toThrow(message);
+});

@@ -1,5 +1,7 @@
 /** A process that shares data with others of its kind, and needs none that keeps a log. */
+import { isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
+import { inspect } from 'node:util';
 import { findAddress, formatAddress } from '@quorate/cluster/client';
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import { type Address, type Env, NetError } from '@quorate/env';
@@ -14,6 +16,7 @@ import { type Sharing, sharingOf } from './sharing.ts';
 /** Where processes on one machine look for each other when nothing else is said: the first takes the first port that is free. */
 const FIRST_PORT = 7600;
 const PORTS = 16;
+const PORT_MAX = 65_535;
 /** Processes on one machine that may have the same data directory. */
 const PLACES = 64;
 
@@ -62,6 +65,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const objection = objectionToNames(Object.keys(given), KNOWN);
   if (objection !== undefined) throw new SettingsError(objection);
   const { cluster = 'quorate', host = '127.0.0.1' } = given;
+  checkPlace(given);
   const ports = given.port === undefined ? Array.from({ length: PORTS }, (_, at) => FIRST_PORT + at) : [given.port];
   const seeds =
     given.seeds ?? ports.map((port) => formatAddress({ host: isLoopback(host) ? host : '127.0.0.1', port }));
@@ -74,6 +78,15 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
     env.log.warn(`this process listens on ${host} alone, where ${far} cannot reach it from another machine: say host`);
+  else if (
+    far !== undefined &&
+    !isLoopback(host) &&
+    given.advertise === undefined &&
+    isLoopback(advertised(given, host, 0).host)
+  )
+    env.log.warn(
+      `this machine has no address yet, so others are told 127.0.0.1, and ${far} will not reach this process from another machine: start it when the network is up, or say advertise`,
+    );
   let disk: StoreDisk | undefined;
   try {
     disk = await openDisk(env, cluster, given.dataDir);
@@ -92,6 +105,16 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
         : 'each process of one machine needs a port of its own, and finds one where port is left out';
     throw new NetError('address-in-use', `${error.message}; ${advice}`, { cause: error });
   }
+}
+
+/** Both often come from variables that are not set. A port may be the text of one. */
+function checkPlace({ port, advertise }: SharingNodeSettings): void {
+  if (port !== undefined && !(/^\d+$/.test(String(port)) && port <= PORT_MAX))
+    throw new SettingsError(`port: expected a whole number from 0 to ${PORT_MAX}, got ${inspect(port)}`);
+  if (advertise === undefined) return;
+  const isHost = typeof advertise === 'string' && (/^[^:\s]+$/.test(advertise) || isIPv6(advertise));
+  if (!isHost && findAddress(String(advertise)) === undefined)
+    throw new SettingsError(`advertise: expected a host, or host:port, got ${inspect(advertise)}`);
 }
 
 const isTaken = (error: unknown): error is NetError => error instanceof NetError && error.code === 'address-in-use';

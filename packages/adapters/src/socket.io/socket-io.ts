@@ -44,6 +44,8 @@ const AGAIN_MS = 1000;
 const NO_SERVER = 'emitter';
 /** After a warning. */
 const QUIET_MS = 60_000;
+/** As often as the base class looks for servers that are silent, and right behind it. */
+const LOOK_MS = 1000;
 
 const onlyHere = (options: BroadcastOptions): BroadcastOptions => ({
   ...options,
@@ -65,6 +67,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #all: Heard;
   readonly #present: Rooms;
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
+  /** The servers that are present. */
+  readonly #there: Set<string> = new Set();
+  readonly #looking: ReturnType<typeof setInterval>;
+  #lookedMs = Date.now();
   #isClosed = false;
   readonly #quietUntil: Map<string, number> = new Map();
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
@@ -79,6 +85,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.#name = key + namespace.name;
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
+    this.#looking = setInterval(() => this.#look(), LOOK_MS).unref();
     this.#meeting = new Promise((resolve) => {
       const timer = setTimeout(() => this.#met(), MEETING_MS);
       this.#met = () => {
@@ -99,7 +106,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
         void this.#untilAnswersAreHeard();
       },
-      () => this.#present.join(this.uid),
+      () => {
+        this.#there.clear();
+        return this.#present.join(this.uid);
+      },
     );
   }
 
@@ -155,6 +165,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   override close(): void {
     super.close();
+    clearInterval(this.#looking);
     this.#met();
     this.#isClosed = true;
     this.#present.leave(this.uid).catch(unlessItEnds);
@@ -178,7 +189,16 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   #heard(uid: string, type: MessageType.HEARTBEAT | MessageType.ADAPTER_CLOSE): void {
+    if (type === MessageType.HEARTBEAT) this.#there.add(uid);
+    else this.#there.delete(uid);
     this.onMessage({ uid, type, nsp: this.nsp.name });
+  }
+
+  /** After this process has stood still, the base class has given up all others for their silence, and would answer questions to all alone. */
+  #look(): void {
+    const hasStoodStill = Date.now() - this.#lookedMs > 2 * LOOK_MS;
+    this.#lookedMs = Date.now();
+    if (hasStoodStill) for (const uid of this.#there) this.#heard(uid, MessageType.HEARTBEAT);
   }
 
   /** Who was too slow, or could not begin to listen, has missed something, and goes on with what comes then. `begin`: before each attempt. */

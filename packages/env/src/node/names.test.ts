@@ -71,6 +71,28 @@ test('an IPv4 sender has one address, whichever family the receiver listens on',
   expect(await arrives('127.0.0.1', '::', '127.0.0.1')).toMatchObject({ host: '127.0.0.1' });
 });
 
+test.each([
+  ['fails', 'fails.example', (done: (error: Error) => void) => done(new Error('getaddrinfo EAI_AGAIN'))],
+  ['is silent', 'silent.example', () => {}],
+])('datagrams go to the last address of a name while the name server %s', async (_what, host, outage) => {
+  let heard = 0;
+  const server = await bind('127.0.0.1', () => heard++);
+  const client = await bind('127.0.0.1');
+  const sendWhile = (
+    lookup: (done: (error: Error | null, address?: string, family?: number) => void) => void,
+  ): void => {
+    dns.lookup = ((_host: string, _options: object, done: () => void) => lookup(done)) as unknown as typeof dns.lookup;
+    syncBuiltinESMExports();
+    client.send({ host, port: server.address.port }, Uint8Array.of(1));
+  };
+  sendWhile((done) => done(null, '127.0.0.1', 4));
+  await vi.waitFor(() => expect(heard).toBe(1), 10_000);
+  sendWhile(outage);
+  await vi.waitFor(() => expect(heard).toBe(2), 10_000);
+  client.close();
+  server.close();
+});
+
 test('to bind to a name that nobody knows says so', async () => {
   await expect(bind('nobody.example')).rejects.toMatchObject({
     code: 'not-found',

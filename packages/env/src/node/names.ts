@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns';
 
-type Family = 4 | 6;
-type Resolved = (error: NodeJS.ErrnoException | null, address: string, family: number) => void;
+export type Family = 4 | 6;
+export type Resolved = (error: NodeJS.ErrnoException | null, address: string, family: number) => void;
 
 /** An IPv4 peer of a socket for both families, written as it is everywhere else. */
 export function plainAddress(address: string): string {

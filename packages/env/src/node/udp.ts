@@ -1,7 +1,8 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIP } from 'node:net';
 import { type Address, DATAGRAM_MAX_BYTES, type DatagramSocket } from '../net.ts';
-import { plainAddress, resolveName } from './names.ts';
+import { KnownNames } from './known-names.ts';
+import { type Family, plainAddress, type Resolved, resolveName } from './names.ts';
 import { netError } from './net-errors.ts';
 
 /**
@@ -17,7 +18,7 @@ export async function bindDatagramSocket(
   const isIPv6 = isIP(host) === 6;
   const socket = createSocket({
     type: isIPv6 ? 'udp6' : 'udp4',
-    lookup: isIPv6 ? lookupForIPv6(host === '::') : lookupForIPv4,
+    lookup: isIPv6 ? lookupForIPv6(host === '::') : lookupOf([4]),
   });
   try {
     await new Promise<void>((bound, failed) => {
@@ -73,21 +74,21 @@ class NodeDatagramSocket implements DatagramSocket {
 
 function ignore(): void {}
 
-type LookupDone = (error: NodeJS.ErrnoException | null, address: string, family: number) => void;
+type Lookup = (host: string, options: object, done: Resolved) => void;
 
 /** As `dns.lookup` is called. A literal address needs no thread of the pool. */
-function lookupForIPv4(host: string, _options: object, done: LookupDone): void {
-  const family = isIP(host);
-  if (family !== 0) done(null, host, family);
-  else resolveName(host, [4], done);
+function lookupOf(families: readonly [Family, ...Family[]]): Lookup {
+  const names = new KnownNames(families);
+  return (host, _options, done) => {
+    const family = isIP(host);
+    if (family !== 0) done(null, host, family);
+    else names.resolve(host, done);
+  };
 }
 
 /** A socket for both families reaches IPv4 by addresses that are written as IPv6 ones. */
-function lookupForIPv6(isForBoth: boolean): typeof lookupForIPv4 {
-  return (host, _options, done) => {
-    const mapped: LookupDone = (error, address, family) => done(error, family === 4 ? `::ffff:${address}` : address, 6);
-    const family = isIP(host);
-    if (family !== 0) mapped(null, host, family);
-    else resolveName(host, isForBoth ? [4, 6] : [6], mapped);
-  };
+function lookupForIPv6(isForBoth: boolean): Lookup {
+  const lookup = lookupOf(isForBoth ? [4, 6] : [6]);
+  return (host, options, done) =>
+    lookup(host, options, (error, address, family) => done(error, family === 4 ? `::ffff:${address}` : address, 6));
 }

@@ -64,7 +64,11 @@ const removal = (spanOf: SpanOf) => ({
 /** The older commands are `ZRANGE` with these words. */
 const older = (...words: readonly string[]) => ({
   arity: -4,
-  run: (args: readonly Uint8Array[], caller: Caller): Reply => range([...args, ...words.map(word)], caller),
+  run: (args: readonly Uint8Array[], caller: Caller): Reply => {
+    // Its name says these.
+    if (args.slice(3).some((arg) => /^(REV|BYSCORE|BYLEX)$/i.test(nameOf(arg)))) throw syntaxError();
+    return range([...args, ...words.map(word)], caller);
+  },
 });
 
 export const scoreRanges: Commands = {
