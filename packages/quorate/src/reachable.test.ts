@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outerAddresses, reachableHost } from './reachable.ts';
+import { outerAddresses, reachableHost, warnOfNoAddress } from './reachable.ts';
 
 const place = { name: 'a', host: '127.0.0.1', advertise: undefined, initialCluster: { a: 'db-a:7410' }, join: [] };
 const hostOf = (given: Partial<Parameters<typeof reachableHost>[0]>, addresses: string[] = []): string =>
@@ -21,4 +21,22 @@ test.each(['0.0.0.0', '::'])('nobody is sent to %s', (host) => {
 test('the bridge of containers comes last', () => {
   const at = (address: string) => [{ address, family: 'IPv4', internal: false } as never];
   expect(outerAddresses({ docker0: at('172.17.0.1'), eth0: at('10.0.0.5') })[0]).toBe('10.0.0.5');
+});
+
+test('an address that is not listened on is not told, and one that no router has given comes last', () => {
+  const place = { name: '', host: '0.0.0.0', advertise: undefined, initialCluster: {}, join: [] };
+  expect(reachableHost(place, () => ['fd00::5'])).toBe('127.0.0.1');
+  const eth0 = ['169.254.3.4', '10.0.0.5'].map((address) => ({ address, family: 'IPv4', internal: false }));
+  expect(outerAddresses({ eth0 } as never)[0]).toBe('10.0.0.5');
+});
+
+test.each([
+  ['0.0.0.0', '127.0.0.1', '10.0.0.6:7600', 1],
+  ['0.0.0.0', '127.0.0.1', '127.0.0.1:7600', 0],
+  ['0.0.0.0', '10.0.0.5', '10.0.0.6:7600', 0],
+  ['127.0.0.1', '127.0.0.1', '10.0.0.6:7600', 0],
+])('on %s, known as %s, and with the seed %s, a process warns %i times', (host, found, seed, count) => {
+  const warnings: string[] = [];
+  warnOfNoAddress({ warn: (message) => void warnings.push(message) }, host, found, [seed]);
+  expect(warnings).toHaveLength(count);
 });

@@ -1,6 +1,7 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { findAddress } from '@quorate/cluster/client';
-import type { NodeSettings } from './settings.ts';
+import type { Env } from '@quorate/env';
+import { isLoopback, type NodeSettings } from './settings.ts';
 
 type Place = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 
@@ -15,7 +16,22 @@ export function reachableHost(place: Place, addresses: () => readonly string[] =
   const founder = join.length === 0 ? initialCluster[name] : undefined;
   const given = [findAddress(advertise ?? '')?.host, host, findAddress(founder ?? '')?.host];
   const isKnown = (one: string | undefined): one is string => !WILDCARDS.includes(one);
-  return given.find(isKnown) ?? addresses().find(isKnown) ?? '127.0.0.1';
+  const isHeard = (one: string): boolean => host !== '0.0.0.0' || !one.includes(':');
+  return given.find(isKnown) ?? addresses().filter(isHeard).find(isKnown) ?? '127.0.0.1';
+}
+
+/** `found`: what `reachableHost` has given, once and for all. `others`: whom this process is to call. */
+export function warnOfNoAddress(
+  log: Pick<Env['log'], 'warn'>,
+  host: string,
+  found: string,
+  others: readonly string[],
+): void {
+  const far = others.find((other) => !isLoopback(findAddress(other)?.host ?? other));
+  if (far === undefined || !WILDCARDS.includes(host) || !isLoopback(found)) return;
+  log.warn(
+    `this machine has no address for host ${host} yet, so others are told ${found}, where ${far} cannot reach this process from another machine: start it when the network is up, or say advertise`,
+  );
 }
 
 /** Networks within one machine, which has the same address there as every other. */
@@ -27,5 +43,9 @@ export function outerAddresses(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]> =
     .sort(([a], [b]) => Number(BRIDGE.test(a)) - Number(BRIDGE.test(b)))
     .flatMap(([, some]) => some ?? []);
   const outer = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
-  return [...outer.filter(({ family }) => family === 'IPv4'), ...outer].map(({ address }) => address);
+  const isRouted = ({ address }: NetworkInterfaceInfo): boolean => !address.startsWith('169.254.');
+  const routed = outer.filter(isRouted);
+  return [...routed.filter(({ family }) => family === 'IPv4'), ...routed, ...outer.filter((one) => !isRouted(one))].map(
+    ({ address }) => address,
+  );
 }

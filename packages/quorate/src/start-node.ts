@@ -15,7 +15,7 @@ import { historyLimits } from './history.ts';
 import { livePages } from './live-pages.ts';
 import { loginFrom } from './login.ts';
 import { passwords } from './passwords.ts';
-import { reachableHost } from './reachable.ts';
+import { reachableHost, warnOfNoAddress } from './reachable.ts';
 import { type NodeSettings, settingsOf } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Sharing, sharingOf } from './sharing.ts';
@@ -85,6 +85,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
   const env = credentials === undefined ? plainEnv : plainEnv.secured(credentials);
   const { host, port, join, allowedSites } = settings;
   const found = reachableHost(settings);
+  if (settings.advertise === undefined) warnOfNoAddress(env.log, host, found, [...join, ...settings.dataSeeds]);
   const history = historyLimits(settings.autoCompactionMode, settings.autoCompactionRetention);
   // Founders are found where the initial cluster says.
   const advertise = settings.advertise ?? (join.length > 0 ? formatAddress({ host: found, port }) : undefined);

@@ -8,7 +8,7 @@ import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
-import { reachableHost } from './reachable.ts';
+import { reachableHost, warnOfNoAddress } from './reachable.ts';
 import { isLoopback, type NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Sharing, sharingOf } from './sharing.ts';
@@ -78,15 +78,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
     env.log.warn(`this process listens on ${host} alone, where ${far} cannot reach it from another machine: say host`);
-  else if (
-    far !== undefined &&
-    !isLoopback(host) &&
-    given.advertise === undefined &&
-    isLoopback(advertised(given, host, 0).host)
-  )
-    env.log.warn(
-      `this machine has no address yet, so others are told 127.0.0.1, and ${far} will not reach this process from another machine: start it when the network is up, or say advertise`,
-    );
+  if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
   try {
     disk = await openDisk(env, cluster, given.dataDir);

@@ -44,7 +44,7 @@ const AGAIN_MS = 1000;
 const NO_SERVER = 'emitter';
 /** After a warning. */
 const QUIET_MS = 60_000;
-/** As often as the base class looks for servers that are silent, and right behind it. */
+/** As often as the base class looks for servers that are silent, and just before it: so that timer is set first. */
 const LOOK_MS = 1000;
 
 const onlyHere = (options: BroadcastOptions): BroadcastOptions => ({
@@ -80,12 +80,13 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #held: Promise<void> | undefined;
 
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
+    const looking = setInterval(() => this.#look(), LOOK_MS).unref();
     super(namespace, options);
     this.#shared = shared;
     this.#name = key + namespace.name;
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
-    this.#looking = setInterval(() => this.#look(), LOOK_MS).unref();
+    this.#looking = looking;
     this.#meeting = new Promise((resolve) => {
       const timer = setTimeout(() => this.#met(), MEETING_MS);
       this.#met = () => {
@@ -194,7 +195,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.onMessage({ uid, type, nsp: this.nsp.name });
   }
 
-  /** After this process has stood still, the base class has given up all others for their silence, and would answer questions to all alone. */
+  /** After this process has stood still, the base class would give up all others for their silence, and answer questions to all alone. */
   #look(): void {
     const hasStoodStill = Date.now() - this.#lookedMs > 2 * LOOK_MS;
     this.#lookedMs = Date.now();
