@@ -249,7 +249,8 @@ export class Cache<V> {
       // It is forgotten faster than it can be fetched: each would wait for all before him.
       if (present?.isForgotten === true && present.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
         return { value: await this.#ask(key), ageMs: freshMs, revision: 0n };
-      const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + RETRY_MS;
+      // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
+      const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
       if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         throw new EngineError('timed-out', message, { outcome: 'not-applied' });

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
@@ -30,6 +30,21 @@ test.each(['arrived', 'was lost'])(
       await Promise.all([cut.close(), shared.close()]);
     }),
 );
+
+test('the lease of a fetch that an outage has outlasted is given back with the next question, should it be there', () =>
+  simulated(async (_shared, env, engine) => {
+    const link = new PortLink();
+    const cut = new Coordinator(link.before<never>(engine), env);
+    const options = { freshMs: 300, onError: () => {} };
+    await cut.cache('rates', () => link.set('cut'), options).get('EUR');
+    await pause(env, 30_000);
+    link.set('pass');
+    const release = vi.spyOn(engine.leases, 'release');
+    await cut.cache('other', () => 1, options).get('EUR');
+    await pause(env, 10);
+    expect(release.mock.calls.map(([name]) => name)).toContain('cache/rates/EUR');
+    await cut.close();
+  }));
 
 test('a value grows older while a silent engine is to store it', () =>
   simulated(async (_shared, env, engine) => {
