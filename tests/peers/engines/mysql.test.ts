@@ -10,7 +10,7 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
-import { outboxStoreOf } from './outbox-store.fixture.ts';
+import { expectAllAfterFailover, outboxStoreOf } from './outbox-store.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
 
 const programs = mysqlPrograms();
@@ -129,6 +129,16 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await expect((async () => guard())()).rejects.toThrow('tx must be a connection within a transaction');
     expect(() => mysql({} as never)).toThrow('client must be a pool of mysql2 or mysql2/promise');
     await pool.promise().end();
+  });
+
+  test('a relay passes over nothing when a failover has set the positions back', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const shared = mysql(pool, { database: 'failover' });
+    await shared.prepare();
+    await expectAllAfterFailover(shared, async () => {
+      for (const table of ['outbox', 'outbox_number']) await pool.query(`delete from failover.quorate_${table}`);
+    });
+    await pool.end();
   });
 
   test('once does not keep a connection that only reads', async () => {

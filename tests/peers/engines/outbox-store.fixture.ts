@@ -1,4 +1,5 @@
-import type { Fence } from '@quorate/engines';
+import type { Coordinator, Fence } from '@quorate/engines';
+import { expect } from 'vitest';
 
 interface Store {
   read(outbox: string, position: number, limit: number, under: Fence): Promise<{ position: number; body: string }[]>;
@@ -9,3 +10,28 @@ interface Store {
 /** What a relay asks, so that a test can choose the moments. */
 export const outboxStoreOf = ({ engine }: { readonly engine: object }): Store =>
   (engine as { outboxes: Store }).outboxes;
+
+/** `setBack`: empties the outbox, and lets its numbers begin anew, as a failover to a standby that is behind does. One delivery ends only after that. */
+export async function expectAllAfterFailover<Tx>(
+  shared: Coordinator<Tx>,
+  setBack: () => Promise<unknown>,
+): Promise<void> {
+  const outbox = shared.outbox<number>('failover');
+  const send = (key: string, ...bodies: number[]): Promise<void> =>
+    shared.once(`failover ${key}`, (tx) => outbox.send(tx as never, ...bodies.map((body) => ({ key, body }))));
+  const seen: number[] = [];
+  const controller = new AbortController();
+  const deliver = async ({ body }: { readonly body: number }): Promise<void> => {
+    seen.push(body);
+    if (body !== 3) return;
+    await setBack();
+    await send('new', 4, 5, 6, 7);
+    await new Promise((resolve) => setTimeout(resolve, 500));
+  };
+  await setBack();
+  const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50 });
+  await send('old', 1, 2, 3);
+  await expect.poll(() => seen, { timeout: 20_000 }).toEqual([1, 2, 3, 4, 5, 6, 7]);
+  controller.abort();
+  await relaying;
+}

@@ -5,7 +5,7 @@ import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
-import { outboxStoreOf } from './outbox-store.fixture.ts';
+import { expectAllAfterFailover, outboxStoreOf } from './outbox-store.fixture.ts';
 import { asked as askedOf, drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
@@ -111,6 +111,17 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       });
       expect((await read()).map(({ body }) => body)).toEqual(['1', '2']);
     });
+    await pool.end();
+  });
+
+  test('a relay passes over nothing when a failover has set the positions back', async () => {
+    const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+    await pool.query('create schema failover');
+    const shared = postgres(pool, { schema: 'failover' });
+    await shared.prepare();
+    await expectAllAfterFailover(shared, () =>
+      pool.query('delete from failover.quorate_outbox; alter sequence failover.quorate_outbox_number restart'),
+    );
     await pool.end();
   });
 

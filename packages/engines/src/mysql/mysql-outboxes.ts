@@ -77,11 +77,12 @@ and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.ho
     limit: number,
     under: Fence,
     key: string | undefined,
+    readTo: number = 0,
   ): Promise<readonly NumberedMessage[]> {
     const { ask } = this.#parts;
     const fresh = `select seq from ${this.#free} and pos is null order by seq limit ?`;
     const { rows: found } = await ask(fresh, [bytes(outbox), limit]);
-    if (found.length > 0) await this.#number(outbox, under, found);
+    if (found.length > 0) await this.#number(outbox, under, found, readTo);
     return this.readOf(outbox, position, limit, key === undefined ? undefined : [key]);
   }
 
@@ -99,21 +100,23 @@ and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.ho
     return rows.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
   }
 
-  #number(outbox: string, under: Fence, found: readonly Row[]): Promise<void> {
+  #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
     const { tables, within, transactions, guard } = this.#parts;
     return transactions.run(async (tx) => {
       await guard(tx, under);
       const ask = within(tx);
       const count = `insert into ${tables.number} values (?, last_insert_id(?))
-on duplicate key update last = last_insert_id(last + ?)`;
-      const { id } = await ask(count, [bytes(outbox), found.length, found.length]);
+on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
+      const { id } = await ask(count, [bytes(outbox), readTo + found.length, readTo, found.length]);
       const number = (rows: string): string => `update ${rows} set pos = ? + place where pos is null`;
       await this.#each(ask, found, number, [Number(id) - found.length]);
     });
   }
 
-  async remove(outbox: string, positions: readonly number[]): Promise<void> {
-    await this.#delete(this.#parts.ask, await this.#at(outbox, positions));
+  async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {
+    const delivered = ids && new Set(ids);
+    const found = (await this.#at(outbox, positions)).filter(({ id }) => delivered?.has(String(id)) ?? true);
+    await this.#delete(this.#parts.ask, found);
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
@@ -153,7 +156,7 @@ on duplicate key update last = last_insert_id(last + ?)`;
     const { tables, ask } = this.#parts;
     const wanted = new Set(positions);
     const sorted = positions.toSorted((a, b) => a - b);
-    const among = `select seq, pos from ${tables.outbox} force index (next) where name = ? and pos between ? and ?`;
+    const among = `select seq, pos, id from ${tables.outbox} force index (next) where name = ? and pos between ? and ?`;
     const { rows } = await ask(among, [bytes(outbox), sorted[0] ?? 0, sorted.at(-1) ?? 0]);
     return rows.filter(({ pos }) => wanted.has(Number(pos)));
   }

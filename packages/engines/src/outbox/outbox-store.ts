@@ -37,6 +37,7 @@ export interface OutboxStore<Tx> {
   /**
    * Numbers what has been committed since, and gives the first messages after `position`, of `key` or of all, in order. Those of a key that is held are neither given
    * nor numbered: an `unpark` at the same moment would not see that number, and put the earlier ones behind it. Rejects with `lease-lost` when there is something to number and that lease is not held.
+   * `readTo`: the greatest position that this relay has been given. A failover may have set the numbers back: it gives none up to that, or rejects with `mismatch`.
    */
   read(
     outbox: string,
@@ -44,6 +45,7 @@ export interface OutboxStore<Tx> {
     limit: number,
     under: Fence,
     key: string | undefined,
+    readTo?: number,
   ): Promise<readonly NumberedMessage[]>;
   /** The same of several keys in one search, of what has been numbered. Without it, keys that have failed catch up one by one. */
   readOf?(
@@ -52,8 +54,8 @@ export interface OutboxStore<Tx> {
     limit: number,
     keys: readonly string[],
   ): Promise<readonly NumberedMessage[]>;
-  /** These have been delivered, perhaps by a former relay. What has been set aside meanwhile stays: others may wait behind it. */
-  remove(outbox: string, positions: readonly number[]): Promise<void>;
+  /** These have been delivered, perhaps by a former relay. What has been set aside meanwhile stays: others may wait behind it. `ids`: theirs, for after a failover another message may have such a position. */
+  remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void>;
   /** Sets a message aside; `holdsKey`: and nothing of its key is read any more. False when there is none at that position. */
   park(
     outbox: string,

@@ -75,7 +75,8 @@ export class RelayTerm<Tx, M> {
   readonly #kernel: OutboxRelay<NumberedMessage>;
   /** Being delivered. */
   readonly #sending = new Set<AbortController>();
-  readonly #delivered: number[] = [];
+  /** Not removed yet. */
+  readonly #delivered: NumberedMessage[] = [];
   /** Reads and parks, one after the other: what is read must know what is parked. */
   #asking: Promise<unknown> = Promise.resolve();
   #removing: Promise<void> | undefined;
@@ -84,6 +85,7 @@ export class RelayTerm<Tx, M> {
   #pauseMs = SOON_MS;
   /** The kernel's last question. */
   #readId = 0;
+  #readTo = 0;
   #isStopping = false;
   #isAstray = false;
   #settle: () => void = () => {};
@@ -142,11 +144,18 @@ export class RelayTerm<Tx, M> {
     if (isLost || this.#sending.size === 0) this.#settle();
   }
 
-  #step(input: OutboxRelayInput<NumberedMessage>): void {
+  /** What is stored is not what this term has read. */
+  #giveUp(): void {
+    this.#isAstray = true;
+    this.#stop(undefined);
+  }
+
+  /** `message`: the one that an answer is about. */
+  #step(input: OutboxRelayInput<NumberedMessage>, message?: NumberedMessage): void {
     const out: OutboxRelayEffect<NumberedMessage>[] = [];
     const { env } = this.#parts;
     this.#kernel.step(input, env.clock.monotonic(), out);
-    for (const effect of out) this.#carryOut(effect);
+    for (const effect of out) this.#carryOut(effect, message);
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
     this.#timer = this.#isStopping || deadline === undefined ? undefined : env.timers.at(deadline, this.#tick);
@@ -154,9 +163,9 @@ export class RelayTerm<Tx, M> {
 
   readonly #tick = (): void => this.#step({ kind: 'tick' });
 
-  #carryOut(effect: OutboxRelayEffect<NumberedMessage>): void {
+  #carryOut(effect: OutboxRelayEffect<NumberedMessage>, message: NumberedMessage | undefined): void {
     if (effect.kind === 'acknowledge') {
-      this.#delivered.push(effect.position);
+      this.#delivered.push(message!);
       this.#removing ??= this.#remove();
       return;
     }
@@ -171,7 +180,7 @@ export class RelayTerm<Tx, M> {
     this.#readId = id;
     const read = (): Promise<readonly NumberedMessage[]> =>
       keys === undefined
-        ? store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key)
+        ? store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key, this.#readTo)
         : store.readOf!(outbox, after, limit, keys);
     const ask = (): Promise<readonly NumberedMessage[] | undefined> => this.#inTurn(() => this.#ask('reading', read));
     let found = await ask();
@@ -181,6 +190,7 @@ export class RelayTerm<Tx, M> {
       found = await ask();
     }
     if (found === undefined || this.#isStopping) return;
+    this.#readTo = Math.max(this.#readTo, found.at(-1)?.position ?? 0);
     const entries = found.map((message) => {
       const { position } = message;
       return { position, id: position, key: message.key, message };
@@ -202,8 +212,7 @@ export class RelayTerm<Tx, M> {
       if (this.#isStopping) return;
       if (isFound === true || !holdsKey) return this.#step({ kind: 'parked', position, isDone: true });
       // A former relay or an operator has removed it: nothing holds those behind it, which this one has read past.
-      this.#isAstray = true;
-      this.#stop(undefined);
+      this.#giveUp();
     });
   }
 
@@ -220,8 +229,9 @@ export class RelayTerm<Tx, M> {
       return await limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call);
     } catch (error) {
       const { retryable = false, code = undefined } = error instanceof EngineError ? error : {};
+      if (code === 'mismatch') this.#giveUp();
       // The lease itself says when it is lost.
-      if (!retryable && code !== 'lease-lost') this.#fail(error);
+      else if (!retryable && code !== 'lease-lost') this.#fail(error);
       return undefined;
     }
   }
@@ -254,7 +264,7 @@ export class RelayTerm<Tx, M> {
       };
     }
     timer[Symbol.dispose]();
-    this.#step(answer);
+    this.#step(answer, message);
     this.#leave(controller);
   }
 
@@ -275,15 +285,16 @@ export class RelayTerm<Tx, M> {
     const { env, store, outbox } = this.#parts;
     await undefined;
     while (this.#delivered.length > 0) {
-      const positions = this.#delivered.splice(0);
+      const messages = this.#delivered.splice(0);
+      const [positions, ids] = [messages.map(({ position }) => position), messages.map(({ id }) => id)];
       try {
-        await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => store.remove(outbox, positions));
+        await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => store.remove(outbox, positions, ids));
       } catch (error) {
         // Else all would be delivered again by whoever takes over, and nobody would know why.
         const passes = error instanceof EngineError && error.retryable;
         if (!passes) this.#fail(error);
         if (!passes || this.#isStopping) break;
-        this.#delivered.push(...positions);
+        this.#delivered.push(...messages);
         await new Promise<void>((resolve) => {
           env.timers.at(Instant.add(env.clock.monotonic(), AGAIN_MS), resolve);
         });

@@ -2,7 +2,7 @@
  * Messages in a table, of which one relay at a time numbers what has been committed: a transaction may commit long after it has written, and what is read by the order
  * of writing passes it by. Lists go as JSON, which `pg` and postgres.js send alike.
  */
-import { leaseLost } from '../engine-error.ts';
+import { EngineError, leaseLost } from '../engine-error.ts';
 import type {
   AsideMessage,
   NumberedMessage,
@@ -51,16 +51,17 @@ from rows from (json_array_elements($2::text::json), json_array_elements($3::tex
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
 numbers as materialized (
   select seq, nextval('${number.replaceAll("'", "''")}') as pos from (select seq from fresh order by seq) f
-), numbered as (
+), behind as materialized (select from numbers where pos <= $7::bigint limit 1), numbered as (
   update ${outbox} o set pos = n.pos from numbers n
-  where o.seq = n.seq and coalesce(o.pos, 0) = 0 and exists (select from held) returning o.pos, o.id, o.key, o.body
+  where o.seq = n.seq and coalesce(o.pos, 0) = 0 and exists (select from held) and not exists (select from behind)
+  returning o.pos, o.id, o.key, o.body
 ), found as (
   select * from numbered where pos > $2::bigint and ($6::text is null or key = $6)
   union all
   (select pos, id, key, body from ${outbox} m where name = $1 and pos > $2::bigint and why is null
     and ${isFree} and ($6::text is null or key = $6) order by pos limit $3::int)
 )
-select not exists (select from fresh) or exists (select from held) as may, next.*
+select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind, next.*
 from (select) one left join (
   select pos::text as pos, id, key, body::text as body, pos as n from found
   order by found.pos limit $3::int
@@ -70,7 +71,8 @@ from (select) one left join (
 where name = $1 and m.pos > $2::bigint and why is null and ${isFree}
   and (key in (select json_array_elements_text($4::text::json) collate "C")) is true order by m.pos limit $3::int`;
     this.#remove = `delete from ${outbox}
-where name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))`;
+where name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
+  and ($3::text is null or (id::text in (select json_array_elements_text($3::text::json))) is true)`;
     this.#park = `with held as materialized (${held(5, 'true')}), parked as (
   update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and exists (select from held) returning 1)
 select exists (select from held) as may, exists (select from parked) as found`;
@@ -109,10 +111,20 @@ select count(*)::int as count from aside`;
     limit: number,
     under: Fence,
     key: string | undefined,
+    readTo: number = 0,
   ): Promise<readonly NumberedMessage[]> {
     const fence = [under.name, String(under.token)];
-    const rows = await this.#query(this.#read, [outbox, String(position), limit, ...fence, key ?? null]);
+    const rows = await this.#query(this.#read, [
+      outbox,
+      String(position),
+      limit,
+      ...fence,
+      key ?? null,
+      String(readTo),
+    ]);
     if (rows[0]?.['may'] !== true) throw leaseLost(under);
+    if (rows[0]['behind'] === true)
+      throw new EngineError('mismatch', `the positions of outbox ${outbox} have gone back`);
     return rows.filter((row) => row['pos'] !== null).map(numberedOf);
   }
 
@@ -126,8 +138,12 @@ select count(*)::int as count from aside`;
     return rows.map(numberedOf);
   }
 
-  async remove(outbox: string, positions: readonly number[]): Promise<void> {
-    await this.#query(this.#remove, [outbox, JSON.stringify(positions)]);
+  async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {
+    await this.#query(this.#remove, [
+      outbox,
+      JSON.stringify(positions),
+      ids === undefined ? null : JSON.stringify(ids),
+    ]);
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {

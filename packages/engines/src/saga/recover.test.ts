@@ -76,3 +76,20 @@ test('an instance warns once for each version that it lacks, with the id of a sa
     await other.close();
   });
 });
+
+test('a saga goes on from what its journal has when a failover has lost the last entries', () =>
+  simulated(async (shared, _env, engine) => {
+    const did: string[] = [];
+    const failOver = async (): Promise<void> => {
+      const kept = await engine.logs.read('saga/s/log/x', 0n, 2);
+      await engine.logs.remove!('saga/s/log/x');
+      for (const [at, entry] of kept.entries()) await engine.logs.append('saga/s/log/x', BigInt(at), entry);
+    };
+    const steps = ['reserve', 'pay', 'ship'].map((name) => ({
+      name,
+      run: () => (did.push(name) === 2 ? failOver() : undefined),
+    }));
+    expect(await shared.sagas('s', steps).run('x', 1)).toMatchObject({ kind: 'completed' });
+    expect(did).toEqual(['reserve', 'pay', 'reserve', 'pay', 'ship']);
+    await shared.close();
+  }));

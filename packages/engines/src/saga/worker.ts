@@ -193,12 +193,14 @@ export class SagaWorker<Tx, I, R> {
       const record = withAskedPause(given, notes.error);
       [last, notes.error] = [record, undefined];
       try {
-        return await this.#journal.append(log, position, record);
+        if (await this.#journal.append(log, position, record)) return true;
       } catch (error) {
         await this.#journal.append(log, position, insteadOf(record, error));
         isReplaced = true;
-        return false;
       }
+      // A failover has lost the last entries: nobody else goes on with it.
+      isReplaced ||= (await this.#journal.read(log)).length < position;
+      return false;
     };
     // A start that was cut off does not count, so that no pause may follow it.
     if (last?.kind === 'unknown' && last.isInterrupted === true && 'retryAfterMs' in last) {

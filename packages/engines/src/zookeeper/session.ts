@@ -26,6 +26,7 @@ const NOTHING = new Uint8Array(0);
 const IDLE_PART = 4;
 /** What a follower cannot answer by itself, and leases ask. */
 const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat];
+const CONFLICTS: readonly number[] = [Refused.noNode, Refused.nodeExists, Refused.badVersion, Refused.notEmpty];
 
 export class Session {
   readonly #access: Access;
@@ -135,15 +136,17 @@ export class Session {
     }
   }
 
-  /** All in one step, or none: then `refused` says which could not be. `zxid`: what the changed nodes are marked with. */
+  /** All in one step, or none: then `refused` says which could not be, as a node is not as it was expected. `zxid`: what the changed nodes are marked with. */
   async multi(
     changes: readonly Change[],
   ): Promise<{ refused: { at: number; code: number } | undefined; zxid: bigint }> {
-    return this.#ask(
+    const answer = await this.#ask(
       Op.multi,
       (writer) => writeMulti(writer, changes, this.#acl),
       (reader, zxid) => ({ refused: readMulti(reader), zxid }),
     );
+    if (answer.refused === undefined || CONFLICTS.includes(answer.refused.code)) return answer;
+    throw this.#translated(new ZooKeeperRefusal(answer.refused.code));
   }
 
   /** Yields when children of that node come or go. Ends with the connection. */

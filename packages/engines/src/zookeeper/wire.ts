@@ -23,6 +23,7 @@ export const Refused = {
   noAuth: -102,
   badVersion: -103,
   nodeExists: -110,
+  notEmpty: -111,
   sessionExpired: -112,
   sessionMoved: -118,
   requestTimeout: -122,

@@ -24,11 +24,16 @@ function waitingBehindOther() {
       return { path, stat: statOf(path) };
     },
   };
-  const sessions = { on: (_ms: number, work: (own: unknown) => unknown) => work(session) };
+  const used: number[] = [];
+  const sessions = { on: (ms: number, work: (own: unknown) => unknown) => used.push(ms) && work(session) };
   const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => state.nowMs } as never);
   return {
     nodes,
     state,
+    session,
+    /** The times of the sessions that were asked by. */
+    used,
+    release: () => leases.release('x', 'mine'),
     take: () => leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: true }),
     renew: (token: bigint) => leases.renew('x', token, 1000),
     /** Any call does. */
@@ -80,4 +85,22 @@ test('a server that does not reach its leader neither gives a lease nor renews o
     await letGo();
     expect(await asked).toEqual(answer);
   }
+});
+
+test('a question and its repetition that both go on make one node', async () => {
+  const { nodes, state, take, letGo } = waitingBehindOther();
+  state.slow = 'children';
+  const both = Promise.all([take(), take()]);
+  await letGo();
+  await both;
+  expect([...nodes.keys()]).toEqual(['other-0', 'mine-1']);
+});
+
+test('a node that was asked for without an answer is looked for by the session that may still make it', async () => {
+  const { session, used, take, release } = waitingBehindOther();
+  session.queue = () => Promise.reject(new Error('the connection has ended'));
+  await expect(take()).rejects.toThrow('the connection has ended');
+  await release();
+  await release();
+  expect(used).toEqual([1000, 1000, 10_000]);
 });

@@ -39,6 +39,8 @@ export class ZooKeeperLeases implements Leases {
    * must never count as had: its removal may be on its way.
    */
   readonly #owed = new Map<string, string>();
+  /** Attempts whose node was asked for without an answer, with the time of that session: only it knows when the question can arrive no more. */
+  readonly #unanswered = new Map<string, number>();
   readonly #takes = new UnderWay();
   readonly #releases = new UnderWay();
   #sweepAt = 0;
@@ -52,6 +54,8 @@ export class ZooKeeperLeases implements Leases {
   take(request: TakeRequest): Promise<Taken> {
     const { name, attempt, ttlMs } = request;
     const take = async (): Promise<Taken> => {
+      // One that was given up may still go on, and both would make a node.
+      if (this.#takes.has(attempt)) await this.#takes.ended(attempt);
       while (this.#releases.has(attempt)) await this.#releases.ended(attempt);
       if (this.#owed.has(attempt)) await this.release(name, attempt);
       return this.#sessions.on(ttlMs, (session) => this.#take(session, request));
@@ -91,6 +95,11 @@ export class ZooKeeperLeases implements Leases {
         const { path, stat } = await session.queue(`${line}/${request.attempt}-`);
         return this.#remember(session, request, path, stat.createdBy);
       } catch (error) {
+        if (codeOf(error) === undefined || codeOf(error) === Refused.requestTimeout) {
+          this.#unanswered.set(request.attempt, request.ttlMs);
+          // Its release may have come and gone already.
+          this.#owed.set(request.attempt, request.name);
+        }
         // The servers remove a queue that is empty.
         if (codeOf(error) !== Refused.noNode || attempt > 3) throw error;
         await session.ensure(line, 'container');
@@ -112,6 +121,9 @@ export class ZooKeeperLeases implements Leases {
 
   #remember(session: Session, { name, attempt, ttlMs }: TakeRequest, path: string, token: bigint): Place {
     const place = { name, attempt, session, path, token, until: this.#clock.monotonic() + ttlMs };
+    // It went with an earlier session.
+    for (const other of this.#places.values())
+      if (other.attempt === attempt && other.name === name) this.#places.delete(other.token);
     this.#places.set(token, place);
     return place;
   }
@@ -142,7 +154,7 @@ export class ZooKeeperLeases implements Leases {
     this.#owed.set(attempt, name);
     const release = async (): Promise<boolean> => {
       const isGone = await this.#remove(name, attempt);
-      this.#owed.delete(attempt);
+      if (!this.#unanswered.has(attempt)) this.#owed.delete(attempt);
       return isGone;
     };
     return this.#releases.add(attempt, release());
@@ -151,18 +163,22 @@ export class ZooKeeperLeases implements Leases {
   async #remove(name: string, attempt: string): Promise<boolean> {
     const line = this.#line(name);
     const place = [...this.#places.values()].find((each) => each.attempt === attempt && each.name === name);
-    if (place !== undefined) {
-      this.#places.delete(place.token);
+    const unansweredMs = this.#unanswered.get(attempt);
+    if (place !== undefined) this.#places.delete(place.token);
+    if (place !== undefined && unansweredMs === undefined) {
       return place.session.remove(place.path).catch((error: unknown) => {
         // With everything that lived by it.
         if (place.session.isOver) return false;
         throw error;
       });
     }
-    return this.#sessions.on(ASKING_MS, async (session) => {
+    const isGone = await this.#sessions.on(unansweredMs ?? ASKING_MS, async (session) => {
+      if (unansweredMs !== undefined) await session.sync();
       const node = (await session.children(line))?.find((each) => each.startsWith(attempt));
       return node !== undefined && session.remove(`${line}/${node}`);
     });
+    if (unansweredMs !== undefined) this.#unanswered.delete(attempt);
+    return isGone;
   }
 
   async *released(name: string, signal: AbortSignal): AsyncGenerator<void, void> {

@@ -68,6 +68,21 @@ test.each([
   await end();
 });
 
+test('a write that is not allowed is no race that was lost', async () => {
+  const { shared, end } = await serve((socket, request) => {
+    const op = request.readInt32BE(8);
+    if (op !== Op.multi) return refuse(socket, request, op === Op.sync ? 0 : -101); // no such node
+    const answer = Buffer.alloc(33);
+    answer.writeInt32BE(29, 0);
+    answer.writeInt32BE(request.readInt32BE(4), 4);
+    answer.writeInt32BE(Op.error, 20);
+    answer.writeInt32BE(-102, 29);
+    socket.write(answer);
+  });
+  await expect(shared.engine.records.put('x', Buffer.of(1), 0n)).rejects.toThrow('not allowed');
+  await end();
+});
+
 test('a value that is too large, at which servers cut the connection, is refused, and not tried for ever', async () => {
   const { shared, end } = await serve((socket, request) => {
     if (request.readInt32BE(0) > 1_048_575) socket.destroy();
