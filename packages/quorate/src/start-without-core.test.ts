@@ -60,3 +60,8 @@ test.each([
 ])('%o is refused', async (given, message) => {
   await expect(startWithoutCore({ core: false, port: 0, seeds: [], ...given } as never)).rejects.toThrow(message);
 });
+
+test('a port may be the text of a variable', async () => {
+  await using node = await startWithoutCore({ core: false, port: '0' as never, seeds: [] });
+  expect(node.address).toMatch(/:[1-9]\d*$/);
+});

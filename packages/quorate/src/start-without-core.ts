@@ -66,7 +66,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   if (objection !== undefined) throw new SettingsError(objection);
   const { cluster = 'quorate', host = '127.0.0.1' } = given;
   checkPlace(given);
-  const ports = given.port === undefined ? Array.from({ length: PORTS }, (_, at) => FIRST_PORT + at) : [given.port];
+  const ports =
+    given.port === undefined ? Array.from({ length: PORTS }, (_, at) => FIRST_PORT + at) : [Number(given.port)];
   const seeds =
     given.seeds ?? ports.map((port) => formatAddress({ host: isLoopback(host) ? host : '127.0.0.1', port }));
   if (!Array.isArray(seeds) || !seeds.every((seed) => typeof seed === 'string' && findAddress(seed) !== undefined))
@@ -134,6 +135,10 @@ async function surroundings(
   const env = createNodeEnv({ log: { level: logLevel, format: logFormat } });
   try {
     const keys = await openKeys(keysOf(given), env.log);
+    if (keys !== undefined && ('bun' in process.versions || 'deno' in process.versions))
+      env.log.warn(
+        'Bun and Deno make no connections with a key, so this process will share nothing: run it with Node.js',
+      );
     if (keys !== undefined) return { env: env.secured(keys), seal: keys };
     if (isLoopback(host) || insecure === true) return { env, seal: undefined };
     throw new SettingsError(

@@ -93,6 +93,12 @@ test.each([
   server.close();
 });
 
+test('a datagram to port 0 is lost, and ends nothing', async () => {
+  const socket = await bind('127.0.0.1');
+  expect(() => socket.send({ host: '127.0.0.1', port: 0 }, Uint8Array.of(1))).not.toThrow();
+  socket.close();
+});
+
 test('to bind to a name that nobody knows says so', async () => {
   await expect(bind('nobody.example')).rejects.toMatchObject({
     code: 'not-found',

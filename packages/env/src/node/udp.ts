@@ -60,7 +60,8 @@ class NodeDatagramSocket implements DatagramSocket {
     if (payload.length > DATAGRAM_MAX_BYTES) {
       throw new RangeError(`datagram of ${payload.length} bytes: at most ${DATAGRAM_MAX_BYTES}, split it`);
     }
-    if (this.#closed) return;
+    // Addresses come from others, and Node.js throws at one that leads nowhere.
+    if (this.#closed || to.port === 0) return;
     // To a name it leaves later, and by then the sender may have put the next one into the same bytes.
     this.#socket.send(isIP(to.host) === 0 ? Uint8Array.from(payload) : payload, to.port, to.host, ignore);
   }

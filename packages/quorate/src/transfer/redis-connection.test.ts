@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { type AddressInfo, createServer, Socket } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { RedisConnection } from './redis-connection.ts';
 
 const { signal } = new AbortController();
@@ -17,6 +17,20 @@ test('a server that stays silent, as one without TLS does to a greeting of TLS, 
   await expect(RedisConnection.open(`rediss://${address}`, { signal, timeoutMs: 50 })).rejects.toThrow(
     'no answer within 50 ms: does it speak TLS?',
   );
+});
+
+test('a server that falls silent later is given up too, but not while nothing is asked', async () => {
+  const address = await listening((socket) => socket.once('data', () => socket.write('+PONG\r\n')).resume());
+  const { setTimeout: own } = Socket.prototype;
+  const shorter = vi.spyOn(Socket.prototype, 'setTimeout').mockImplementation(function (this: Socket) {
+    return own.call(this, 20);
+  });
+  using connection = await RedisConnection.open(`redis://${address}`, { signal, timeoutMs: 60_000 });
+  shorter.mockRestore();
+  await new Promise((resolve) => setTimeout(resolve, 100));
+  const asked = connection.ask('DBSIZE');
+  expect(await Promise.race([asked, 'open'])).toBe('open');
+  await expect(asked).rejects.toThrow('no answer within 60000 ms');
 });
 
 test('a user need not be permitted to ping', async () => {

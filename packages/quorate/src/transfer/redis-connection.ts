@@ -12,7 +12,7 @@ interface Login {
 
 interface Opening {
   readonly signal: AbortSignal;
-  /** Until the first answer. */
+  /** Until the first answer; for later ones at least `SILENT_MS`. */
   readonly timeoutMs: number;
   readonly login?: Login | undefined;
   /** With it TLS is spoken, whatever the address says. */
@@ -23,6 +23,9 @@ interface Waiter {
   resolve(reply: RedisReply): void;
   reject(reason: Error): void;
 }
+
+/** A server says nothing while it reads or writes a large key. */
+const SILENT_MS = 20_000;
 
 /** A Redis, or what speaks like one. Commands that are given in one turn travel together. */
 export class RedisConnection implements Disposable {
@@ -67,6 +70,7 @@ export class RedisConnection implements Disposable {
     const timer = setTimeout(() => socket.destroy(new Error(silence)), timeoutMs);
     try {
       await connection.#begin(words, login);
+      connection.#endAtSilence(Math.max(timeoutMs, SILENT_MS));
       return connection;
     } catch (error) {
       // It would keep the process from ending.
@@ -75,6 +79,13 @@ export class RedisConnection implements Disposable {
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  #endAtSilence(ms: number): void {
+    this.#socket.setTimeout(ms).on('timeout', () => {
+      if (this.#waiters.length > 0)
+        this.#socket.destroy(new Error(`no answer within ${ms} ms: say a longer --timeout`));
+    });
   }
 
   async #begin(words: readonly string[], login: Login | undefined): Promise<void> {
