@@ -9,6 +9,7 @@ import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { ConnectionOptions } from 'node:tls';
 import { certificateFault } from './certificates.ts';
 import { EngineError, invalid, messageOf, shownAddress } from './engine-error.ts';
+import { sharedLookup as lookup } from './shared-lookup.ts';
 
 export interface Question {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -75,7 +76,7 @@ export class Endpoints {
       const warning = `${service}: the path ${nested.pathname} is not used, and requests go to the root of ${nested.host}: keep applications apart with prefix`;
       process.emitWarning(warning, { code: 'QUORATE_PATH_NOT_USED' });
     }
-    const options = { keepAlive: true, maxSockets: socketsMax };
+    const options = { keepAlive: true, maxSockets: socketsMax, lookup };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }
 
@@ -118,7 +119,7 @@ export class Endpoints {
     signal: AbortSignal,
   ): AsyncGenerator<string> {
     const url = this.#urls[this.#at]!;
-    const options = { method, headers: { ...headers }, signal, timeout: quietMs, ...this.#tls };
+    const options = { method, headers: { ...headers }, signal, timeout: quietMs, lookup, ...this.#tls };
     const request = (url.protocol === 'https:' ? secureRequest : plainRequest)(new URL(path, url), options);
     request.on('timeout', () => request.destroy());
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -140,7 +141,7 @@ export class Endpoints {
     const usual = isRepeatable === true && this.#urls.length > 1 ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
     const connection =
-      signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, ...this.#tls };
+      signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, lookup, ...this.#tls };
     const queue = this.#queues.get(url) ?? { waiting: new Set(), answers: 0 };
     this.#queues.set(url, queue);
     return new Promise((resolve, reject) => {

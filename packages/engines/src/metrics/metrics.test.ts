@@ -113,6 +113,17 @@ test('a job and a step that hand their signal on have not failed when they are c
   expect(text).toContain('_count{engine="memory",operation="saga.step",name="orders",outcome="refused"} 1');
 });
 
+test('a job that ends at a limit has failed', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  await using shared = memory();
+  const limit = shared.limit('calls', { max: 1, windowMs: 1e9 });
+  await limit.take();
+  await (await shared.job('report', { cron: '0 0 1 1 *' }, () => limit.take({ waitMaxMs: 1 }))).runNow();
+  const failed = '_count{engine="memory",operation="job.run",name="report",outcome="failed"} 1';
+  await expect.poll(() => registry.metrics(), { timeout: 10_000 }).toContain(failed);
+});
+
 test('lost locks are counted from 0 on, also one whose holder gave it back before any timer had run', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);

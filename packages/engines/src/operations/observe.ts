@@ -8,6 +8,8 @@ export type OperationOutcome = 'done' | 'refused' | 'failed';
 export type Observer = (kind: OperationKind, call: OperationCall) => (outcome: OperationOutcome) => void;
 
 const REFUSALS = ['rate-limited', 'in-progress', 'mismatch', 'closed'];
+/** Code of the application: when that is refused something, its work is not done. */
+const WORK: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'cache.fill'];
 
 function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const { result } = call;
@@ -19,7 +21,8 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
     if (error instanceof EngineError) {
       // Who waited as long as he wanted to, while somebody else had it.
       const hasGivenUp = takes && error.code === 'timed-out' && error.outcome === 'not-applied';
-      return hasGivenUp || REFUSALS.includes(error.code) ? 'refused' : 'failed';
+      const isRefusal = WORK.includes(kind) ? error.code === 'closed' : REFUSALS.includes(error.code);
+      return hasGivenUp || isRefusal ? 'refused' : 'failed';
     }
     // The reason of a signal, or what a step was refused with.
     return takes || name === 'SagaRefusal' ? 'refused' : 'failed';

@@ -110,7 +110,9 @@ export class SagaPlaces<Tx, I, R> {
     const held = await new Lock(place, `saga/${name}/${number}`, this.#lockOptions).tryTake();
     if (held === undefined) return undefined;
     const worker = new SagaWorker(this.#parts, number, held);
-    held.signal.addEventListener('abort', () => void worker.leave(), { once: true });
+    // Everything may have been closed since it was won.
+    if (held.signal.aborted) void worker.leave();
+    else held.signal.addEventListener('abort', () => void worker.leave(), { once: true });
     return worker;
   }
 

@@ -93,3 +93,16 @@ test('a saga goes on from what its journal has when a failover has lost the last
     expect(did).toEqual(['reserve', 'pay', 'reserve', 'pay', 'ship']);
     await shared.close();
   }));
+
+test('close does not wait for a place that is won as it is called', () =>
+  simulated(async (_shared, env, engine) => {
+    for (let turns = 0; turns < 60; turns++) {
+      const shared = new Coordinator(engine, env);
+      const run = Promise.allSettled([shared.sagas(`s${turns}`, [{ name: 'a', run: () => 1 }]).run('x', 1)]);
+      for (let turn = 0; turn < turns; turn++) await undefined;
+      const since = env.clock.monotonic();
+      await shared.close({ timeoutMs: 3000 });
+      expect(env.clock.monotonic() - since, `after ${turns} turns`).toBeLessThan(3000);
+      await run;
+    }
+  }));
