@@ -46,3 +46,21 @@ test('a server that has stood still for longer than others may be silent still c
   await Promise.all([here!.close(), other!.close()]);
   expect(count).toBe(2);
 });
+
+test('a server whose messages do not go out does not take the silence of others for their end', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  let isAway = false;
+  const channel = (name: string) => ({
+    publish: (text: string) => (isAway ? new Promise<void>(() => {}) : node.channel(name).publish(text)),
+    [Symbol.asyncIterator]: () => node.channel<string>(name)[Symbol.asyncIterator](),
+  });
+  const shared = { channel, presence: (room: string) => node.presence(room) };
+  const adapter = socketIoAdapter(shared, { heartbeatInterval: 200, heartbeatTimeout: 3500 });
+  const [here, other] = [1, 2].map(() => new Server({ adapter: adapter as never }).of('/').adapter);
+  await vi.waitFor(async () => expect(await here!.serverCount()).toBe(2), 20_000);
+  isAway = true;
+  await new Promise((resolve) => setTimeout(resolve, 5000));
+  const count = await here!.serverCount();
+  await Promise.all([here!.close(), other!.close()]);
+  expect(count).toBe(2);
+});

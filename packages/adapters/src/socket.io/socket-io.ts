@@ -71,6 +71,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #there: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
   #lookedMs = Date.now();
+  /** Since when nothing that it has published has gone out. */
+  #stuckSinceMs: number | undefined;
   #isClosed = false;
   readonly #quietUntil: Map<string, number> = new Map();
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
@@ -99,16 +101,20 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     void this.#follow(this.#answersTo(this.uid), (text) =>
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
     );
+    let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
     void this.#follow(
       this.#present,
       ({ joined, left }) => {
+        // A loop begins with all who are there.
+        if (isFirst) this.#there.clear();
+        isFirst = false;
         for (const { id } of joined) this.#heard(id, MessageType.HEARTBEAT);
         for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
         void this.#untilAnswersAreHeard();
       },
       () => {
-        this.#there.clear();
+        isFirst = true;
         return this.#present.join(this.uid);
       },
     );
@@ -119,10 +125,12 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     const text = textOf(isLate ? { ...message, uid: NO_SERVER } : message);
     if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) this.#held ??= this.#meeting;
     if (this.#held !== undefined) await this.#held;
+    this.#stuckSinceMs ??= Date.now();
     await this.#all.publish(text).catch((error: unknown) => {
       this.#warn('other servers of Socket.IO have missed a message', error);
       throw error;
     });
+    this.#stuckSinceMs = undefined;
     // Missed messages are not sent again.
     return '';
   }
@@ -195,11 +203,11 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.onMessage({ uid, type, nsp: this.nsp.name });
   }
 
-  /** After this process has stood still, the base class would give up all others for their silence, and answer questions to all alone. */
+  /** After this process has stood still, and while its Redis is away, the base class would give up all others for their silence, and answer questions to all alone. */
   #look(): void {
-    const hasStoodStill = Date.now() - this.#lookedMs > 2 * LOOK_MS;
+    const isDeaf = Date.now() - Math.min(this.#lookedMs, this.#stuckSinceMs ?? this.#lookedMs) > 2 * LOOK_MS;
     this.#lookedMs = Date.now();
-    if (hasStoodStill) for (const uid of this.#there) this.#heard(uid, MessageType.HEARTBEAT);
+    if (isDeaf) for (const uid of this.#there) this.#heard(uid, MessageType.HEARTBEAT);
   }
 
   /** Who was too slow, or could not begin to listen, has missed something, and goes on with what comes then. `begin`: before each attempt. */

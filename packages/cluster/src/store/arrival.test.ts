@@ -65,6 +65,22 @@ test.each([
   await expect(apps.within('a', (node) => node.drain())).resolves.toBeUndefined();
 });
 
+test('two that drain at once in a cut do not count on each other; all that drain at once do', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const drain = async (names: string): Promise<string[]> => {
+    const drains = [...names].map((name) => apps.world.node(name).call(() => apps.node(name).drain()));
+    return (await apps.world.settle(Promise.allSettled(drains))).map(({ status }) => status);
+  };
+  const cut = apps.world.net.partition(['a', 'b'], ['c']);
+  await apps.world.run({ forMs: 30_000 });
+  await apps.within('a', (node) => node.store('notes').set('key', 1, { copies: 2 }));
+  expect(await drain('ab')).toContain('rejected');
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 40_000 });
+  expect(await drain('abc')).toEqual(['fulfilled', 'fulfilled', 'fulfilled']);
+});
+
 test('a drain waits for writes that are still on their way', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();

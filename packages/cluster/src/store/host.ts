@@ -135,27 +135,38 @@ export class Host implements StoreHost {
 
   /** Resolves when others have all that this process has, of all stores; at once for one that is alone. Rejects as `Partitions.leave`, and when nobody takes it. */
   async drain(): Promise<void> {
-    const reachedNobody = this.replicator.reachable.size === 0;
-    await this.partitions.leave();
-    for (let until: number | undefined; !(await this.replicator.giveAll()); ) {
-      if (reachedNobody && this.#isAlone) return;
-      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it has');
-      until ??= this.monotonic() + NOBODY_MS;
-      if (this.monotonic() >= until) {
-        const message =
-          'no other process has taken all that this one has: they do not answer, or their disks have failed';
-        throw new CoreError('unavailable', message, { retryable: true });
-      }
-      await pause(this.#env, LOOK_MS);
+    this.replicator.drains += 1;
+    try {
+      const reachedNobody = this.replicator.reachable.size === 0;
+      await this.partitions.leave();
+      await this.#giveAll(reachedNobody);
+    } catch (error) {
+      this.replicator.drains -= 1;
+      throw error;
     }
   }
 
-  /** Nobody can miss what it has. Those that it takes for dead may be beyond a cut. */
-  get #isAlone(): boolean {
-    if (this.replicator.reachable.size > 0) return false;
+  async #giveAll(reachedNobody: boolean): Promise<void> {
+    let mayBeLast = reachedNobody;
+    for (let until: number | undefined; ; await pause(this.#env, LOOK_MS)) {
+      const { staying, going } = await this.replicator.giveAll();
+      mayBeLast ||= going > 0;
+      if (staying > 0 || (mayBeLast && this.#nobodyStays(going))) return;
+      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it has');
+      until ??= this.monotonic() + NOBODY_MS;
+      if (this.monotonic() < until) continue;
+      const message =
+        'no other process has taken all that this one has: they do not answer, drain too, or their disks have failed';
+      throw new CoreError('unavailable', message, { retryable: true });
+    }
+  }
+
+  /** Who could miss what this process has. `going`: so many have it, and drain too. Those that it takes for dead may be beyond a cut. */
+  #nobodyStays(going: number): boolean {
+    if (this.replicator.reachable.size > going) return false;
     const { self, all } = this.#members;
     const isEmpty = [...this.records.namespaces].every(({ size }) => size === 0);
-    return isEmpty || all.every(({ member, state }) => member === self || state.rank === 'left');
+    return isEmpty || all.filter(({ member, state }) => member !== self && state.rank !== 'left').length <= going;
   }
 
   /** Takes no more writes, and sees to it that the others have what only this process has. */

@@ -45,6 +45,9 @@ export interface ReplicationCounts {
   differences: number;
 }
 
+/** Behind an acknowledgement, where earlier builds do not look: this process drains. */
+const GOING = 1;
+
 export class Replicator implements Disposable {
   readonly #options: ReplicatorOptions;
   readonly #reachable: Set<NodeId> = new Set();
@@ -59,6 +62,8 @@ export class Replicator implements Disposable {
   /** What was changed in this turn. */
   #batch: Batch | undefined;
   #closed = false;
+  /** Under way, or ended well: this process is not to be counted on. */
+  drains = 0;
 
   constructor(options: ReplicatorOptions) {
     this.#options = options;
@@ -131,18 +136,20 @@ export class Replicator implements Disposable {
     return [...this.#reachable].map((peer) => this.#compareAnew(peer));
   }
 
-  /** Gives all that is here to those who can be reached. Whether one at least has it now, on his disk if he has one. */
-  async giveAll(): Promise<boolean> {
+  /** Gives all that is here to those who can be reached. How many have it now, on their disks if they have one: of those who stay, and of those who drain too. */
+  async giveAll(): Promise<{ readonly staying: number; readonly going: number }> {
     this.#send();
     const nothing = new ByteWriter(8);
     writeChanges([], nothing);
     const payload = nothing.take();
     const given = [...this.#reachable].map(async (peer) => {
-      if (!(await this.#compareAnew(peer))) return false;
+      if (!(await this.#compareAnew(peer))) return undefined;
       // Changes are acknowledged once all before them is written.
-      return (await this.#ask(peer, Question.changes, payload).catch(() => undefined)) !== undefined;
+      return this.#ask(peer, Question.changes, payload).catch(() => undefined);
     });
-    return (await Promise.all(given)).includes(true);
+    const answers = (await Promise.all(given)).filter((answer) => answer !== undefined);
+    const going = answers.filter((answer) => answer[1] === GOING).length;
+    return { staying: answers.length - going, going };
   }
 
   [Symbol.dispose](): void {
@@ -253,8 +260,9 @@ export class Replicator implements Disposable {
   /** Who asked counts on it that they are kept here. Unanswered when the disk has failed. */
   #acknowledge(taken: number, reply: (payload: Uint8Array) => void): void {
     const written = this.#options.written();
-    if (written === undefined) reply(Uint8Array.of(taken));
-    else written.then(() => reply(Uint8Array.of(taken))).catch(() => {});
+    const answer = (): void => reply(this.drains > 0 ? Uint8Array.of(taken, GOING) : Uint8Array.of(taken));
+    if (written === undefined) answer();
+    else written.then(answer).catch(() => {});
   }
 
   #compareLater(): void {

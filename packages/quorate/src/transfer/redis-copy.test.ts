@@ -31,6 +31,21 @@ test('only a key without an end is copied without one', async () => {
   expect(await written(1, 0)).toEqual([]);
 });
 
+test('a key that gets another type while it is read is copied as that', async () => {
+  const types = ['hash', 'string'];
+  const source = connection((name) => {
+    if (name === 'GET') throw new Error('redis://old:6379: WRONGTYPE Operation against a key');
+    const answers: Record<string, unknown> = { SCAN: ['0', [Buffer.from('key')]], PTTL: -1 };
+    return name === 'TYPE'
+      ? types.pop()
+      : name === 'HGETALL'
+        ? [Buffer.from('f'), Buffer.from('v')]
+        : answers[String(name)];
+  });
+  const { signal } = new AbortController();
+  expect(await copyRedis({ source, target: undefined, prefix: '', signal, progress() {} })).toMatchObject({ keys: 1 });
+});
+
 test('a key of very many elements is written in parts', async () => {
   expect(new Set(await written(20_000, 1000))).toEqual(new Set(['DEL', 'SADD', 'PEXPIRE']));
 });

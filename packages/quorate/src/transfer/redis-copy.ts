@@ -7,6 +7,7 @@ import type { Argument, RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
 
 const KEYS_AT_ONCE = 100;
+const TYPE_CHANGES_MAX = 10;
 /** Elements of one command, so that none becomes too large. */
 const ELEMENTS_AT_ONCE = 1000;
 /** Of a command or a transaction, with so much for each argument: a node takes 64 MB. */
@@ -70,7 +71,7 @@ export async function copyRedis({ source, target, prefix, signal, progress }: Re
       Buffer,
       Buffer[],
     ];
-    await Promise.all(keys.map((key) => copyKey(key, { source, target, signal, copied, consistent })));
+    await Promise.all(keys.map((key) => copyChanging(key, { source, target, signal, copied, consistent })));
     progress(copied, total);
     cursor = next.toString();
   } while (cursor !== '0');
@@ -88,6 +89,17 @@ async function consistentOf(target: RedisConnection | undefined): Promise<readon
   if (target === undefined) return CONSISTENT_PREFIXES;
   const found = await target.ask('CONFIG', 'GET', 'consistent-prefixes').catch(() => undefined);
   return Array.isArray(found) ? (String(found[1] ?? '').match(/\S+/g) ?? []) : [];
+}
+
+/** Its type may change between the question for that and its reading. One that does so again and again is passed over. */
+async function copyChanging(key: Buffer, copying: Copying): Promise<void> {
+  for (let attempt = 0; attempt < TYPE_CHANGES_MAX; attempt++) {
+    try {
+      return await copyKey(key, copying);
+    } catch (error) {
+      if (!/^rediss?:\S+ WRONGTYPE/.test(reasonOf(error))) throw error;
+    }
+  }
 }
 
 async function copyKey(key: Buffer, { source, target, signal, copied, consistent }: Copying): Promise<void> {
