@@ -31,6 +31,7 @@ function waitingBehindOther() {
     nodes,
     state,
     session,
+    sessions,
     /** The times of the sessions that were asked by. */
     used,
     release: () => leases.release('x', 'mine'),
@@ -103,4 +104,16 @@ test('a node that was asked for without an answer is looked for by the session t
   await release();
   await release();
   expect(used).toEqual([1000, 1000, 10_000]);
+});
+
+test('a node that is made by the next session, after one has ended at that question, is not removed', async () => {
+  const { nodes, state, session, sessions, take, sweep, letGo } = waitingBehindOther();
+  const ended = { ...session, queue: () => Promise.reject(new Error('the session has ended')) };
+  sessions.on = (_ms, work) => (work(ended) as Promise<unknown>).catch(() => work(session));
+  nodes.delete('other-0');
+  expect((await take()).kind).toBe('taken');
+  state.nowMs = 600;
+  await sweep();
+  await letGo();
+  expect([...nodes.keys()]).toEqual(['mine-1']);
 });

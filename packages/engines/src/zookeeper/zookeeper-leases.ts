@@ -58,11 +58,20 @@ export class ZooKeeperLeases implements Leases {
       if (this.#takes.has(attempt)) await this.#takes.ended(attempt);
       while (this.#releases.has(attempt)) await this.#releases.ended(attempt);
       if (this.#owed.has(attempt)) await this.release(name, attempt);
-      return this.#sessions.on(ttlMs, (session) => this.#take(session, request));
+      try {
+        const taken = await this.#sessions.on(ttlMs, (session) => this.#take(session, request));
+        // If there was such a question, its session has ended.
+        this.#unanswered.delete(attempt);
+        return taken;
+      } catch (error) {
+        // Its release may have come and gone already.
+        if (this.#unanswered.has(attempt)) this.#owed.set(attempt, name);
+        throw error;
+      }
     };
-    const taken = this.#takes.add(attempt, take());
+    const taking = this.#takes.add(attempt, take());
     this.#sweep();
-    return taken;
+    return taking;
   }
 
   async #take(session: Session, request: TakeRequest): Promise<Taken> {
@@ -95,11 +104,8 @@ export class ZooKeeperLeases implements Leases {
         const { path, stat } = await session.queue(`${line}/${request.attempt}-`);
         return this.#remember(session, request, path, stat.createdBy);
       } catch (error) {
-        if (codeOf(error) === undefined || codeOf(error) === Refused.requestTimeout) {
+        if (codeOf(error) === undefined || codeOf(error) === Refused.requestTimeout)
           this.#unanswered.set(request.attempt, request.ttlMs);
-          // Its release may have come and gone already.
-          this.#owed.set(request.attempt, request.name);
-        }
         // The servers remove a queue that is empty.
         if (codeOf(error) !== Refused.noNode || attempt > 3) throw error;
         await session.ensure(line, 'container');
