@@ -5,6 +5,7 @@ import type { Coordinator } from './coordinator.ts';
 import type { Held } from './lock/held.ts';
 import type { TakeOptions } from './lock/lock.ts';
 import { memory } from './memory/index.ts';
+import { simulated } from './simulated.fixture.ts';
 import { pause } from './world.ts';
 
 const untilTold = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
@@ -51,11 +52,8 @@ const takes: Record<string, (shared: Coordinator, options: TakeOptions) => Promi
   'a read lock': (shared, options) => shared.readWriteLock('x').read.take(options),
 };
 
-test.each(Object.keys(takes))('%s is held or is not, at whichever moment its signal aborts', async (name) => {
-  const world = new World({ seed: 1n });
-  const node = world.node('a');
-  node.start(() => {});
-  const abortEach = async (env: Env): Promise<void> => {
+test.each(Object.keys(takes))('%s is held or is not, at whichever moment its signal aborts', (name) =>
+  simulated(async (_shared, env) => {
     for (let turns = 0; turns < 120; turns++) {
       const shared = memory(env);
       const controller = new AbortController();
@@ -68,6 +66,5 @@ test.each(Object.keys(takes))('%s is held or is not, at whichever moment its sig
       expect(tokens, `after ${turns} turns`).toEqual(held === undefined ? [] : [held.token]);
       await shared.close({ timeoutMs: 0 });
     }
-  };
-  await world.settle(node.call(abortEach), 600_000);
-});
+  }, 600_000),
+);

@@ -7,9 +7,9 @@ import {
 } from 'node:http';
 import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { ConnectionOptions } from 'node:tls';
+import { sharedLookup as lookup } from '@quorate/env/node';
 import { certificateFault } from './certificates.ts';
 import { EngineError, invalid, messageOf, shownAddress } from './engine-error.ts';
-import { sharedLookup as lookup } from './shared-lookup.ts';
 
 export interface Question {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';

@@ -16,7 +16,6 @@ import { type Sharing, sharingOf } from './sharing.ts';
 /** Where processes on one machine look for each other when nothing else is said: the first takes the first port that is free. */
 const FIRST_PORT = 7600;
 const PORTS = 16;
-const PORT_MAX = 65_535;
 /** Processes on one machine that may have the same data directory. */
 const PLACES = 64;
 
@@ -102,8 +101,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
 
 /** Both often come from variables that are not set. A port may be the text of one. */
 function checkPlace({ port, advertise }: SharingNodeSettings): void {
-  if (port !== undefined && !(/^\d+$/.test(String(port)) && port <= PORT_MAX))
-    throw new SettingsError(`port: expected a whole number from 0 to ${PORT_MAX}, got ${inspect(port)}`);
+  if (port !== undefined && findAddress(`host:${port}`) === undefined)
+    throw new SettingsError(`port: expected a whole number from 0 to 65535, got ${inspect(port)}`);
   if (advertise === undefined) return;
   const isHost = typeof advertise === 'string' && (/^[^:\s]+$/.test(advertise) || isIPv6(advertise));
   if (!isHost && findAddress(String(advertise)) === undefined)

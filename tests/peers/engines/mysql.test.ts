@@ -131,6 +131,16 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.promise().end();
   });
 
+  test('who finds a key in progress is told so at once, also where every read locks', async () => {
+    const pool = createPool(settings(server.port));
+    pool.on('connection', (each) => void each.query('set session transaction isolation level serializable'));
+    const shared = mysql(pool, { database: 'serial' });
+    await shared.prepare();
+    const again = () => shared.once('x', () => 'twice', { timeoutMs: 3000 }).catch(({ code }) => code);
+    expect(await shared.once('x', again)).toBe('in-progress');
+    await pool.promise().end();
+  });
+
   test('a relay passes over nothing when a failover has set the positions back', async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'failover' });

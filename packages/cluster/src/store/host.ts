@@ -161,7 +161,7 @@ export class Host implements StoreHost {
     }
   }
 
-  /** Who could miss what this process has. `going`: so many have it, and drain too. Those that it takes for dead may be beyond a cut. */
+  /** Whether nobody could miss what this process has. `going`: so many have it, and drain too. Those that it takes for dead may be beyond a cut. */
   #nobodyStays(going: number): boolean {
     if (this.replicator.reachable.size > going) return false;
     const { self, all } = this.#members;

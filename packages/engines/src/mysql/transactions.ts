@@ -45,12 +45,15 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly client: MysqlClient;
   readonly #record: string;
   readonly #claim: string;
+  /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
+  readonly #anyClaim: string;
   #mayInsert = false;
 
   constructor(client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
     this.client = client;
     this.#record = record;
-    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS})`;
+    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
+    this.#anyClaim = `select place from ${claim} limit 1 for update skip locked`;
   }
 
   async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
@@ -94,8 +97,8 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /** Two names that share a row exclude each other for a moment, no more. */
   async claim(tx: MysqlClient, name: string): Promise<boolean> {
     const query = queryWithin(tx);
-    if ((await query(`${this.#claim} for update skip locked`, [bytes(name)])).count > 0) return true;
-    if ((await query(this.#claim, [bytes(name)])).count > 0) return false;
+    if ((await query(this.#claim, [bytes(name)])).count > 0) return true;
+    if ((await query(this.#anyClaim)).count > 0) return false;
     throw new EngineError('not-prepared', 'the table quorate_claim has been emptied: call prepare() again');
   }
 

@@ -9,7 +9,7 @@ export type Observer = (kind: OperationKind, call: OperationCall) => (outcome: O
 
 const REFUSALS = ['rate-limited', 'in-progress', 'mismatch', 'closed'];
 /** Code of the application: when that is refused something, its work is not done. */
-const WORK: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'cache.fill'];
+const WORK: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'cache.fill', 'saga.step'];
 
 function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const { result } = call;

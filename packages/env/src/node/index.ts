@@ -11,6 +11,7 @@ export type { Pem, PemSources } from './credentials-files.ts';
 export { type Caller, hasDescriptorFor } from './descriptors.ts';
 export { MD5, SHA1, SHA256 } from './digests.ts';
 export type { LogFormat, LogLevel, NodeLogOptions } from './log.ts';
+export { sharedLookup } from './names.ts';
 export { createNodeEnv, type NodeEnv, type NodeEnvOptions } from './node-env.ts';
 export { dialSecurely } from './secure-dial.ts';
 export { callerOf, SecurePort, type SecurePortOptions } from './secure-port.ts';

@@ -8,29 +8,33 @@ export function plainAddress(address: string): string {
   return address.startsWith('::ffff:') && address.includes('.') ? address.slice('::ffff:'.length) : address;
 }
 
-const asked = new Map<string, Resolved[]>();
+type Found = string | { address: string; family: number }[];
+type LookedUp = (error: Error | null, found: Found, family?: number) => void;
+
+const asked = new Map<string, LookedUp[]>();
 
 /**
- * The first address of a name, of the first of these families that it has one of. A name is asked for once at a time: each question takes a thread of the
- * pool until it is answered, and a name server that is silent must not take those away that files need.
+ * As `dns.lookup`, for the option `lookup` of sockets. A name is asked for once at a time: each question takes a thread of the pool until it is answered, and a
+ * name server that is silent must not take those away that other names and files need.
  */
+export function sharedLookup(host: string, options: object, done: LookedUp): void {
+  const question = JSON.stringify([host, options]);
+  const waiting = asked.get(question);
+  if (waiting !== undefined) return void waiting.push(done);
+  const all = [done];
+  asked.set(question, all);
+  lookup(host, options, (...answer: Parameters<LookedUp>) => {
+    asked.delete(question);
+    for (const each of all) each(...answer);
+  });
+}
+
+/** The first address of a name, of the first of these families that it has one of. */
 export function resolveName(host: string, [family, ...others]: readonly [Family, ...Family[]], done: Resolved): void {
   const next = others as [Family, ...Family[]];
-  const answered: Resolved = (error, address, found) => {
+  sharedLookup(host, { family, all: false }, (error, address, found) => {
     if (error !== null && next.length > 0) resolveName(host, next, done);
-    else done(error, address, found);
-  };
-  const question = `${family} ${host}`;
-  const waiting = asked.get(question);
-  if (waiting !== undefined) {
-    waiting.push(answered);
-    return;
-  }
-  const all = [answered];
-  asked.set(question, all);
-  lookup(host, { family, all: false }, (error, address, found) => {
-    asked.delete(question);
-    for (const each of all) each(error, address, found);
+    else done(error, address as string, found!);
   });
 }
 
