@@ -120,6 +120,24 @@ export const holderCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: 'the token that a waiter will have does not count yet',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { leases, records } = client!.shared.engine;
+        const request = { name: 'not yet', ttlMs: subject.ttlMs };
+        const taken = await leases.take({ ...request, attempt: ID(1), waits: false });
+        expectThat(taken.kind === 'taken', 'the name is free');
+        // It has its place also when the answer is lost.
+        const next = await leases.take({ ...request, attempt: ID(2), waits: true }).catch(() => undefined);
+        // Where tokens are the server's count of its writes, it is one of the next.
+        for (let token = taken.token + 1n; next?.kind !== 'taken' && token <= taken.token + 5n; token += 1n) {
+          const put = (): Promise<unknown> => records.put('not yet', bytes('x'), 0n, { name: 'not yet', token });
+          await expectCode(put, 'lease-lost', 'a write under a later token');
+        }
+        for (const attempt of [ID(2), ID(1)]) await leases.release('not yet', attempt);
+      }),
+  },
+  {
     name: 'after its own release a holder cannot write, and has nothing more to release',
     run: (subject) =>
       withClients(subject, 1, async (client) => {

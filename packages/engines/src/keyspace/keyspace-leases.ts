@@ -51,8 +51,7 @@ export class KeyspaceLeases implements Leases {
 
   /** The own key, and the oldest in the line. `lease`: puts the own one first, unless it is there. */
   async #look(line: string, own: string, lease?: bigint): Promise<Line> {
-    const oldest: Range = { kind: 'range', from: line, within: line, sortBy: 'create', limit: 1 };
-    const look = [one(own), oldest];
+    const look = [one(own), oldestOf(line)];
     const isNew = { key: own, target: 'create', result: 'equal', revision: 0n } as const;
     const put = { kind: 'put', key: own, value: NOTHING } as const;
     const { found } = await (lease === undefined
@@ -102,11 +101,8 @@ export class KeyspaceLeases implements Leases {
 
   /** The key that must exist for as long as the lease is held. */
   async find({ name, token }: Fence): Promise<KeyValue | undefined> {
-    // To the server, 0 is any.
-    if (token <= 0n) return undefined;
-    const line = this.#line(name);
-    const range = { kind: 'range', from: line, within: line, createRevision: token } as const;
-    return (await this.#keyspace.txn([], [range])).found[0]?.[0];
+    const first = (await this.#keyspace.txn([], [oldestOf(this.#line(name))])).found[0]?.[0];
+    return first?.createRevision === token ? first : undefined;
   }
 
   async #keepAlive(lease: bigint, ttlMs: number): Promise<boolean> {
@@ -122,6 +118,8 @@ export class KeyspaceLeases implements Leases {
     return `${this.#prefix}/lock/${encodeURIComponent(name)}/`;
   }
 }
+
+const oldestOf = (line: string): Range => ({ kind: 'range', from: line, within: line, sortBy: 'create', limit: 1 });
 
 /** Chosen here, so that it can be given back without having heard of it, and a lost answer costs nothing. */
 export function leaseOf(key: string): bigint {

@@ -18,6 +18,8 @@ interface Place {
   readonly token: bigint;
   /** By the clock of this process, at which its holder looks as well. */
   until: number;
+  /** It was seen to be the first of its line. */
+  hasWon?: true;
 }
 
 /** As often as a holder renews. */
@@ -91,6 +93,7 @@ export class ZooKeeperLeases implements Leases {
     if (place.path === `${line}/${firstOf(queue)}`) {
       // The lease counts from this call, which has only read so far.
       if (node !== undefined) await session.sync();
+      place.hasWon = true;
       return { kind: 'taken', token: place.token };
     }
     if (!waits) await this.release(name, attempt);
@@ -137,7 +140,7 @@ export class ZooKeeperLeases implements Leases {
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
     this.#sweep();
     const place = this.#places.get(token);
-    if (place?.name !== name) return false;
+    if (place?.name !== name || place.hasWon !== true) return false;
     try {
       // By its own session, which this keeps alive, if the leader hears of it: a server that is cut off goes on answering reads.
       await place.session.sync();
@@ -196,7 +199,7 @@ export class ZooKeeperLeases implements Leases {
   /** The node that is there for as long as the lease is held. */
   async find(session: Session, { name, token }: Fence): Promise<string | undefined> {
     const known = this.#places.get(token);
-    if (known !== undefined) return known.name === name ? known.path : undefined;
+    if (known !== undefined) return known.name === name && known.hasWon === true ? known.path : undefined;
     const line = this.#line(name);
     await session.sync();
     const first = firstOf((await session.children(line)) ?? []);
