@@ -10,7 +10,7 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
-import { expectAllAfterFailover, outboxStoreOf } from './outbox-store.fixture.ts';
+import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
 
 const programs = mysqlPrograms();
@@ -148,6 +148,14 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await expectAllAfterFailover(shared, async () => {
       for (const table of ['outbox', 'outbox_number']) await pool.query(`delete from failover.quorate_${table}`);
     });
+    await pool.end();
+  });
+
+  test('messages behind a parked row that is deleted by hand are delivered', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const shared = mysql(pool, { database: 'by_hand' });
+    await shared.prepare();
+    await expectRestAfterDeletion(shared, () => pool.query('delete from by_hand.quorate_outbox where why is not null'));
     await pool.end();
   });
 

@@ -35,3 +35,24 @@ export async function expectAllAfterFailover<Tx>(
   controller.abort();
   await relaying;
 }
+
+/** `deleteParked`: as an operator does by hand, behind the back of a relay that runs. */
+export async function expectRestAfterDeletion<Tx>(
+  shared: Coordinator<Tx>,
+  deleteParked: () => Promise<unknown>,
+): Promise<void> {
+  const outbox = shared.outbox<number>('by hand');
+  await shared.once('by hand', (tx) => outbox.send(tx as never, ...[1, 2, 3].map((body) => ({ key: 'k', body }))));
+  const seen: number[] = [];
+  const controller = new AbortController();
+  const deliver = ({ body }: { readonly body: number }): void => {
+    if (body === 1) throw new Error('never');
+    seen.push(body);
+  };
+  const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, attemptsMax: 1 });
+  await expect.poll(() => outbox.parked(), { timeout: 20_000 }).toHaveLength(1);
+  await deleteParked();
+  await expect.poll(() => seen, { timeout: 20_000 }).toEqual([2, 3]);
+  controller.abort();
+  await relaying;
+}

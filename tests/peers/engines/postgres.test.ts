@@ -5,7 +5,7 @@ import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
-import { expectAllAfterFailover, outboxStoreOf } from './outbox-store.fixture.ts';
+import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
 import { asked as askedOf, drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
@@ -122,6 +122,15 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await expectAllAfterFailover(shared, () =>
       pool.query('delete from failover.quorate_outbox; alter sequence failover.quorate_outbox_number restart'),
     );
+    await pool.end();
+  });
+
+  test('messages behind a parked row that is deleted by hand are delivered', async () => {
+    const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+    await pool.query('create schema by_hand');
+    const shared = postgres(pool, { schema: 'by_hand' });
+    await shared.prepare();
+    await expectRestAfterDeletion(shared, () => pool.query('delete from by_hand.quorate_outbox where why is not null'));
     await pool.end();
   });
 

@@ -173,3 +173,24 @@ test.each([2600, 4900])('a slow key holds up no other while %i keys fail', (fail
     await shared.close();
   }),
 );
+
+test.each([
+  ['is lost in a failover comes again', async () => {}, [1, 1]],
+  ['fails for a minute does not', () => Promise.reject(new EngineError('unavailable', 'it only reads')), [1]],
+])('a message whose removal %s, and the outbox is empty in the end', (_what, instead, expected) =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    const remove = engine.outboxes.remove.bind(engine.outboxes);
+    const until = env.clock.monotonic() + 60_000;
+    const bodies: number[] = [];
+    engine.outboxes.remove = (...asked) =>
+      bodies.length === 1 && env.clock.monotonic() < until ? instead() : remove(...asked);
+    const shared = new Coordinator(engine, env);
+    await shared.outbox().send(undefined, { key: 'a', body: 1 });
+    void shared.outbox<number>().relay(({ body }) => void bodies.push(body));
+    await pause(env, 90_000);
+    expect(bodies).toEqual(expected);
+    expect(await shared.outboxes()).toEqual([]);
+    await shared.close();
+  }),
+);

@@ -41,6 +41,8 @@ const KEYS_MAX = 1000;
 const SOON_MS = 20;
 const STORE_TIMEOUT_MS = 10_000;
 const AGAIN_MS = 1000;
+/** Between two looks back, in times of `pollMs`. */
+const LOOK_BACK_POLLS = 20;
 
 const SEND_MS = 30_000;
 /** Together: a receiver may be away for an hour. */
@@ -111,7 +113,7 @@ export class RelayTerm<Tx, M> {
   /** Until the office is lost, or this instance is to leave it: then what is being delivered is waited for. False when another term has to read all anew. */
   async run(): Promise<boolean> {
     const { signal } = this.#term;
-    const bells = new AbortController();
+    const over = new AbortController();
     const ended = new Promise<void>((resolve, reject) => {
       this.#settle = resolve;
       this.#fail = reject;
@@ -120,7 +122,8 @@ export class RelayTerm<Tx, M> {
     signal.addEventListener('abort', stop, { once: true });
     // Also when it is taken away while deliveries are waited for.
     this.#term.whenOver(this.#settle);
-    void this.#listen(bells.signal);
+    void this.#listen(over.signal);
+    void this.#lookBack(over.signal);
     try {
       if (signal.aborted) return true;
       this.#step({ kind: 'start', acknowledgedTo: 0 });
@@ -128,7 +131,7 @@ export class RelayTerm<Tx, M> {
     } finally {
       this.#isStopping = true;
       signal.removeEventListener('abort', stop);
-      bells.abort();
+      over.abort();
       this.#timer?.[Symbol.dispose]();
       this.#poll?.[Symbol.dispose]();
       for (const each of this.#sending) each.abort(signal.reason);
@@ -216,6 +219,30 @@ export class RelayTerm<Tx, M> {
     });
   }
 
+  /** Messages turn up behind a relay when a failover brings them back, or when somebody deletes the parked row that held them. */
+  async #lookBack(over: AbortSignal): Promise<void> {
+    const { env, pollMs } = this.#parts;
+    for (;;) {
+      await rest(env, LOOK_BACK_POLLS * Math.max(pollMs, SOON_MS), over);
+      if (this.#isStopping) return;
+      const passed = await this.#oldestIfPassed();
+      // The first answer may have crossed its removal.
+      if (passed !== undefined && passed === (await this.#oldestIfPassed())) return this.#giveUp();
+    }
+  }
+
+  /** The id of the oldest message that waits, unless this term takes care of it. */
+  #oldestIfPassed(): Promise<string | undefined> {
+    const { store, outbox } = this.#parts;
+    return this.#inTurn(async () => {
+      if (this.#isStopping) return undefined;
+      const found = await this.#ask('reading', () => store.read(outbox, 0, 1, this.#term, undefined, this.#readTo));
+      const oldest = found?.[0];
+      if (oldest === undefined || !this.#kernel.hasPassed(oldest)) return undefined;
+      return this.#delivered.some(({ id }) => id === oldest.id) ? undefined : oldest.id;
+    });
+  }
+
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#asking.then(work);
     this.#asking = done.catch(() => {});
@@ -285,16 +312,16 @@ export class RelayTerm<Tx, M> {
     const { env, store, outbox } = this.#parts;
     await undefined;
     while (this.#delivered.length > 0) {
-      const messages = this.#delivered.splice(0);
+      const messages = [...this.#delivered];
       const [positions, ids] = [messages.map(({ position }) => position), messages.map(({ id }) => id)];
       try {
         await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => store.remove(outbox, positions, ids));
+        this.#delivered.splice(0, messages.length);
       } catch (error) {
         // Else all would be delivered again by whoever takes over, and nobody would know why.
         const passes = error instanceof EngineError && error.retryable;
         if (!passes) this.#fail(error);
         if (!passes || this.#isStopping) break;
-        this.#delivered.push(...messages);
         await new Promise<void>((resolve) => {
           env.timers.at(Instant.add(env.clock.monotonic(), AGAIN_MS), resolve);
         });

@@ -56,3 +56,15 @@ test.each([{ aheadMax: 200, aheadSize: { max: 1e9, of: () => 1 } }, { aheadSize:
     expect(delivered.length).toBeLessThan(200);
   },
 );
+
+test('a relay has passed what it has delivered or skipped, and not what it sends, will read again, or has not come to', () => {
+  const relay = new OutboxRelay<number>({ sendMs: 1000, acknowledges: 'each' });
+  const step = (input: OutboxRelayInput<number>): void => relay.step(input, Instant.of(0), []);
+  const keys = ['unseen', 'fails', 'fails', 'slow', 'well', 'well'];
+  const all = keys.map((key, at) => ({ position: at + 1, id: at + 1, key, message: 0 }));
+  step({ kind: 'start', acknowledgedTo: 0 });
+  step({ kind: 'entries', entries: all.slice(1, 5) });
+  step({ kind: 'failed', position: 2, isPoison: false, why: 'away' });
+  step({ kind: 'delivered', position: 5 });
+  expect(all.filter((entry) => relay.hasPassed(entry)).map(({ position }) => position)).toEqual([1, 5]);
+});

@@ -180,6 +180,11 @@ export class OutboxRelay<M> {
     return Instant.of(Math.min(earliest?.dueAt ?? Number.POSITIVE_INFINITY, until ?? Number.POSITIVE_INFINITY));
   }
 
+  /** Whether it is done with that entry, or has read past its place: should the outbox have it all the same, only a new relay sends it. O(1). */
+  hasPassed({ position, key }: Pick<OutboxEntry<M>, 'position' | 'key'>): boolean {
+    return position <= (this.#cut.get(key) ?? this.#readTo) && !this.#items.has(position);
+  }
+
   step(input: OutboxRelayInput<M>, now: Instant, out: OutboxRelayEffect<M>[]): void {
     assert(this.#hasStarted !== (input.kind === 'start'), 'a relay is started once, first of all');
     expectTime(now);
