@@ -1,7 +1,7 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
-import { findAddress } from '@quorate/cluster/client';
+import { findAddress, isLoopback } from '@quorate/cluster/client';
 import type { Env } from '@quorate/env';
-import { isLoopback, type NodeSettings } from './settings.ts';
+import type { NodeSettings } from './settings.ts';
 
 type Place = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 

@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { findAddress } from '@quorate/cluster/client';
+import { findAddress, isLoopback } from '@quorate/cluster/client';
 import { isSite } from '@quorate/gateways/http';
 import { hintFor, objectionToNames } from '@quorate/patterns/base';
 import { COMPACTION_MODES, type CompactionMode, historyLimits } from './history.ts';
@@ -404,9 +404,6 @@ function parseCluster(value: unknown): Record<string, string> | undefined {
   const cluster = Object.fromEntries(trimmed);
   return Object.keys(cluster).length === pairs.length ? cluster : undefined;
 }
-
-export const isLoopback = (host: string): boolean =>
-  host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 
 /** `insecure`: how the caller allows it. */
 function checkTogether(given: NodeSettings, insecure: string): NodeSettings {

@@ -2,14 +2,14 @@
 import { isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
 import { inspect } from 'node:util';
-import { findAddress, formatAddress } from '@quorate/cluster/client';
+import { findAddress, formatAddress, isLoopback } from '@quorate/cluster/client';
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
 import { reachableHost, warnOfNoAddress } from './reachable.ts';
-import { isLoopback, type NodeSettings } from './settings.ts';
+import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Sharing, sharingOf } from './sharing.ts';
 

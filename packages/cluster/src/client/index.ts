@@ -1,4 +1,4 @@
-export { findAddress, formatAddress, parseAddress } from '../protocol/addresses.ts';
+export { findAddress, formatAddress, isLoopback, parseAddress } from '../protocol/addresses.ts';
 export { CompactedError, CoreError, type CoreErrorCode, type Outcome } from '../protocol/errors.ts';
 export { exactLeaseId, leaseIdOf } from '../protocol/lease-id.ts';
 export type {

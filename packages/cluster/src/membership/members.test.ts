@@ -87,3 +87,14 @@ test('a process that has stood still trusts itself less, until others have answe
   await group.world.run({ forMs: 10_000 });
   expect(group.of('n1').healthScore).toBe(0);
 });
+
+test.each([
+  [1, ['n9:7500', 'n0:7500'], ['n9:7500']],
+  [1, ['n0:7501', '127.0.0.1:7500'], []],
+  [2, ['n9:7500', 'n0:7500'], []],
+])('%i with the seeds %j warn of being alone for %j', async (size, seeds, expected) => {
+  const warned: unknown[] = [];
+  const group = new SimGroup(size, { seeds }, { onLog: ({ fields }) => void warned.push(fields?.['seeds']) });
+  await group.world.run({ forMs: 120_000 });
+  expect(warned).toEqual(expected);
+});

@@ -4,7 +4,7 @@
 import type { Address, DatagramSocket, Env } from '@quorate/env';
 import { BytesError, Instant, InvariantError } from '@quorate/patterns/base';
 import { type MemberState, Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorate/patterns/detection';
-import { formatAddress, parseAddress } from '../protocol/addresses.ts';
+import { formatAddress, isLoopback, parseAddress } from '../protocol/addresses.ts';
 import { RarelyLog } from '../transport/rarely-log.ts';
 import { checkedPackets, type PacketSeal } from './packet-seal.ts';
 import { type PacketContext, packetsOf, readPacket } from './packets.ts';
@@ -126,6 +126,13 @@ export class Members {
     return this.#there;
   }
 
+  /** Its seeds on other machines, as long as it knows of nobody: it may be the first, or cut off. */
+  get unanswered(): readonly string[] {
+    if (this.all.some(({ member }) => member !== this.self)) return [];
+    const isFar = ({ host }: Address): boolean => host !== parseAddress(this.self).host && !isLoopback(host);
+    return this.#options.seeds.filter((seed) => isFar(parseAddress(seed)));
+  }
+
   /** The number of this run of this member, later than that of any run before. */
   get epoch(): number {
     return this.#epoch;
@@ -209,6 +216,11 @@ export class Members {
     this.#again = timers.at(Instant.add(clock.monotonic(), againMs), () => {
       const isMet = (seed: string): boolean => seed === this.self || this.#there.has(seed);
       if (againMs <= AGAIN_MAX_MS && !this.#seeds.every(isMet)) this.#seek(2 * againMs);
+      else if (this.unanswered.length > 0)
+        this.#complaints.warn('no seed has answered, so this process is alone', {
+          seeds: this.unanswered.join(),
+          advice: `if others run: open the port for UDP as well as TCP, give all the same cluster, and see that they can resolve and reach ${this.self}`,
+        });
     });
   }
 

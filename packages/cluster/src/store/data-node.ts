@@ -18,6 +18,7 @@ import type { RingView } from './partitions/ring-view.ts';
 import { Presence, Presences } from './presence.ts';
 import { Channel, Publications } from './publications.ts';
 import { Session } from './session.ts';
+import type { Spelling } from './spelling.ts';
 import { expectCount } from './spread.ts';
 import { expectStoreOptions, type StoreOptions } from './store-options.ts';
 import { CounterStore, MapStore, RegisterStore, SetStore } from './stores.ts';
@@ -236,17 +237,17 @@ export class DataNode implements AsyncDisposable {
     return new Channel(this.#publications, wellFormedKey(name, 'the name of a channel'));
   }
 
-  /** Like `channel`, for a gateway. */
-  publish(channel: string, message: Json): void {
-    this.#publications.publish(channel, message);
+  /** Like `channel`, for a gateway. With `bytes`, here and in `listen`, names and messages are texts with a letter for each byte. */
+  publish(channel: string, message: Json, spelling?: Spelling): void {
+    this.#publications.publish(channel, message, spelling);
   }
 
-  listen(channel: string, listener: (message: Json) => void): Disposable {
-    return this.#publications.subscribe(channel, (message) => listener(message));
+  listen(channel: string, listener: (message: Json) => void, spelling?: Spelling): Disposable {
+    return this.#publications.subscribe(channel, (message) => listener(message), spelling);
   }
 
-  listenToAll(listener: (message: Json, channel: string) => void): Disposable {
-    return this.#publications.subscribeToAll(listener);
+  listenToAll(listener: (message: Json, channel: string) => void, spelling?: Spelling): Disposable {
+    return this.#publications.subscribeToAll(listener, spelling);
   }
 
   /** Gives all that this process keeps of stores with `replicas` to others, which goes on under reads and writes. Resolves when it keeps nothing any more, the others have all of the other stores, and it can stop without a copy less. */

@@ -140,6 +140,11 @@ export class Host implements StoreHost {
       const reachedNobody = this.replicator.reachable.size === 0;
       await this.partitions.leave();
       await this.#giveAll(reachedNobody);
+      const seeds = this.#members.unanswered.join();
+      if (seeds !== '')
+        this.#env.log.warn('drained to nobody, for no seed has ever answered: keep the disk of this process', {
+          seeds,
+        });
     } catch (error) {
       this.replicator.drains -= 1;
       throw error;

@@ -5,6 +5,7 @@ import { CoreError } from '../protocol/errors.ts';
 import { BULK_QUEUED_BYTES_MAX } from '../transport/index.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast/broadcast.ts';
 import type { Feed } from './feed.ts';
+import { respelt, respeltMessage, SPELLINGS, type Spelling } from './spelling.ts';
 import type { StoreHost } from './store-host.ts';
 
 /** Beyond the first a publisher waits; a connection would drop what is well beyond the second. */
@@ -15,11 +16,20 @@ const LOOK_MS = 2;
 /** `size`: about how many bytes it has. */
 type Listener = (message: Json, size: number) => void;
 
+interface Audience {
+  readonly byChannel: Map<string, Set<Listener>>;
+  readonly toAll: Set<(message: Json, channel: string) => void>;
+}
+
+const decoder = new TextDecoder();
+
 export class Publications implements Disposable {
   readonly #host: StoreHost;
   readonly #broadcast: Broadcast;
-  readonly #listeners: Map<string, Set<Listener>> = new Map();
-  readonly #toAll: Set<(message: Json, channel: string) => void> = new Set();
+  readonly #audiences: Readonly<Record<Spelling, Audience>> = {
+    text: { byChannel: new Map(), toAll: new Set() },
+    bytes: { byChannel: new Map(), toAll: new Set() },
+  };
 
   constructor(host: StoreHost, ways: Omit<BroadcastOptions, 'deliver'>) {
     this.#host = host;
@@ -27,12 +37,12 @@ export class Publications implements Disposable {
   }
 
   /** Throws, with nothing sent, what is too large, and what a connection would drop. */
-  publish(channel: string, message: Json): void {
+  publish(channel: string, message: Json, spelling: Spelling = 'text'): void {
     this.#host.expectOpen();
     this.#expectRoom(channel, BULK_QUEUED_BYTES_MAX, 'publish more slowly');
     const json = JSON.stringify(message);
-    this.#broadcast.send(channel, json);
-    this.#tell(channel, message, json.length);
+    this.#broadcast.send(channel, json, SPELLINGS.indexOf(spelling));
+    this.#tell(channel, () => message, spelling, json.length);
   }
 
   /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
@@ -46,22 +56,24 @@ export class Publications implements Disposable {
       await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), resolve));
   }
 
-  subscribe(channel: string, listener: Listener): Disposable {
-    const listeners = this.#listeners.get(channel) ?? new Set();
-    this.#listeners.set(channel, listeners);
+  subscribe(channel: string, listener: Listener, spelling: Spelling = 'text'): Disposable {
+    const { byChannel } = this.#audiences[spelling];
+    const listeners = byChannel.get(channel) ?? new Set();
+    byChannel.set(channel, listeners);
     listeners.add(listener);
     return {
       [Symbol.dispose]: () => {
         listeners.delete(listener);
-        if (listeners.size === 0 && this.#listeners.get(channel) === listeners) this.#listeners.delete(channel);
+        if (listeners.size === 0 && byChannel.get(channel) === listeners) byChannel.delete(channel);
       },
     };
   }
 
   /** To all channels. */
-  subscribeToAll(listener: (message: Json, channel: string) => void): Disposable {
-    this.#toAll.add(listener);
-    return { [Symbol.dispose]: () => void this.#toAll.delete(listener) };
+  subscribeToAll(listener: (message: Json, channel: string) => void, spelling: Spelling = 'text'): Disposable {
+    const { toAll } = this.#audiences[spelling];
+    toAll.add(listener);
+    return { [Symbol.dispose]: () => void toAll.delete(listener) };
   }
 
   feed<T>(what: string, ended: () => void): Feed<T> {
@@ -83,17 +95,33 @@ export class Publications implements Disposable {
     const reader = new ByteReader(payload);
     try {
       const channel = reader.text();
-      if (this.#toAll.size > 0 || this.#listeners.has(channel))
-        this.#tell(channel, frozenJson(JSON.parse(reader.text()), 'a message'), payload.length);
+      const json = reader.bytes();
+      const spelling = spellingIn(reader);
+      let message: Json | undefined;
+      const parsed = (): Json => (message ??= frozenJson(JSON.parse(decoder.decode(json)), 'a message'));
+      this.#tell(channel, parsed, spelling, payload.length);
     } catch (error) {
       if (!(error instanceof BytesError || error instanceof SyntaxError)) throw error;
     }
   }
 
-  #tell(channel: string, message: Json, size: number): void {
-    for (const listener of [...(this.#listeners.get(channel) ?? [])]) listener(message, size);
-    for (const listener of [...this.#toAll]) listener(message, channel);
+  /** `published` is asked only when somebody listens. */
+  #tell(name: string, published: () => Json, from: Spelling | undefined, size: number): void {
+    for (const to of SPELLINGS) {
+      const { byChannel, toAll } = this.#audiences[to];
+      const channel = respelt(name, from, to);
+      if (toAll.size === 0 && !byChannel.has(channel)) continue;
+      const message = respeltMessage(published(), from, to);
+      for (const listener of [...(byChannel.get(channel) ?? [])]) listener(message, size);
+      for (const listener of [...toAll]) listener(message, channel);
+    }
   }
+}
+
+/** Behind the two numbers of a publication. Earlier builds send these alone, or nothing. */
+function spellingIn(rest: ByteReader): Spelling | undefined {
+  for (let numbers = 2; numbers > 0 && rest.remaining > 0; numbers--) rest.uint();
+  return rest.remaining > 0 ? SPELLINGS[rest.u8()] : undefined;
 }
 
 /** Messages from any process to all that listen at that time. Those of one publisher arrive in their order; one that is cut off misses what is published meanwhile. */

@@ -25,7 +25,7 @@ export class Channels {
 
   /** How many clients of this node hear it; those of others are not counted. */
   publish(channel: string, message: string): number {
-    this.#node.publish(channel, message);
+    this.#node.publish(channel, message, 'bytes');
     const matching = [...this.#topics.pattern].filter(([pattern]) => globOf(pattern)(channel));
     return matching.reduce((sum, [, { subscribers }]) => sum + subscribers.size, this.count('channel', channel));
   }
@@ -59,16 +59,11 @@ export class Channels {
       const push = new Push(items);
       for (const subscriber of [...subscribers]) subscriber.hear(kind, name, push);
     };
-    if (kind === 'channel') return this.#node.listen(name, (message) => tell(['message', name, textOf(message)]));
+    if (kind === 'channel')
+      return this.#node.listen(name, (message) => tell(['message', name, message as string]), 'bytes');
     const matches = globOf(name);
     return this.#node.listenToAll((message, channel) => {
-      if (matches(channel)) tell(['pmessage', name, channel, textOf(message)]);
-    });
+      if (matches(channel)) tell(['pmessage', name, channel, message as string]);
+    }, 'bytes');
   }
-}
-
-/** Applications publish anything that JSON can hold, with letters beyond bytes. */
-function textOf(message: unknown): string | Uint8Array {
-  const text = typeof message === 'string' ? message : JSON.stringify(message);
-  return /^[\0-\xff]*$/.test(text) ? text : new TextEncoder().encode(text);
 }

@@ -212,6 +212,16 @@ test('messages are heard by name and by pattern', async () => {
   await other.close();
 });
 
+test('clients and the channels of an application understand each other beyond ASCII', async () => {
+  const client = await connected();
+  const channel = nodes.at(-1)!.channel('café');
+  const heard = channel[Symbol.asyncIterator]();
+  await client.says('PUBLISH café thé', 'HELLO 3', 'SUBSCRIBE café');
+  expect((await heard.next()).value).toBe('thé');
+  await channel.publish('maté');
+  expect(Buffer.from(await client.says(), 'latin1').toString()).toContain('café\r\n$5\r\nmaté\r\n');
+});
+
 test('an audit hears who changes what, and who is refused, and no values or passwords', async () => {
   const entries: AuditEntry[] = [];
   const client = await connected({ users: USERS, audit: (entry) => void entries.push(entry) });

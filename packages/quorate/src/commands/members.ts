@@ -1,7 +1,6 @@
 /** `member …`: who belongs to the cluster. */
-import { type CallOptions, type Client, CoreError, type MemberStatus } from '@quorate/cluster/client';
+import { type CallOptions, type Client, CoreError, isLoopback, type MemberStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
-import { isLoopback } from '../settings.ts';
 import { address } from './arguments.ts';
 import { tlsOf } from './tls-flags.ts';
 import { type ClientFlags, clientCommand, print, withClient } from './with-client.ts';

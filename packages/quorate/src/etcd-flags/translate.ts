@@ -1,8 +1,7 @@
 /** What etcd's flags mean for a node of ours. */
-import { formatAddress } from '@quorate/cluster/client';
+import { formatAddress, isLoopback } from '@quorate/cluster/client';
 import type { TlsOptions } from '@quorate/env/node';
 import type { Faces } from '../faces.ts';
-import { isLoopback } from '../settings.ts';
 import { SettingsError } from '../settings-error.ts';
 import type { StartNodeSettings } from '../start-node.ts';
 import type { Given } from './given.ts';

@@ -88,8 +88,8 @@ export class Broadcast implements Disposable {
     return most;
   }
 
-  /** Throws `CoreError`, with nothing sent, when it is too large. */
-  send(channel: string, json: string): void {
+  /** Throws `CoreError`, with nothing sent, when it is too large. `spelling`: a byte behind the numbers. */
+  send(channel: string, json: string, spelling: number = 0): void {
     const { env, transport, others } = this.#options;
     const number = this.#published + 1;
     const writer = new ByteWriter(64);
@@ -97,6 +97,7 @@ export class Broadcast implements Disposable {
     writer.text(json);
     writer.uint(number);
     writer.uint(this.#lastByTree);
+    writer.u8(spelling);
     const payload = writer.take();
     expectCarriable('a message of channel', channel, payload.length);
     this.#published = number;
