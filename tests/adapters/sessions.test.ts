@@ -48,3 +48,33 @@ test('a request to Fastify that only reads its session puts its end off, and und
   const found = await new Promise((resolve) => store.get(id, (_error, found) => resolve(found)));
   expect(found).toMatchObject({ cart: 'tea', cookie: { expires: '2999-01-01T00:00:00.000Z' } });
 });
+
+test('a session that Fastify regenerates opens with its last cookie alone, whatever is saved late', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const values = node.store('sessions', { type: 'expiring' });
+  const store = new SessionStore(values);
+  const app = fastify().register(cookie);
+  app.register(session, { store, secret: 's'.repeat(40), saveUninitialized: false, cookie: { secure: false } });
+  app.get<{ Params: { user: string } }>('/login/:user', async (request) => {
+    await request.session.regenerate();
+    return Object.assign(request.session, request.params).user;
+  });
+  app.get('/user', async ({ session }) => Reflect.get(session, 'user') ?? 'nobody');
+  app.get('/logout', ({ session }) => session.destroy().then(() => ''));
+  const cookies: string[] = [];
+  const ask = (url: string, cookie = cookies.at(-1) ?? '') => app.inject({ url, headers: { cookie } });
+  const users = () => Promise.all(cookies.map(async (each) => (await ask('/user', each)).body));
+  const all = () => new Promise<{ id: string }[]>((resolve) => store.all((_error, found) => resolve(found!)));
+  for (const user of ['ann', 'bob', 'eve']) {
+    const before = await all();
+    cookies.push(String((await ask(`/login/${user}`)).headers['set-cookie']).split(';')[0]!);
+    for (const { id, ...late } of before) {
+      // As a process does that has not heard of it yet.
+      await values.set(id, late);
+      expect(await new Promise((done) => store.compareAndSet(id, id, late, done))).toMatchObject({ code: 'ENOENT' });
+    }
+  }
+  expect([await users(), (await all()).length]).toEqual([['nobody', 'nobody', 'eve'], 1]);
+  await ask('/logout');
+  expect([await users(), await all()]).toEqual([['nobody', 'nobody', 'nobody'], []]);
+});

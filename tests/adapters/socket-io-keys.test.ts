@@ -64,3 +64,17 @@ test('a server whose messages do not go out does not take the silence of others 
   await Promise.all([here!.close(), other!.close()]);
   expect(count).toBe(2);
 });
+
+test('a question of a server that has just started is not overtaken by what it emits next', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const start = () => new Server({ adapter: socketIoAdapter(node) as never }).of('/');
+  const heard: number[] = [];
+  const old = start().on('news', (n: number, answer?: () => void) => [heard.push(n), answer?.()]);
+  await old.adapter.serverCount();
+  const young = start();
+  young.serverSideEmit('news', 1, () => {});
+  young.serverSideEmit('news', 2);
+  await vi.waitFor(() => expect(heard).toHaveLength(2), 20_000);
+  expect(heard).toEqual([1, 2]);
+  for (const each of [old, young]) await each.adapter.close();
+});

@@ -10,7 +10,7 @@ export interface SessionOptions {
   readonly ttlMs?: number | undefined;
 }
 
-interface WithCookie {
+export interface WithCookie {
   readonly cookie?:
     | {
         readonly expires?: Date | string | boolean | null | undefined;
@@ -33,6 +33,9 @@ const endOf = (id: string): string => `destroyed:${id}`;
 
 /** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. Nor does it count when that one has given the session another `maxAge`: `of` says with which data it was read. */
 const cookieOf = (id: string): string => `cookie:${id}`;
+
+/** Under which id a session goes on that Fastify has regenerated. */
+export const successorOf = (id: string): string => endOf(`for:${id}`);
 
 const isSession = (key: string): boolean => !key.startsWith(endOf('')) && !key.startsWith(cookieOf(''));
 
@@ -117,6 +120,11 @@ export class Sessions {
     );
   }
 
+  /** For how long a copy of it may live. */
+  protected longestOf({ cookie }: WithCookie): number {
+    return Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
+  }
+
   async #ids(): Promise<string[]> {
     return (await this.#values.keys()).filter(isSession);
   }
@@ -128,8 +136,7 @@ export class Sessions {
   }
 
   async #end(id: string): Promise<void> {
-    const { cookie } = ((await this.#values.get(id)) ?? {}) as WithCookie;
-    const ttlMs = Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
+    const ttlMs = this.longestOf(((await this.#values.get(id)) ?? {}) as WithCookie);
     try {
       await this.#values.set(endOf(id), true, { ttlMs });
     } catch (error) {
@@ -173,7 +180,7 @@ export class Sessions {
 }
 
 /** What `callback` throws is its own, and must not come back as a failure of the store. */
-function tell<T>(work: Promise<T | undefined>, callback: (error: unknown, result?: T) => void): void {
+export function tell<T>(work: Promise<T | undefined>, callback: (error: unknown, result?: T) => void): void {
   work.then(
     (result) => queueMicrotask(() => callback(null, result)),
     (error) => queueMicrotask(() => callback(error)),

@@ -1,28 +1,51 @@
-import { EngineError } from './engine-error.ts';
+import { type EngineError, invalid } from './engine-error.ts';
 
-type Ask = (...parameters: unknown[]) => unknown;
-
-export interface Lent<C> {
-  readonly tx: C;
-  takeBack(): void;
-  /** Why the server has ended the transaction by itself, if a query has shown that. */
-  readonly undone: EngineError | undefined;
-}
+export type Ask = (...parameters: unknown[]) => unknown;
 
 const ENDED = 'the transaction has ended: await all queries within the function that got tx';
+const NESTED =
+  'the work of once() is within a transaction already: leave out commit and rollback, begin, and transaction() of an ORM, or begin that first and hand it on as { tx }';
+
+/** Statements that begin or end a transaction. What hides from this is noticed when the answer is stored. */
+const CONTROLS =
+  /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|$)/i;
 
 /**
  * The connection of a pool as one transaction has it. It goes back when that ends, so that a query which nobody awaited would run within the transaction of somebody else, and be rolled
- * back with it, or spoil it. So queries that come later are refused.
+ * back with it, or spoil it. So queries that come later are refused, and so are those that would keep the work without its answer.
  */
+export class Loan {
+  #isOver = false;
+  /** Why the transaction can only be rolled back, if a query has shown that. */
+  undone: EngineError | undefined;
+
+  /** Why that statement must not be sent. */
+  refusal(text: unknown): EngineError | undefined {
+    if (this.#isOver) return invalid(ENDED);
+    if (typeof text === 'string' && CONTROLS.test(text)) this.undone ??= invalid(NESTED);
+    return this.undone;
+  }
+
+  readonly end = (): void => {
+    this.#isOver = true;
+  };
+}
+
+/** Methods of mysql2 that stand for a statement. */
+const SHORTHANDS = new Map<unknown, string>([
+  ['beginTransaction', 'begin'],
+  ['commit', 'commit'],
+  ['rollback', 'rollback'],
+]);
+
+/** A connection of `pg` or `mysql2`, for as long as the loan lasts. */
 export function lend<C extends object>(
+  loan: Loan,
   connection: C,
   asks: readonly string[],
   /** For an error with which the server has ended the transaction by itself: what later queries are refused with. */
   undoneBy?: (error: unknown) => EngineError | undefined,
-): Lent<C> {
-  let isOver = false;
-  let undone: EngineError | undefined;
+): C {
   const watched = async (asked: unknown): Promise<unknown> => {
     try {
       const answer = await asked;
@@ -30,30 +53,34 @@ export function lend<C extends object>(
       const { execute } = Object(answer) as { execute?: Ask };
       return execute === undefined ? answer : Object.assign(answer as object, { execute: lent(answer, execute) });
     } catch (error) {
-      undone ??= undoneBy!(error);
+      loan.undone ??= undoneBy!(error);
       throw error;
     }
   };
   const lent =
     (owner: unknown, ask: Ask): Ask =>
     (...parameters) => {
-      if (isOver) return Promise.reject(new EngineError('invalid-argument', ENDED));
-      if (undone !== undefined) return Promise.reject(undone);
+      const { text, sql } = Object(parameters[0]) as { text?: unknown; sql?: unknown };
+      const refusal = loan.refusal(text ?? sql ?? parameters[0]);
+      if (refusal !== undefined) return refuse(refusal, parameters.at(-1));
       const asked = ask.apply(owner, parameters);
       return undoneBy === undefined ? asked : watched(asked);
     };
-  return {
-    tx: new Proxy(connection, {
-      get(target, property) {
-        const own = Reflect.get(target, property, target);
-        return asks.includes(property as string) ? lent(target, own as Ask) : own;
-      },
-    }),
-    takeBack() {
-      isOver = true;
+  return new Proxy(connection, {
+    get(target, property) {
+      // It goes back when the transaction has ended, and no sooner.
+      if (property === 'release') return () => {};
+      const own = Reflect.get(target, property, target);
+      if (own !== undefined && SHORTHANDS.has(property))
+        return () => Promise.reject(loan.refusal(SHORTHANDS.get(property)));
+      return asks.includes(property as string) ? lent(target, own as Ask) : own;
     },
-    get undone() {
-      return undone;
-    },
-  };
+  });
+}
+
+/** Knex asks with a callback, and would neither hear of a promise nor handle it. */
+function refuse(refusal: EngineError, callback: unknown): Promise<never> | undefined {
+  if (typeof callback !== 'function') return Promise.reject(refusal);
+  void Promise.resolve(refusal).then(callback as Ask);
+  return undefined;
 }

@@ -321,8 +321,12 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const insert = (tx: PoolConnection, n: number) => tx.query('insert into unseen.t set ?', Object.assign(row, { n }));
     for (const _ of [1, 2])
       expect(await shared.once('x', (tx) => Promise.all([1, 2].map((n) => insert(tx, n))).then(() => 7))).toBe(7);
-    const ended = shared.once('y', (tx) => tx.rollback().then(() => insert(tx, 3)));
+    const ended = shared.once('y', (tx) => tx.query('/* unseen */ rollback').then(() => insert(tx, 3)));
     await expect(ended).rejects.toThrow('the work has ended its transaction');
+    for (const control of ['beginTransaction', 'commit', 'rollback'] as const) {
+      const nested = shared.once('z', (tx) => insert(tx, 4).then(() => tx[control]()));
+      await expect(nested).rejects.toThrow('within a transaction already');
+    }
     const [rows] = await pool.query('select n, @@autocommit as keeps from unseen.t');
     expect(rows).toEqual([1, 2].map((n) => ({ n, keeps: 1 })));
     await pool.end();

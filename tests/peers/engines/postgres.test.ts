@@ -10,7 +10,7 @@ import { asked as askedOf, drivers, testPostgresConformance } from './postgres-c
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
 
-const ANEW = 'rollback and chain';
+const ANEW = '/* unseen */ rollback and chain';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');

@@ -1,2 +1,3 @@
 export type { ExpiringValues } from '../expiring-values.ts';
-export { type SessionOptions, Sessions as SessionStore } from '../sessions.ts';
+export type { SessionOptions } from '../sessions.ts';
+export { SessionStore } from './session-store.ts';

@@ -8,5 +8,6 @@ test('a message arrives as it was, with bytes wherever they stand', () => {
     text: '\0b',
     date: '1970-01-01T00:00:00.000Z',
   });
+  expect(fromText(toText([{ toJSON: () => Buffer.of(7) }]))).toEqual([Buffer.of(7)]);
   expect(fromText(toText({ plain: 'text' }))).toEqual({ plain: 'text' });
 });

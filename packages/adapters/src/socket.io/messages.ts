@@ -11,7 +11,7 @@ export function toText(message: object): string {
   return JSON.stringify(message, function (this: Record<string, unknown>, name, value: unknown) {
     // Before `toJSON`, which buffers have.
     const given = this[name];
-    const bytes = bytesOf(given);
+    const bytes = bytesOf(given) ?? bytesOf(value);
     if (bytes !== undefined) return BYTES + bytes.toString('base64');
     return typeof value === 'string' && value.startsWith(ZERO) ? TEXT + value : value;
   });

@@ -80,6 +80,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #met: () => void = () => {};
   /** A question to clients has had to wait until answers are heard; nothing overtakes it. */
   #held: Promise<void> | undefined;
+  /** The same of a question to servers. */
+  #asked: Promise<void> | undefined;
 
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
     const looking = setInterval(() => this.#look(), LOOK_MS).unref();
@@ -95,6 +97,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         clearTimeout(timer);
         this.#meeting = undefined;
         resolve();
+        void this.#asked?.then(() => {
+          this.#asked = undefined;
+        });
       };
     });
     void this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage));
@@ -168,7 +173,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   override async serverSideEmit(packet: unknown[]): Promise<unknown> {
-    if (this.#meeting !== undefined && typeof packet.at(-1) === 'function') await this.#meeting;
+    if (typeof packet.at(-1) === 'function') this.#asked ??= this.#meeting;
+    if (this.#asked !== undefined) await this.#asked;
     return super.serverSideEmit(packet);
   }
 

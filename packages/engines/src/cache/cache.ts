@@ -216,12 +216,12 @@ export class Cache<V> {
       const hasNoAge = kept === undefined || (kept.attempt === ended && kept.at > this.#time.now());
       const ageMs = hasNoAge ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
       const isNew = kept !== undefined && stored!.revision !== known;
-      const mayStand =
-        (isNew && ageMs <= freshMs + staleMs) || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
+      const needsNoWait = isNew && ageMs <= freshMs + staleMs;
+      const mayStand = needsNoWait || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
       if (taken.kind === 'taken') {
         const filling = this.#fill(key, { name, token: taken.token, attempt }, stored?.revision ?? 0n, old);
-        if (!mayStand || kept?.isFailing === true) return filling;
+        if (!needsNoWait) return filling;
         filling.catch((error: unknown) => this.#onError(key, error));
         return old!;
       }
@@ -241,7 +241,8 @@ export class Cache<V> {
       // Nobody needs so long to fetch it: where the engine does not say whose lease it is, that does.
       if (old !== undefined && (freshForMs > loadMs || (isNew && ageMs <= freshMs)))
         return freshForMs === 0 ? old : { ...old, ageMs: Math.max(0, freshMs - freshForMs) };
-      if (mayStand) return old!;
+      // A copy ends too soon when it was read before the lease had got its full time.
+      if (mayStand || (freshForMs > 0 && ageMs <= freshMs)) return old!;
       if (present?.failure !== undefined) {
         failedBefore ??= lookMs === LOOK_MIN_MS ? present.attempt : '';
         if (present.attempt !== failedBefore) throw failureOf(present.failure);
@@ -365,7 +366,9 @@ export class Cache<V> {
     // It has changed if the key was forgotten meanwhile: then that is what others have to know.
     await this.#records.put(name, encode(kept), ifRevision, filler);
     await this.#fetchers.end(filler, RETRY_MS);
-    await this.#records.expire?.(name, 2 * this.#options.loadMs);
+    const { freshMs, staleMs, loadMs } = this.#options;
+    const standsForMs = kept.isFailing === true ? Math.ceil(kept.at + freshMs + staleMs - this.#time.now()) : 0;
+    await this.#records.expire?.(name, Math.max(2 * loadMs, standsForMs));
   }
 
   /** Gives the revision, or 0n when the engine does not take it: then the others fetch for themselves. Undefined: the key was forgotten meanwhile. */

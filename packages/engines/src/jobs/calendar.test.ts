@@ -109,3 +109,13 @@ describe('a calendar', () => {
     });
   });
 });
+
+test.each([1000 / 3, 60_000 / 7, 100.1])('each time of every %f ms comes once', async (everyMs) => {
+  const calendar = await calendarOf({ everyMs });
+  for (let [i, at] = [0, calendar.next(1.8e12)!]; i < 500; i++) {
+    const next = calendar.next(at)!;
+    expect(next - at).toBeCloseTo(everyMs, 2);
+    expect([calendar.last(next), calendar.last(next - 1)]).toEqual([next, at]);
+    at = next;
+  }
+});

@@ -34,10 +34,15 @@ export async function calendarOf({ cron, timeZone, everyMs }: ScheduleOptions): 
 }
 
 function everyCalendar(everyMs: number): Calendar {
+  /** A fraction's multiple, divided by it, may be a little less or more than it was multiplied with. */
+  const countUntil = (time: number): number => {
+    const count = Math.round(time / everyMs);
+    return count * everyMs > time ? count - 1 : count;
+  };
   return {
     text: `every ${everyMs} ms`,
-    next: (after) => (Math.floor(after / everyMs) + 1) * everyMs,
-    last: (until) => Math.floor(until / everyMs) * everyMs,
+    next: (after) => (countUntil(after) + 1) * everyMs,
+    last: (until) => countUntil(until) * everyMs,
   };
 }
 

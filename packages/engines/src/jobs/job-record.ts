@@ -49,6 +49,8 @@ export const LATE_MS = 60_000;
 /** An error may be long, and is kept with each run. */
 const ERROR_MAX = 500;
 
+const GONE = 'the process that ran it is gone';
+
 /** A job that is new, or has another schedule, does not make up for times of before. */
 export function register(record: JobRecord | undefined, { calendar }: JobRules, now: number): JobRecord {
   if (record === undefined) return { schedule: calendar.text, doneUntil: now, runs: [] };
@@ -81,7 +83,7 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
   if (open !== undefined) {
     if (isUsedUp(open, rules)) {
       // Who ran it last has the lease no more, and may not have said how it went.
-      const why = open.outcome === 'running' ? 'the process that ran it is gone' : (open.error ?? 'it was interrupted');
+      const why = open.outcome === 'running' ? GONE : (open.error ?? 'it was interrupted');
       const givenUp = failed(open, now, why);
       return { record: replace(record, open, givenUp), givenUp };
     }
@@ -116,6 +118,14 @@ export function askFor(record: JobRecord, { historyMax }: JobRules, now: number)
   if (open !== undefined) return replace(record, open, { ...open, ...due });
   const run: KeptRun = { scheduledAt: Math.floor(now), attempts: 0, outcome: 'retrying', ...due };
   return { ...record, runs: [...record.runs, run].slice(-historyMax) };
+}
+
+/** For who has the lease: what is said to run has failed. */
+export function withoutOrphan(record: JobRecord, rules: JobRules, now: number): JobRecord {
+  const token = openRun(record)?.token;
+  return token === undefined
+    ? record
+    : finish(record, token, { kind: 'failed', error: GONE, retryAfterMs: 0 }, now, rules);
 }
 
 /** While the run before was not over. */

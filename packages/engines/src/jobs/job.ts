@@ -29,6 +29,7 @@ import {
   register,
   reserve,
   textOf,
+  withoutOrphan,
 } from './job-record.ts';
 import type { Room } from './running.ts';
 
@@ -149,6 +150,7 @@ export class Job<Tx = never> implements AsyncDisposable {
    */
   async runNow(): Promise<boolean> {
     const now = await this.#now();
+    await this.#endOrphan(now);
     let isNew = false;
     await this.#change((record) => {
       const known = register(record, this.#rules, now);
@@ -158,6 +160,19 @@ export class Job<Tx = never> implements AsyncDisposable {
     });
     this.#news.abort();
     return isNew;
+  }
+
+  /** While it is paused nobody takes over, so a run whose process has died would seem to go on. */
+  async #endOrphan(now: number): Promise<void> {
+    const { record } = await this.#read();
+    if (record?.isPaused !== true || record.runs.at(-1)?.outcome !== 'running' || this.#running !== undefined) return;
+    const held = await this.#lock.tryTake();
+    if (held === undefined) return;
+    try {
+      await this.#change((found) => found && withoutOrphan(found, this.#rules, now), held);
+    } finally {
+      await held[Symbol.asyncDispose]();
+    }
   }
 
   /** No run begins any more, on any instance, until `resume`; but `runNow` still works. What is running goes on to its end. */

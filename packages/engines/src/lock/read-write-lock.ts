@@ -111,7 +111,7 @@ export class ReadWriteLock<Tx = never> {
         if (!isIn || entered !== gate) await gate[Symbol.asyncDispose]();
       }
       // Also giving back the gate may take longer than a lease lasts.
-      if (isIn && !entered!.signal.aborted) return entered!;
+      if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!;
       await entered?.[Symbol.asyncDispose]();
     }
   }

@@ -144,7 +144,7 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${NOW} + ?`;
 from (select name from ${lease} where name > ? order by name limit ?) l`;
     const { rows } = await this.#query(look, [microseconds(UNUSED_MS), bytes(after), LOOK_AT]);
     const { last, found, since } = rows[0]!;
-    if (last === null) return undefined;
+    if (last === null || last === undefined) return undefined;
     // Without a lock: one on a range would keep others from renewing and from adding names.
     const unused = `select f.name from ${fence} f join ${lease} l on l.name = f.name
 where l.name > ? and l.name <= ? and f.token < ? and l.until < ?`;

@@ -3,7 +3,7 @@
  * connection already. So they run with autocommit off, and a savepoint shows at the end whether it still is the transaction that was begun.
  */
 import { EngineError } from '../engine-error.ts';
-import { lend } from '../lent.ts';
+import { Loan, lend } from '../lent.ts';
 import type { Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
 import {
@@ -64,15 +64,16 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     }
     const connection = await asked(() => (pool as Pool).getConnection());
     const query = queryOf(connection, 'client');
-    const lent = lend(connection, ['query', 'execute', 'prepare'], undoneBy);
+    const loan = new Loan();
+    const tx = lend(loan, connection, ['query', 'execute', 'prepare'], undoneBy);
     let isEnded = false;
     let onlyReads = false;
     try {
       await query('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
-      const result = await work(lent.tx).finally(lent.takeBack);
+      const result = await work(tx).finally(loan.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
-        throw lent.undone ?? endedEarly(error);
+        throw loan.undone ?? endedEarly(error);
       });
       await query(`commit ${PLAINLY}`);
       isEnded = true;

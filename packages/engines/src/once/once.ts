@@ -124,12 +124,18 @@ async function answered<Tx, T>(
   if (typeof claimed === 'string') return answerIn<T>(key, claimed);
   let answer: T;
   try {
-    answer = await fn(undefined as Tx);
+    answer = await whole(await fn(undefined as Tx));
   } catch (error) {
     await claimed.drop();
     throw error;
   }
   return answerIn<T>(key, await kept(engine, claimed, key, answer));
+}
+
+/** Users of postgres.js give a list of queries, none of which is sent before it is awaited. */
+function whole<T>(answer: T): T | Promise<T> {
+  const isPending = Array.isArray(answer) && answer.some((each) => typeof each?.then === 'function');
+  return isPending ? (Promise.all(answer) as Promise<T>) : answer;
 }
 
 /** The keys that are in progress, by engine and transaction: a server lets a transaction claim again what it has. */
@@ -189,7 +195,7 @@ async function onceWithin<Tx>(
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));
   if (latest !== undefined) return latest;
-  const reply = textOf(engine, key, await fn(tx));
+  const reply = textOf(engine, key, await whole(await fn(tx)));
   const answer = encodeAnswer(fingerprint, reply);
   const adding = isNew ? transactions.add?.(tx, name, answer) : undefined;
   const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(endedItself(key));

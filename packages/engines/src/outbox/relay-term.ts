@@ -173,9 +173,9 @@ export class RelayTerm<Tx, M> {
       return;
     }
     if (this.#isStopping) return;
-    if (effect.kind === 'read') void this.#read(effect);
-    else if (effect.kind === 'send') void this.#send(effect);
-    else void this.#park(effect);
+    if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
+    else if (effect.kind === 'send') this.#send(effect).catch(this.#fail);
+    else this.#park(effect).catch(this.#fail);
   }
 
   async #read({ after, limit, id, key, keys }: Effect<'read'>): Promise<void> {

@@ -147,6 +147,9 @@ function namedAsAsked(rows: readonly Row[]): readonly Row[] {
   return rows.map((row) => Object.fromEntries(given.map((name, i) => [asked[i], row[name]])));
 }
 
+/** postgres.js may be told to give `undefined` for it. */
+export const isNull = (value: unknown): boolean => value === null || value === undefined;
+
 /** A column of bytes. An application may have told its client to leave these as text. */
 export function bytesOf(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return new Uint8Array(value);

@@ -11,7 +11,7 @@ import type {
   OutboxStore,
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
-import { type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
+import { isNull, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
 import type { Tables } from './schema.ts';
 
 const messageOf = (row: Row): OutboxMessage => ({
@@ -125,7 +125,7 @@ select count(*)::int as count from aside`;
     if (rows[0]?.['may'] !== true) throw leaseLost(under);
     if (rows[0]['behind'] === true)
       throw new EngineError('mismatch', `the positions of outbox ${outbox} have gone back`);
-    return rows.filter((row) => row['pos'] !== null).map(numberedOf);
+    return rows.filter((row) => !isNull(row['pos'])).map(numberedOf);
   }
 
   async readOf(

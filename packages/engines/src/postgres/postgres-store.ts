@@ -1,7 +1,7 @@
 /** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
-import { bytesOf, type Query, type Row } from './client.ts';
+import { bytesOf, isNull, type Query, type Row } from './client.ts';
 import { BEGUN, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
@@ -163,7 +163,7 @@ select exists (select from may) as may`;
 
   async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
     const rows = await this.#query(this.#append, [log, String(position), entry, ...fenceOf(under)]);
-    return checked(rows, under)['done'] !== null;
+    return !isNull(checked(rows, under)['done']);
   }
 
   async remove(log: string, under?: Fence): Promise<void> {

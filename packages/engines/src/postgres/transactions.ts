@@ -1,17 +1,10 @@
 /** Transactions on the application's own client. */
 import { EngineError, invalid } from '../engine-error.ts';
-import { lend } from '../lent.ts';
+import { Loan, lend } from '../lent.ts';
 import type { Transactions } from '../once/transactions.ts';
-import {
-  asked,
-  type PgClient,
-  type PostgresClient,
-  type PostgresJsClient,
-  queryOf,
-  queryWithin,
-  saysReadOnly,
-} from './client.ts';
+import { asked, type PgClient, type PostgresClient, queryOf, queryWithin, saysReadOnly } from './client.ts';
 import { BEGUN } from './expressions.ts';
+import { type PostgresJs, withPostgresJs } from './postgres-js-transaction.ts';
 import type { PostgresRecords } from './postgres-store.ts';
 
 interface PgPoolClient extends PgClient {
@@ -21,9 +14,6 @@ interface PgPoolClient extends PgClient {
 }
 interface PgPool extends PgClient {
   connect(): Promise<PgPoolClient>;
-}
-interface PostgresJs extends PostgresJsClient {
-  begin(work: (tx: PostgresJsClient) => Promise<void>): Promise<unknown>;
 }
 
 export class PostgresTransactions implements Transactions<PostgresClient> {
@@ -80,14 +70,14 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 async function withPool<T>(pool: PgPool, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
   const client = await asked(() => pool.connect());
   const query = queryOf(client, 'client');
-  const { tx, takeBack } = lend(client, ['query']);
+  const loan = new Loan();
   // The query that finds it broken says so; an event that nobody hears would end the process.
   const ignore = (): void => {};
   client.on('error', ignore);
   let broken: unknown;
   try {
     await query('begin');
-    const result = await work(tx).finally(takeBack);
+    const result = await work(lend(loan, client, ['query'])).finally(loan.end);
     await query('commit');
     return result;
   } catch (error) {
@@ -101,21 +91,4 @@ async function withPool<T>(pool: PgPool, work: (tx: PostgresClient) => Promise<T
     client.off('error', ignore);
     client.release(broken);
   }
-}
-
-async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
-  let done: { readonly result: T } | undefined;
-  let failure: { readonly error: unknown } | undefined;
-  const kept = async (tx: PostgresJsClient): Promise<void> => {
-    try {
-      done = { result: await work(tx) };
-    } catch (error) {
-      failure = { error };
-      throw error;
-    }
-  };
-  await asked(() => sql.begin(kept)).catch((error: unknown) => {
-    throw failure === undefined ? error : failure.error;
-  });
-  return done!.result;
 }

@@ -1,0 +1,113 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { postgres } from '@quorate/engines/postgres';
+import pg from 'pg';
+import postgresJs from 'postgres';
+import postgresJs3 from 'postgres-3';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+
+const programs = postgresPrograms();
+if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
+
+describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => {
+  let server: PostgresServer;
+  let pool: pg.Pool;
+  const settings = () => ({ host: '127.0.0.1', port: server.port, user: 'postgres', database: 'postgres', max: 1 });
+  const kept = async (): Promise<number[]> => (await pool.query('select n from t order by n')).rows.map(({ n }) => n);
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!, []);
+    pool = new pg.Pool(settings());
+    await postgres(pool).prepare();
+    await pool.query('create table t (n int)');
+  });
+  beforeEach(async () => void (await pool.query('truncate t, quorate_record')));
+  afterAll(async () => {
+    await pool?.end();
+    await server?.stop();
+  });
+
+  test.each(['BEGIN;', 'start transaction', 'commit', 'rollback'])('is not kept when it says %s', async (text) => {
+    let told: unknown;
+    const paid = postgres(pool).once('pay', async (tx) => {
+      await tx.query('insert into t values (1)');
+      told = await new Promise((resolve) => tx.query({ text }, resolve));
+    });
+    await expect(paid).rejects.toThrow('leave out commit and rollback');
+    expect([String(told), await kept()]).toEqual([expect.stringContaining('within a transaction already'), []]);
+  });
+
+  test('may go back to a savepoint, and keeps its connection to the end', async () => {
+    await postgres(pool).once('pay', async (tx) => {
+      for (const text of ['savepoint s', 'insert into t values (1)', 'rollback to s']) await tx.query(text);
+      tx.release();
+      expect(pool.idleCount).toBe(0);
+      await tx.query('insert into t values (2)');
+    });
+    expect(await kept()).toEqual([2]);
+  });
+
+  describe.each([
+    [3, postgresJs3 as unknown as typeof postgresJs],
+    [4, postgresJs],
+  ])('with postgres.js %i', (_, open) => {
+    let sql: postgresJs.Sql;
+    beforeEach(() => {
+      sql = open({ ...settings(), transform: { value: { from: (value: unknown) => value ?? undefined } } });
+    });
+    afterEach(() => sql.end({ timeout: 0 }));
+
+    test('writes nothing after it has failed, and does not commit', async () => {
+      let late!: () => Promise<unknown>;
+      const paid = postgres(sql).once('pay', async (tx) => {
+        const query = tx`insert into t values (1)`;
+        late = async () => await query;
+        await tx`insert into t values (2)`;
+        await tx`commit`;
+      });
+      await expect(paid).rejects.toThrow('within a transaction already');
+      await expect(late()).rejects.toThrow('the transaction has ended');
+      expect(await kept()).toEqual([]);
+    });
+
+    test.each(['idle', 'asking', 'in a savepoint'])('writes nothing after a cut while it was %s', async (when) => {
+      let ended!: Promise<unknown>;
+      const work = async (tx: postgresJs.TransactionSql): Promise<void> => {
+        const [row] = await tx`select pg_backend_pid() as pid`;
+        const cut = pool.query('select pg_sleep(0.1), pg_terminate_backend($1)', [row!['pid']]);
+        if (when === 'asking') await tx`select pg_sleep(20)`;
+        await cut;
+        await pause(200);
+        await tx`insert into t values (1)`;
+      };
+      const paid = postgres(sql).once('pay', (tx) => {
+        ended = when === 'in a savepoint' ? tx.savepoint(work) : work(tx);
+        return ended;
+      });
+      await expect(paid).rejects.toThrow();
+      await expect(ended).rejects.toThrow();
+      const again = () => postgres(sql).once('pay', (tx) => tx`insert into t values (2)`.then(() => 'paid'));
+      await expect.poll(again, { timeout: 20_000 }).toBe('paid');
+      expect(await kept()).toEqual([2]);
+    });
+
+    test('may be a list of queries, with fragments and savepoints', async () => {
+      await postgres(sql).once('pay', (tx) => [
+        tx`insert into ${tx('t')} ${tx`values (1)`}`,
+        tx.savepoint((inner) => [inner`insert into t values (2)`]),
+      ]);
+      expect(await kept()).toEqual([1, 2]);
+    });
+
+    test('has its messages relayed by a client that gives undefined for null', async () => {
+      const shared = postgres(sql);
+      const outbox = shared.outbox<number>('mail');
+      const delivered: number[] = [];
+      const relaying = outbox.relay(({ body }) => void delivered.push(body));
+      await pause(300);
+      await shared.once('pay', (tx) => outbox.send(tx, { key: 'k', body: 1 }));
+      await expect.poll(() => delivered, { timeout: 20_000 }).toEqual([1]);
+      await shared.close();
+      await relaying;
+    });
+  });
+});
