@@ -145,8 +145,16 @@ export interface CellChange {
 }
 
 export class CellStore extends Store<'cells'> {
+  readonly #times: StoreHost['times'];
+
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'cells', options);
+    this.#times = host.times;
+  }
+
+  /** The edits that `write` makes before it returns are all earlier, or all later, than one that is made elsewhere meanwhile. */
+  atOneTime(write: () => void): void {
+    this.#times.atOneTime(write);
   }
 
   read(key: string): Cells {

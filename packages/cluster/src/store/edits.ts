@@ -9,6 +9,7 @@ import {
   type TextState,
   text,
 } from '@quorate/patterns/crdt';
+import { hashKey } from '@quorate/patterns/partitioning';
 import { bytesOfText } from './bytes-in-json.ts';
 import { drop, put, putOff, spentIn } from './expiring-record.ts';
 import { counterType, type KindName, kinds, mapType, registerType, type States, setType } from './kinds.ts';
@@ -121,6 +122,11 @@ export function deltaOf<K extends KindName>(
   const known = EDITS[kind][name] as Known<States[K]> | undefined;
   if (known === undefined) throw new TypeError(`"${name}" is nothing that can be done to values of type ${kind}`);
   return known.make(state, by, atMs, ...args);
+}
+
+/** Letters are known by their author and a number that begins anew with each key, and one key's text may be merged into another's. */
+export function authorOf(kind: KindName, writer: string, store: string, key: string): string {
+  return kind === 'text' ? `${writer}/${hashKey(`${store}/${key}`).toString(36)}` : writer;
 }
 
 /** Of a record that many keys share, those that an edit is about. */

@@ -2,7 +2,7 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json, Page } from '@quorate/patterns/crdt';
 import { catchUp, hasCome } from './catch-up.ts';
-import { deltaOf, type Edit } from './edits.ts';
+import { authorOf, deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
@@ -163,7 +163,7 @@ export abstract class Store<K extends KindName> {
       if (behind !== undefined) await behind;
     }
     return this.change(key, options, (state, actor) => {
-      const change = deltaOf(kind, edit, state, actor);
+      const change = deltaOf(kind, edit, state, authorOf(kind, actor, this.name, key));
       return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K], sight };
     });
   }

@@ -22,6 +22,8 @@ export class WriteTimes {
   #clock: HybridClock = new HybridClock({ maxOffsetMs: AHEAD_MAX_MS });
   /** Invariant: above all that was seen and followed. */
   #time = 0;
+  /** Within `atOneTime`: before its first write, and after it. */
+  #standing: 'not' | 'soon' | 'now' = 'not';
   #complainedMs = Number.NEGATIVE_INFINITY;
 
   /** `actor`: how the names begin under which this process writes. */
@@ -34,6 +36,24 @@ export class WriteTimes {
   /** Of a write that is made now. Those of one process may have the same: of one key the later replaces the earlier. */
   ofWrite(session?: Session): number {
     if (session !== undefined) this.#follow(session.time);
+    if (this.#standing !== 'now') this.#advance();
+    if (this.#standing === 'soon') this.#standing = 'now';
+    session?.reach(this.#time);
+    return this.#time;
+  }
+
+  /** All that `write` writes has one time, so that it wins or loses as a whole. */
+  atOneTime(write: () => void): void {
+    const outer = this.#standing;
+    if (outer === 'not') this.#standing = 'soon';
+    try {
+      write();
+    } finally {
+      if (outer === 'not') this.#standing = 'not';
+    }
+  }
+
+  #advance(): void {
     const wallMs = this.#wallMs();
     const aheadMs = this.#time / STEPS_PER_MS - Math.floor(wallMs);
     // The wall clock was wrong, and has been put right: this process is not to win until that time has come.
@@ -43,8 +63,6 @@ export class WriteTimes {
       const ticked = this.#clock.tick(wallMs);
       if (ticked.kind === 'timestamp') this.#time = timeOf(ticked);
     }
-    session?.reach(this.#time);
-    return this.#time;
   }
 
   /** What is written from now on, here or by that session, is later than all of this state or change. O(what it holds). */

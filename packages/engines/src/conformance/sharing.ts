@@ -180,6 +180,12 @@ export const sharingConformance: readonly SharingCase[] = [
       for (const each of notes) await eventually(env, 'the text', 'milk!', () => each.get('list'));
       await notes[0]!.set('list', 'no milk!');
       await eventually(env, 'the text', 'no milk!', () => notes[1]!.get('list'));
+      await notes[0]!.merge('draft', await notes[0]!.save('list'));
+      await notes[0]!.insert('draft', 8, '?');
+      await notes[0]!.insert('list', 0, 'oh ');
+      await notes[0]!.merge('list', await notes[0]!.save('draft'));
+      await notes[0]!.delete('draft');
+      await eventually(env, 'the text with its draft', 'oh no milk!?', () => notes[1]!.get('list'));
       await expectRefused('half a character', () => notes[0]!.insert('list', 0, '\ud83d'));
       await expectRefused('an index before the text', () => notes[0]!.insert('list', -1, 'a'));
       await expectRefused('other bytes', () => notes[0]!.merge('list', Uint8Array.of(1, 2, 3)));

@@ -257,3 +257,16 @@ test('a text that is set where a count has just expired does not end with it', a
   await atOnce('in between', (edit) => edit.add(1));
   expect(textsOf('window')).toEqual(['a', 'a']);
 });
+
+test('a score to which both infinities were added goes on from 0', async () => {
+  await atOnce(
+    'scores',
+    ...[1, -1].map(
+      (sign): Change =>
+        (edit) =>
+          edit.addToScore('a', sign / 0),
+    ),
+  );
+  await atOnce('endless', (edit) => edit.addToScore('a', 5));
+  expect(keyspaces.map((each) => each.read('endless').score('a'))).toEqual([5, 5]);
+});

@@ -9,7 +9,7 @@ import { Value } from './values.ts';
 type KeyListener = (key: string, value: Value) => void;
 
 /** What a keyspace needs of its store. */
-export type KeyCells = Pick<CellStore, 'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange'>;
+export type KeyCells = Pick<CellStore, 'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime'>;
 
 interface KeyspaceOptions {
   /** Whether another node may have taken commands of which nothing is known here. */
@@ -83,6 +83,11 @@ export class Keyspace implements Disposable {
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });
     return result as T;
+  }
+
+  /** Of two commands that set the same keys at two nodes, one wins with all of them. */
+  atOneTime(command: () => void): void {
+    this.#store.atOneTime(command);
   }
 
   /** Calls `listener` with each key that changes, on whichever node. */

@@ -357,3 +357,21 @@ test('COMMAND says which commands are about channels', async () => {
   for (const name of ['publish', 'psubscribe']) expect(await client.says(`COMMAND INFO ${name}`)).toContain('pubsub');
   expect(await client.says('COMMAND INFO get')).not.toContain('pubsub');
 });
+
+test('what a waiting client moves goes to who waits for it there, before the next command', async () => {
+  const [client, mover, taker] = [await connected(), new Client(port), new Client(port)];
+  const heard = [mover.says('BLMOVE jobs done LEFT RIGHT 0'), taker.says('BLPOP done 0')];
+  await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:2');
+  expect(await client.says('RPUSH jobs a', 'LPOP done')).toBe(':1\r\n$-1\r\n');
+  await Promise.all(heard);
+  for (const each of [mover, taker]) await each.close();
+});
+
+test.each(['MSET', 'MULTI'])('all keys of one %s win or lose together: they have one time', async (command) => {
+  const client = await connected();
+  const keys = Array.from({ length: 2000 }, (_, at) => `k${at}`);
+  if (command === 'MSET') await client.says(`MSET ${keys.join(' v ')} v`);
+  else await client.says('MULTI', ...keys.map((key) => `SET ${key} v`), 'EXEC');
+  const store = nodes.at(-1)!.cells('quorate/redis');
+  expect(new Set(keys.map((key) => store.read(key).writers('s')[0]!.atMs)).size).toBe(1);
+});

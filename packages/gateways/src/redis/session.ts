@@ -236,7 +236,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     this.#isWorking = true;
     while (this.#next < this.#commands.length && this.#isFree) {
       const [name, ...args] = this.#commands[this.#next++]!;
-      this.#run(nameOf(name!), args);
+      this.keyspace.atOneTime(() => this.#run(nameOf(name!), args));
       this.port.waiters.serve();
     }
     this.#isWorking = false;

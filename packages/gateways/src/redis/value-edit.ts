@@ -106,7 +106,10 @@ export class ValueEdit {
   addToScore(name: string, by: number): number {
     const sum = (this.value.score(name) ?? 0) + by;
     if (Number.isNaN(sum)) throw new Refusal('ERR resulting score is not a number (NaN)');
-    this.#add('z', name, by);
+    const shares = this.#edit.cells.shares(`y${name}`);
+    // Infinities of both signs count as 0, and would swallow what is added to either.
+    if (shares.some(({ bytes }) => !Number.isFinite(numberOf(bytes)))) this.setScore(name, sum);
+    else this.#add('z', name, by);
     // As it is kept: additions in another order may round otherwise.
     return this.value.score(name)!;
   }

@@ -67,14 +67,16 @@ export class Waiters implements Disposable {
 
   /** After each command: else the next one of a pipeline would take what somebody waits for. */
   serve(): void {
-    if (this.#changed.size === 0) return;
-    const keys = this.#changed;
-    this.#changed = new Set();
-    for (const key of keys)
-      for (const waiter of [...(this.#byKey.get(key) ?? [])]) {
-        const taken = attempted(waiter, key);
-        if (taken !== undefined) waiter.end(taken);
-      }
+    // What one of them moves, another may wait for.
+    while (this.#changed.size > 0) {
+      const keys = this.#changed;
+      this.#changed = new Set();
+      for (const key of keys)
+        for (const waiter of [...(this.#byKey.get(key) ?? [])]) {
+          const taken = attempted(waiter, key);
+          if (taken !== undefined) waiter.end(taken);
+        }
+    }
   }
 
   #forget(waiter: Waiter): void {

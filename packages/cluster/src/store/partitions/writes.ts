@@ -8,7 +8,7 @@ import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
 import { Taken } from '../comparing.ts';
-import { deltaOf, type Edit, isReplacing, keysIn, needsState } from '../edits.ts';
+import { authorOf, deltaOf, type Edit, isReplacing, keysIn, needsState } from '../edits.ts';
 import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
 import { expectSameType } from '../other-type.ts';
@@ -169,7 +169,7 @@ export class Writes {
     if (seen !== undefined && holding.records.take(space, key, seen)) holding.version += 1;
     holding.records.takeCorrections();
     const state = holding.records.state(space, key);
-    const delta = deltaOf(kind, edit, state, holding.writerOf(kind, state));
+    const delta = deltaOf(kind, edit, state, authorOf(kind, holding.writerOf(kind, state), namespace, key));
     const change = { namespace, kind, key, state: stateOf({ kind, state: delta }) };
     if (holding.records.merge(space, key, delta, change.state)) {
       holding.version += 1;

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { changedPart, decodeCrdt, encodeCrdt, replaceInText, type TextState, text } from '@quorate/patterns/crdt';
+import { hashKey } from '@quorate/patterns/partitioning';
 import { invalid } from '../../engine-error.ts';
 import type { SessionOption, SharedTexts } from '../../sharing.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
@@ -17,16 +18,16 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
   }
 
   async insert(key: string, index: number, inserted: string, options?: SessionOption): Promise<void> {
-    await this.#edit(key, options, (state) => replaceInText(state, { index, count: 0, inserted }, this.writer.actor));
+    await this.#edit(key, options, (state) => replaceInText(state, { index, count: 0, inserted }, this.#author(key)));
   }
 
   async remove(key: string, index: number, count: number, options?: SessionOption): Promise<void> {
-    await this.#edit(key, options, (state) => replaceInText(state, { index, count, inserted: '' }, this.writer.actor));
+    await this.#edit(key, options, (state) => replaceInText(state, { index, count, inserted: '' }, this.#author(key)));
   }
 
   async set(key: string, value: string, options?: SessionOption): Promise<void> {
     await this.#edit(key, options, (state) =>
-      replaceInText(state, changedPart(text.value(state), value), this.writer.actor),
+      replaceInText(state, changedPart(text.value(state), value), this.#author(key)),
     );
   }
 
@@ -41,6 +42,11 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
 
   override async delete(key: string, options?: SessionOption): Promise<boolean> {
     return this.#edit(key, options, (state) => text.delete(state, 0, text.length(state)));
+  }
+
+  /** Letters are known by their author and a number that begins anew with each key, and one key's text may be merged into another's. */
+  #author(key: string): string {
+    return `${this.writer.actor}/${hashKey(`${this.name}/${key}`).toString(36)}`;
   }
 
   async #read(key: string, options: SessionOption | undefined): Promise<TextState> {

@@ -44,6 +44,7 @@ export class View {
       get: (key) => this.#of(key),
       edit: async (key, make) => void this.#cells.set(key, this.#of(key).changed(make)),
       onChange: () => NOBODY,
+      atOneTime: (write) => write(),
     };
     this.keyspace = new Keyspace(store, () => nowMs, { decides: true });
   }
