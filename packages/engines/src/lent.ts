@@ -63,8 +63,14 @@ export function lend<C extends object>(
       const { text, sql } = Object(parameters[0]) as { text?: unknown; sql?: unknown };
       const refusal = loan.refusal(text ?? sql ?? parameters[0]);
       if (refusal !== undefined) return refuse(refusal, parameters.at(-1));
-      const asked = ask.apply(owner, parameters);
-      return undoneBy === undefined ? asked : watched(asked);
+      if (undoneBy === undefined) return ask.apply(owner, parameters);
+      const callback = parameters.at(-1);
+      if (typeof callback !== 'function') return watched(ask.apply(owner, parameters));
+      // A connection of mysql2 that gives promises would never call it.
+      return void watched(ask.apply(owner, parameters.slice(0, -1))).then(
+        (answer) => callback(null, ...(answer as unknown[])),
+        (error) => callback(error),
+      );
     };
   return new Proxy(connection, {
     get(target, property) {

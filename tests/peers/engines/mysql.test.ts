@@ -323,6 +323,11 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       expect(await shared.once('x', (tx) => Promise.all([1, 2].map((n) => insert(tx, n))).then(() => 7))).toBe(7);
     const ended = shared.once('y', (tx) => tx.query('/* unseen */ rollback').then(() => insert(tx, 3)));
     await expect(ended).rejects.toThrow('the work has ended its transaction');
+    const asKnex = (tx: PoolConnection) =>
+      new Promise((resolve) =>
+        Reflect.apply(tx.query, tx, [{ sql: 'select ? as n' }, [5], (_: unknown, rows: unknown) => resolve(rows)]),
+      );
+    expect(await shared.once('knex', asKnex)).toEqual([{ n: 5 }]);
     for (const control of ['beginTransaction', 'commit', 'rollback'] as const) {
       const nested = shared.once('z', (tx) => insert(tx, 4).then(() => tx[control]()));
       await expect(nested).rejects.toThrow('within a transaction already');

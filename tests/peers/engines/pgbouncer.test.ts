@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { postgres } from '@quorate/engines/postgres';
 import { createNodeEnv } from '@quorate/env/node';
+import postgresJs3 from 'postgres-3';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
@@ -34,6 +35,22 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
     schema: 'pooled',
     server: () => server,
     door: () => pooler,
+  });
+
+  test('what once acknowledges with postgres.js 3 is kept, and a pipeline that would lose writes is refused', async () => {
+    const settings = { host: '127.0.0.1', port: pooler.port, user: 'postgres', database: 'postgres', onnotice() {} };
+    const sql = postgresJs3(settings);
+    const shared = postgres(sql, { schema: 'three' });
+    await shared.prepare();
+    const ask = async (caller: number): Promise<void> => {
+      for (let i = 0; i < 20; i++) await shared.once(`${caller} ${i}`, () => i);
+    };
+    await Promise.all([0, 1, 2, 3].map(ask));
+    expect(await sql.unsafe('select from three.quorate_record')).toHaveLength(80);
+    await sql.end();
+    await expect(
+      postgres(postgresJs3(Object.assign(settings, { max_pipeline: 1 }))).once('x', () => 1),
+    ).rejects.toThrow('version 4');
   });
 
   test('postgres.js gets all answers when it waits for each before it sends the next query', async () => {

@@ -18,7 +18,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     server = await PostgresServer.start(programs!, []);
     pool = new pg.Pool(settings());
     await postgres(pool).prepare();
-    await pool.query('create table t (n int)');
+    await pool.query('create table t (n int unique deferrable initially deferred)');
   });
   beforeEach(async () => void (await pool.query('truncate t, quorate_record')));
   afterAll(async () => {
@@ -87,6 +87,12 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await expect(ended).rejects.toThrow();
       const again = () => postgres(sql).once('pay', (tx) => tx`insert into t values (2)`.then(() => 'paid'));
       await expect.poll(again, { timeout: 20_000 }).toBe('paid');
+      expect(await kept()).toEqual([2]);
+    });
+
+    test('is not done when its commit fails', async () => {
+      await expect(postgres(sql).once('pay', (tx) => tx`insert into t values (1), (1)`)).rejects.toThrow('23505');
+      await postgres(sql).once('pay', (tx) => tx`insert into t values (2)`);
       expect(await kept()).toEqual([2]);
     });
 

@@ -111,12 +111,15 @@ export function reserve(record: JobRecord, rules: JobRules, now: number, waitedM
 }
 
 /** With a run besides the schedule; what is to be repeated is due at once instead. The same record while it runs. */
-export function askFor(record: JobRecord, { historyMax }: JobRules, now: number): JobRecord {
+export function askFor(record: JobRecord, { calendar, historyMax }: JobRules, now: number): JobRecord {
   const open = openRun(record);
   if (open?.outcome === 'running') return record;
   const due = { retryAt: now, isAskedFor: true } as const;
   if (open !== undefined) return replace(record, open, { ...open, ...due });
-  const run: KeptRun = { scheduledAt: Math.floor(now), attempts: 0, outcome: 'retrying', ...due };
+  // Work takes it for the key of its `once`, so it is that of no other run.
+  const free = record.runs.reduce((at, run) => Math.max(at, Math.floor(run.scheduledAt) + 1), Math.floor(now));
+  const scheduledAt = calendar.last(free) === free ? free + 1 : free;
+  const run: KeptRun = { scheduledAt, attempts: 0, outcome: 'retrying', ...due };
   return { ...record, runs: [...record.runs, run].slice(-historyMax) };
 }
 

@@ -26,6 +26,16 @@ async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryEng
 const MINUTE_MS = 60_000;
 
 describe('a job', () => {
+  test('has another scheduledAt for each run, though they are asked for at the instant of one', () =>
+    simulated(async (shared, env) => {
+      const times: number[] = [];
+      const job = await shared.job('j', { everyMs: MINUTE_MS }, ({ scheduledAt }) => void times.push(+scheduledAt));
+      await pause(env, MINUTE_MS - (env.clock.wall() % MINUTE_MS));
+      while (times.length < 3) await job.runNow().then(() => pause(env, 0));
+      await pause(env, 1000);
+      expect(times).toEqual([...new Set(times)]);
+    }));
+
   test.each([1, 3])('that is paused can be asked for after its process has died, with %i attempts', (attemptsMax) =>
     simulated(async (shared, env, engine) => {
       const orphan = { scheduledAt: 0, startedAt: 0, attempts: 1, outcome: 'running', token: '999' } as const;

@@ -1,8 +1,10 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
+import { EngineError } from '../engine-error.ts';
 import { type Ask, Loan } from '../lent.ts';
 import { asked, type PostgresClient, type PostgresJsClient } from './client.ts';
 
 export interface PostgresJs extends PostgresJsClient {
+  readonly options?: { readonly max_pipeline?: number };
   begin(work: (tx: PostgresJsClient) => Promise<void>): Promise<unknown>;
 }
 
@@ -15,16 +17,34 @@ interface LazyQuery {
 
 type Scope = (sql: object) => unknown;
 
+/** The default of `max_pipeline`. */
+const PIPELINE = 100;
+
+const isVersion3 = ({ options }: PostgresJs): boolean =>
+  options?.max_pipeline !== undefined && !('scheduler' in options);
+
 export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
+  if (isVersion3(sql) && sql.options!.max_pipeline! < PIPELINE) {
+    const message =
+      'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool, and loses what is written afterwards: take its version 4, or pg';
+    throw new EngineError('unsupported', message);
+  }
   const loan = new Loan();
   let isEnded = false;
   let done: { readonly result: T } | undefined;
   let failure: { readonly error: unknown } | undefined;
-  // A connection that breaks ends `begin` while the work goes on. The client must not hear of its end then, for it would send a rollback.
+  // When the transaction has ended without the client, that must not hear of the end of the work: it would send a commit or rollback into that of somebody else.
   const unheardIfEnded = (): Promise<never> | undefined => (isEnded ? new Promise(() => {}) : undefined);
-  const kept = async (tx: PostgresJsClient): Promise<void> => {
+  const end = (): void => {
+    isEnded = true;
+    loan.end();
+  };
+  const kept = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
     try {
       done = { result: await work(lend(loan, tx, unheardIfEnded)) };
+      if (isEnded || !isVersion3(sql)) return;
+      end();
+      endWith(commit(tx));
     } catch (error) {
       failure = { error };
       throw error;
@@ -33,14 +53,24 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
       await unheardIfEnded();
     }
   };
-  const end = (): void => {
-    isEnded = true;
-    loan.end();
-  };
-  await asked(() => sql.begin(kept).finally(end)).catch((error: unknown) => {
+  const transact = (): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      sql
+        .begin((tx) => kept(tx, resolve))
+        .finally(end)
+        .then(resolve, reject);
+    });
+  await asked(transact).catch((error: unknown) => {
     throw failure === undefined ? error : failure.error;
   });
   return done!.result;
+}
+
+/** That of version 3 is a prepared statement, which fails behind a pooler, and it takes the rollback that follows for success. The connection goes back to the pool by itself. */
+async function commit(tx: PostgresJsClient): Promise<void> {
+  const { command } = (await tx.unsafe('commit')) as { readonly command?: string };
+  if (command !== 'COMMIT')
+    throw new EngineError('refused', 'PostgreSQL: a statement has failed, so the transaction was rolled back');
 }
 
 function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => unknown): Sql {

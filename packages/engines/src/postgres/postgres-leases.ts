@@ -149,7 +149,12 @@ select max(name) as last from looked having count(*) = $2::int`;
 
   /** `owner is not null`: who has released the lease cannot write any more. Whether its time is up plays no part as long as nobody else has taken it. */
   async guard(tx: PostgresClient, fence: Fence): Promise<void> {
-    const lost = (cause?: unknown): EngineError => leaseLost(fence, ': roll back this transaction', cause);
+    const lost = (cause?: unknown): EngineError =>
+      leaseLost(
+        fence,
+        ': roll back this transaction (one that is repeatable read or serializable must begin after the lock is taken)',
+        cause,
+      );
     let rows: readonly unknown[];
     try {
       rows = await queryWithin(tx)(this.#guard, [fence.name, String(fence.token)]);

@@ -187,6 +187,7 @@ const isAlike = (value: unknown, preset: unknown): boolean => preset === null ||
 
 function kindOf(value: unknown): string {
   if (value === null) return 'null';
+  if (value === undefined) return 'undefined (a default of null allows any value)';
   if (Array.isArray(value)) return 'a list';
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
