@@ -114,6 +114,8 @@ export interface CoreUsers {
   readonly authRevision: number;
   /** Looks at a password. `from` tells the places apart whose wrong ones slow them down. Rejects with `users-off` while names do not count. */
   authenticate(name: string, password: string, from: string): Promise<Caller>;
+  /** The same while names do not count yet, for a connection that is to last until they do. Undefined when there is no such user. */
+  authenticateEarly?(name: string, password: string, from: string): Promise<Caller | undefined>;
   /** A text that stands for that caller at every member, for some minutes. */
   tokenFor(caller: Caller): string;
   /** Throws `invalid-token`. */

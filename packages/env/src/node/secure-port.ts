@@ -51,7 +51,7 @@ export class SecurePort implements Disposable {
 }
 
 const NOT_PLAIN =
-  'this server speaks TLS: use https://, or give the certificates (--tls, QUORATE_CLIENT_TLS, or the option tls)';
+  'this server speaks TLS: use https:// or rediss://, or give the certificates (--tls, QUORATE_CLIENT_TLS, or the option tls)';
 const PLAIN_REFUSED: CallerIdentity = { ...IN_PLAIN, objection: NOT_PLAIN, nodeObjection: NOT_PLAIN };
 
 const NOT_SHOWN =

@@ -39,3 +39,15 @@ test.each([
   login.leave();
   expect(login.user).toBe(user);
 });
+
+test('who has said the right password before names count is served afterwards, and nobody else', async () => {
+  const authenticateEarly = async (name: string, password: string) =>
+    password === 'right' ? name : Promise.reject(new CoreError('wrong-password', 'wrong'));
+  const users = { enabled: false, as: () => ({ users: {} }), authenticateEarly };
+  const logins = [1, 2, 3].map(() => new Login(users as unknown as CoreUsers, 'here'));
+  await logins[0]!.enter('ann', 'right');
+  await expect(logins[1]!.enter('ann', 'wrong')).rejects.toThrow('no users');
+  await logins[2]!.enter('default', 'wrong');
+  users.enabled = true;
+  expect(logins.map((each) => each.objection?.message.slice(0, 6) ?? each.user)).toEqual(['ann', 'NOAUTH', 'NOAUTH']);
+});

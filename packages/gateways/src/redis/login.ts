@@ -99,12 +99,7 @@ export class Login {
     const users = this.#users;
     const name = said ?? 'default';
     if (this.isLoading) throw new Refusal(BEHIND);
-    // As in Redis, whose default user takes any password until he has one.
-    if (users?.enabled !== true && said === 'default') return;
-    if (users?.enabled !== true)
-      throw new Refusal(
-        'ERR AUTH called without any password configured for the default user: the cluster has no users',
-      );
+    if (users?.enabled !== true) return this.#enterEarly(said, password);
     const tell = (error?: string): void =>
       this.#audit?.({ protocol: 'redis', address: this.#from, user: name, command: 'login', error });
     const caller = await users.authenticate(name, password, this.#from).catch((error: unknown) => {
@@ -114,6 +109,21 @@ export class Login {
     tell();
     this.#core = users.as(caller);
     this.#name = name;
+  }
+
+  /** Clients say their password when they connect, and not again when names begin to count. */
+  async #enterEarly(said: string | undefined, password: string): Promise<void> {
+    const name = said ?? 'default';
+    const caller = await this.#users?.authenticateEarly?.(name, password, this.#from).catch(() => undefined);
+    if (caller !== undefined) {
+      this.#core = this.#users!.as(caller);
+      this.#name = name;
+    }
+    // As in Redis, whose default user takes any password until he has one.
+    else if (said !== 'default')
+      throw new Refusal(
+        'ERR AUTH called without any password configured for the default user: the cluster has no users',
+      );
   }
 
   #toWriting(range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array }): CoreError | undefined {

@@ -103,7 +103,10 @@ async function check(flags: ClientFlags, endpoint: string): Promise<Health> {
 
 async function timeRead(client: Client, signal: AbortSignal): Promise<number> {
   const began = performance.now();
-  await client.get('\0', { signal });
+  await client.get('\0', { signal }).catch((error: { readonly code?: string }) => {
+    // Permissions are looked at once a majority has confirmed the read.
+    if (error.code !== 'user-empty' && error.code !== 'permission-denied') throw error;
+  });
   return Math.round((performance.now() - began) * 10) / 10;
 }
 

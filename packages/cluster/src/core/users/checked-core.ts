@@ -52,6 +52,7 @@ export class CheckedCore implements Core {
         return users.isUnknown === true;
       },
       authenticate: (name, password, from) => users.authenticate(name, password, from),
+      authenticateEarly: async (name, password, from) => users.authenticateEarly?.(name, password, from),
       tokenFor: (caller) => users.tokenFor(caller),
       callerOf: (token) => users.callerOf(token),
       as: (who) => users.as(who),

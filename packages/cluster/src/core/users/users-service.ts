@@ -88,6 +88,15 @@ export class UsersService implements UncheckedUsers {
 
   async authenticate(name: string, password: string, from: string): Promise<Caller> {
     if (!this.enabled && !(await this.#areEnabledByNow())) throw coreError('users-off');
+    return this.#callerWith(name, password, from);
+  }
+
+  async authenticateEarly(name: string, password: string, from: string): Promise<Caller | undefined> {
+    const isNobody = !this.enabled && this.#parts.machine.users.user(name) === undefined;
+    return isNobody ? undefined : this.#callerWith(name, password, from);
+  }
+
+  async #callerWith(name: string, password: string, from: string): Promise<Caller> {
     const digest = this.#digestOf(password);
     const known = this.#recognise(name, digest);
     if (known !== undefined) return known;

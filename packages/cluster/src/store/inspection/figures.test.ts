@@ -46,7 +46,7 @@ test('a keeper that is back with nothing is a copy only when it has caught up', 
   expect(apps.names.map((name) => apps.node(name).figures.partitionsShort)).toEqual([0, 0, 0]);
 });
 
-test('a keeper whose disk has failed does not count itself as a copy', async () => {
+test('a keeper whose disk has failed does not count itself as a copy, and says that it cannot drain', async () => {
   const apps = new SimApps('abc', 1n, { onDisk: true });
   await apps.untilAllMet();
   const files = (node: DataNode) => node.store('files', { replicas: 3 });
@@ -58,6 +58,7 @@ test('a keeper whose disk has failed does not count itself as a copy', async () 
   await apps.within('a', (node) => files(node).set('large', 'x'.repeat(2_000_000)));
   await apps.within('c', (node) => node.fatal);
   expect(apps.node('c').figures.partitionsShort).toBe(128);
+  expect(await apps.within('c', (node) => node.drain().catch(String))).toMatch('its disk has failed');
 });
 
 test('copies that a read mends are counted, and values that were set at once', async () => {

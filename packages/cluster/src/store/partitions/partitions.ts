@@ -240,12 +240,19 @@ export class Partitions implements Disposable {
     let possibleAt = clock.monotonic();
     const isPossible = (): boolean => {
       if (this.#takers.length >= this.#takersNeeded) possibleAt = clock.monotonic();
-      return !this.#isClosed && clock.monotonic() - possibleAt < NOBODY_MS;
+      return !this.#isClosed && this.#host.diskFailure === undefined && clock.monotonic() - possibleAt < NOBODY_MS;
     };
     await this.#awaitNewcomers();
     if (await this.#giveAway(isPossible)) return this.#awaitCopies();
     if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it keeps');
     this.#planner.stay();
+    const cause = this.#host.diskFailure;
+    if (cause !== undefined)
+      throw new CoreError(
+        'unavailable',
+        `this process can give nothing away, for its disk has failed (${cause.message}): stop it, and start it with room or another disk`,
+        { cause },
+      );
     const message = `it takes ${this.#takersNeeded} processes that stay to keep what this one has, and there are ${this.#takers.length}`;
     throw new CoreError('unavailable', message, { retryable: true });
   }
@@ -309,7 +316,7 @@ export class Partitions implements Disposable {
       if (clock.monotonic() >= warnAt) {
         warnAt = Instant.of(Number.POSITIVE_INFINITY);
         this.#env.log.warn(
-          'no partition has been given away for half a minute: one moves only while most of its owners are there, and the disk of who gets it works',
+          'no partition has been given away for half a minute: one moves only while most of its owners are there, and their disks work, and that of who gets it',
           { left, away: this.#lost.join() },
         );
       }
