@@ -64,7 +64,10 @@ test('a session that Fastify regenerates opens with its last cookie alone, whate
   const cookies: string[] = [];
   const ask = (url: string, cookie = cookies.at(-1) ?? '') => app.inject({ url, headers: { cookie } });
   const users = () => Promise.all(cookies.map(async (each) => (await ask('/user', each)).body));
-  const all = () => new Promise<{ id: string }[]>((resolve) => store.all((_error, found) => resolve(found!)));
+  const all = () =>
+    new Promise<{ id: string; cookie?: Record<string, never> }[]>((resolve) =>
+      store.all((_error, found) => resolve(found!)),
+    );
   for (const user of ['ann', 'bob', 'eve']) {
     const before = await all();
     cookies.push(String((await ask(`/login/${user}`)).headers['set-cookie']).split(';')[0]!);
@@ -75,6 +78,9 @@ test('a session that Fastify regenerates opens with its last cookie alone, whate
     }
   }
   expect([await users(), (await all()).length]).toEqual([['nobody', 'nobody', 'eve'], 1]);
-  await ask('/logout');
+  const { id, ...last } = (await all())[0]!;
+  await new Promise((done) => store.set(id, Object.assign(last, { user: 'demoted' }), done));
+  expect((await ask('/user')).body).toBe('demoted');
+  await Promise.all(['/login/eve', '/login/eve', '/logout'].map((url) => ask(url)));
   expect([await users(), await all()]).toEqual([['nobody', 'nobody', 'nobody'], []]);
 });

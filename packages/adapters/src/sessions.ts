@@ -34,9 +34,6 @@ const endOf = (id: string): string => `destroyed:${id}`;
 /** The cookie of a session that was only read: it has another end, and must not take the place of what another request has written meanwhile. Nor does it count when that one has given the session another `maxAge`: `of` says with which data it was read. */
 const cookieOf = (id: string): string => `cookie:${id}`;
 
-/** Under which id a session goes on that Fastify has regenerated. */
-export const successorOf = (id: string): string => endOf(`for:${id}`);
-
 const isSession = (key: string): boolean => !key.startsWith(endOf('')) && !key.startsWith(cookieOf(''));
 
 type Written = { readonly cookie?: Readonly<Record<string, Json>> };
@@ -74,7 +71,7 @@ export class Sessions {
   }
 
   get<T>(id: string, callback: (error: unknown, session?: T) => void): void {
-    tell(this.#read(id) as Promise<T | undefined>, callback);
+    tell(this.read(id) as Promise<T | undefined>, callback);
   }
 
   set(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
@@ -96,7 +93,7 @@ export class Sessions {
   }
 
   destroy(id: string, callback?: (error?: unknown) => void): void {
-    tell(this.#end(id), (error) => callback?.(error));
+    tell(this.end(id), (error) => callback?.(error));
   }
 
   /** Each with its `id`. Reads the whole store. */
@@ -115,7 +112,7 @@ export class Sessions {
   /** Destroys each. */
   clear(callback?: (error?: unknown) => void): void {
     tell(
-      this.#ids().then((ids) => deleteMany(ids, (id) => this.#end(id), nextTurn)),
+      this.ids().then((ids) => deleteMany(ids, (id) => this.end(id), nextTurn)),
       (error) => callback?.(error),
     );
   }
@@ -125,17 +122,17 @@ export class Sessions {
     return Math.max(this.#ttlMs, this.#leftOf({ cookie }), cookie?.originalMaxAge ?? 0) + REQUEST_MS;
   }
 
-  async #ids(): Promise<string[]> {
+  protected async ids(): Promise<string[]> {
     return (await this.#values.keys()).filter(isSession);
   }
 
   async #all(): Promise<object[]> {
-    const ids = await this.#ids();
-    const sessions = await getMany(ids, (id) => this.#read(id), nextTurn);
+    const ids = await this.ids();
+    const sessions = await getMany(ids, (id) => this.read(id), nextTurn);
     return sessions.flatMap((session, at) => (session === undefined ? [] : [{ ...session, id: ids[at] }]));
   }
 
-  async #end(id: string): Promise<void> {
+  protected async end(id: string): Promise<void> {
     const ttlMs = this.longestOf(((await this.#values.get(id)) ?? {}) as WithCookie);
     try {
       await this.#values.set(endOf(id), true, { ttlMs });
@@ -163,7 +160,7 @@ export class Sessions {
     return this.#values.set(cookieOf(id), noteOf(value), { ttlMs });
   }
 
-  async #read(id: string): Promise<unknown> {
+  protected async read(id: string): Promise<unknown> {
     const keys = [id, endOf(id), cookieOf(id)];
     const [session, end, noted] = await Promise.all(keys.map((key) => this.#values.get(key)));
     if (session === undefined || end !== undefined) return undefined;

@@ -3,15 +3,28 @@
  * compare and set in one step. So each generation is a session of its own here: a late save of an earlier one goes to one that was destroyed, and undoes nothing.
  */
 import type { ExpiringValues } from '../expiring-values.ts';
-import { type SessionOptions, Sessions, successorOf, tell, type WithCookie } from '../sessions.ts';
+import { type SessionOptions, Sessions, tell, type WithCookie } from '../sessions.ts';
 
-type Callback<T = never> = (error?: unknown, result?: T) => void;
+type Callback = (error?: unknown) => void;
+
+/** Before the name of each generation but the first, which stands under the id. */
+const GENERATION = 'generation:';
+/** Before an id: the key of the generation that counts. */
+const LATEST = 'destroyed:for:';
+/** Before an id: no generation counts any more, nor one that is being made meanwhile. */
+const ALL_ENDED = 'destroyed:all:';
 
 const generationOf = (session: object, id: string): string =>
   (session as { __fastifySessionMetadata?: { generation?: string } }).__fastifySessionMetadata?.generation ?? id;
 
-const told = <T>(call: (callback: Callback<T>) => void): Promise<T | undefined> =>
-  new Promise((resolve, reject) => call((error, result) => (error ? reject(error) : resolve(result))));
+const told = (call: (callback: Callback) => void): Promise<void> =>
+  new Promise((resolve, reject) => call((error) => (error ? reject(error) : resolve())));
+
+interface Found {
+  readonly id: string;
+  readonly key: string;
+  readonly kept: WithCookie | undefined;
+}
 
 export class SessionStore extends Sessions {
   readonly #values: ExpiringValues;
@@ -21,18 +34,18 @@ export class SessionStore extends Sessions {
     this.#values = values;
   }
 
-  override get<T>(id: string, callback: (error: unknown, session?: T) => void): void {
+  override set(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     tell(
-      this.#find(id).then(({ session }) => session as T | undefined),
-      callback,
+      this.#find(id).then((found) => this.#save('set', found, session)),
+      (error) => callback?.(error),
     );
   }
 
-  override destroy(id: string, callback?: (error?: unknown) => void): void {
-    const destroy = async (): Promise<void> => {
-      for (const key of new Set([await this.#keyOf(id), id])) await told((done) => super.destroy(key, done));
-    };
-    tell(destroy(), (error) => callback?.(error));
+  override touch(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
+    tell(
+      this.#find(id).then((found) => this.#save('touch', found, session)),
+      (error) => callback?.(error),
+    );
   }
 
   /** Saves it, or fails with the code `ENOENT` when it is known to have been destroyed or regenerated. */
@@ -40,27 +53,44 @@ export class SessionStore extends Sessions {
     tell(this.#replace(id, generation, session), (error) => callback(error));
   }
 
+  protected override async read(id: string): Promise<unknown> {
+    return (await this.#find(id)).kept;
+  }
+
+  protected override async end(id: string): Promise<void> {
+    const { key, kept = {} } = await this.#find(id);
+    // First, for that makes room where there is none.
+    for (const each of new Set([key, id])) await super.end(each);
+    await this.#values.set(ALL_ENDED + id, true, { ttlMs: this.longestOf(kept) });
+  }
+
+  protected override async ids(): Promise<string[]> {
+    const first = (await super.ids()).filter((key) => !key.startsWith(GENERATION));
+    const regenerated = (await this.#values.keys(LATEST)).map((key) => key.slice(LATEST.length));
+    return [...new Set([...first, ...regenerated])];
+  }
+
   async #replace(id: string, expected: string, session: WithCookie): Promise<void> {
-    const { key, session: kept } = await this.#find(id);
-    if (kept === undefined || generationOf(kept, id) !== expected)
+    const found = await this.#find(id);
+    if (found.kept === undefined || generationOf(found.kept, id) !== expected)
       throw Object.assign(new Error('the session has ended, or was regenerated'), { code: 'ENOENT' });
     const generation = generationOf(session, id);
-    const lasting = { ttlMs: this.longestOf(session) };
-    if (generation === expected) {
-      if (key !== id) await this.#values.touch(successorOf(id), lasting);
-      return told((done) => this.set(key, session, done));
-    }
-    await told((done) => this.set(generation, session, done));
-    await this.#values.set(successorOf(id), generation, lasting);
-    await told((done) => super.destroy(key, done));
+    if (generation === expected) return this.#save('set', found, session);
+    await told((done) => super.set(GENERATION + generation, session, done));
+    await this.#values.set(LATEST + id, GENERATION + generation, { ttlMs: this.longestOf(session) });
+    await super.end(found.key);
   }
 
-  async #find(id: string): Promise<{ readonly key: string; readonly session: object | undefined }> {
-    const key = await this.#keyOf(id);
-    return { key, session: await told<object>((done) => super.get<object>(key, done)) };
+  async #save(how: 'set' | 'touch', { id, key, kept = {} }: Found, session: WithCookie): Promise<void> {
+    // A slow request may have the shorter cookie of before.
+    const ttlMs = Math.max(this.longestOf(kept), this.longestOf(session));
+    if (key !== id) await this.#values.touch(LATEST + id, { ttlMs });
+    await told((done) => super[how](key, session, done));
   }
 
-  async #keyOf(id: string): Promise<string> {
-    return ((await this.#values.get(successorOf(id))) as string | undefined) ?? id;
+  async #find(id: string): Promise<Found> {
+    const [latest, ended] = await Promise.all([LATEST, ALL_ENDED].map((prefix) => this.#values.get(prefix + id)));
+    const key = (latest as string | undefined) ?? id;
+    return { id, key, kept: ended === undefined ? ((await super.read(key)) as WithCookie | undefined) : undefined };
   }
 }
