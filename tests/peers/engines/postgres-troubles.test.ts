@@ -27,6 +27,30 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await server?.stop();
   });
 
+  test('a message is parked with a reason of which the database lacks letters', async () => {
+    await open().query(`create database latin encoding 'LATIN1' template template0`);
+    const pool = open({ database: 'latin' });
+    await using shared = postgres(pool);
+    await shared.prepare();
+    const outbox = shared.outbox('bills');
+    await shared.once('send', (tx) => outbox.send(tx, { key: 'ann', body: 1 }));
+    const relaying = outbox.relay(() => Promise.reject(Object.assign(new Error('over 5 €'), { retryable: false })));
+    await expect.poll(() => outbox.parked(), { timeout: 20_000 }).toMatchObject([{ why: 'over 5 ?' }]);
+    await shared.close();
+    await relaying;
+  });
+
+  test('tables that different search paths lead to do not share their keys, and the same table does', async () => {
+    await open().query('create schema ann; create schema ben');
+    const [ann, ben, alsoAnn] = ['ann', 'ben', 'nobody,ann'].map((path) =>
+      postgres(open({ options: `-c search_path=${path}` })),
+    );
+    for (const each of [ann!, ben!]) await each.prepare();
+    const others = () =>
+      Promise.all([ben!, alsoAnn!].map((each) => each.once('k', () => 'done').catch(({ code }) => code)));
+    expect(await ann!.once('k', others)).toEqual(['done', 'in-progress']);
+  });
+
   test('an application that listens to no errors goes on when all its connections are cut, also within a transaction', async () => {
     const settings = { host: server.host, port: server.port, user: 'postgres', application_name: 'cut' };
     const pool = new pg.Pool(settings);

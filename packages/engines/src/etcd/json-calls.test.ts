@@ -42,3 +42,15 @@ test('what a proxy says is an outage; that it knows no such page, only once etcd
   ]);
   server.close();
 });
+
+test.each([true, false])('a learner is passed over, also by a call that is repeatable: %s', async (isRepeatable) => {
+  const answers = [
+    [400, '{"code":9,"message":"etcdserver: rpc not supported for learner"}'],
+    [200, '{"header":{}}'],
+  ] as const;
+  const servers = answers.map(([status, text]) => createServer((_, response) => response.writeHead(status).end(text)));
+  for (const server of servers) await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const calls = new JsonCalls(servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`));
+  expect(await calls.ask('/v3/lease/grant', {}, { isRepeatable }, () => true)).toEqual({ header: {} });
+  for (const server of servers) server.close();
+});

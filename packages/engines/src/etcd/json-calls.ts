@@ -34,6 +34,8 @@ const STOPPING =
 
 /** Tokens of etcd end after some minutes, and with the member that gave them; those that it signs (jwt) also with each change of a user or a role. */
 const STALE = /invalid auth token|revision of auth store is old/;
+/** A member that does not vote yet serves nobody, and has done nothing. Since 3.6 it says so with the code of a request that is wrong. */
+const LEARNER = /rpc not supported for learner/i;
 /** Whoever changes many users may be quicker than a new token. */
 const ATTEMPTS_MAX = 3;
 
@@ -86,10 +88,11 @@ export class JsonCalls {
         return await this.#answerTo(question);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
-        if (isExpected(error)) return undefined;
+        const isLearner = LEARNER.test(error.message);
+        if (!isLearner && isExpected(error)) return undefined;
         const isStale = this.#credentials !== undefined && STALE.test(error.message);
-        if (!isStale || attempt === ATTEMPTS_MAX) throw translated(error);
-        if (this.#authorization === authorization) this.#authorization = undefined;
+        if (!(isStale || isLearner) || attempt === ATTEMPTS_MAX) throw translated(error);
+        if (isStale && this.#authorization === authorization) this.#authorization = undefined;
       }
     }
   }
@@ -158,7 +161,7 @@ const isOfProxy = (status: number, hasAnswered: boolean): boolean =>
 
 /** At a glance, for the choice of an address. */
 const looksOwn = ({ status, text }: Answer): boolean =>
-  !isOfProxy(status, true) || /"(?:header|result)"\s*:|code"\s*:\s*(?:\d|1[0-6])\b/.test(text);
+  (!isOfProxy(status, true) || /"(?:header|result)"\s*:|code"\s*:\s*(?:\d|1[0-6])\b/.test(text)) && !LEARNER.test(text);
 
 interface Told {
   readonly code?: number;
@@ -170,7 +173,7 @@ interface Told {
 export function translated(error: Refusal): EngineError {
   const { grpcCode, message } = error;
   const details = { cause: error };
-  if (/lease not found|revision of auth store is old/.test(message))
+  if (/lease not found|revision of auth store is old/.test(message) || LEARNER.test(message))
     return new EngineError('unavailable', `etcd: ${message}`, { ...details, outcome: 'not-applied' });
   if (/space exceeded/.test(message)) {
     const advice = 'compact and defragment it, then take its alarm away with etcdctl alarm disarm';

@@ -85,7 +85,7 @@ export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: 
 async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
   const { method, url, body, exchange, upload, preset = [] } = asked;
   if (!isConcerned(method)) return undefined;
-  const key = asked.key === undefined ? undefined : unquoted(asked.key);
+  const key = asked.key === undefined ? undefined : keyIn(asked.key);
   if (key === undefined && options.required !== true) return undefined;
   if (key === undefined || key === '' || key.length > KEY_MAX_CHARS) {
     const detail = `Send an Idempotency-Key of 1 to ${KEY_MAX_CHARS} characters, new for each request and the same when it is repeated.`;
@@ -208,5 +208,9 @@ function decode(reply: string): Kept {
   };
 }
 
-/** The draft has it as a string of RFC 8941, in quotes; most clients leave these out. */
-const unquoted = (key: string): string => /^"(.*)"$/.exec(key)?.[1] ?? key;
+/** The draft has it as a string of RFC 8941, in quotes and perhaps with parameters; most clients leave these out. A layer that repeats a request may add the header once more. */
+function keyIn(header: string): string {
+  const lines = new Set(header.split(', '));
+  const key = lines.size === 1 ? [...lines][0]! : header;
+  return (/^"((?:[^"\\]|\\.)*)";/.exec(key) ?? /^"(.*)"$/.exec(key))?.[1] ?? key;
+}

@@ -133,11 +133,11 @@ function patternsOf(cron: string): readonly Pattern[] {
   return isFrequent ? [asItIs, all] : [all];
 }
 
-/** In a crontab the day of the month or that of the week is enough, unless one of them is written with `*`: so `0 9 1-7 * *\/7` is the first Sunday of a month. */
+/** In a crontab the day of the month or that of the week is enough, unless one of them begins with `*`: so `0 9 1-7 * *\/7` is the first Sunday of a month. */
 function needsBothDays(cron: string): boolean {
   const fields = cron.trim().split(/\s+/);
   const day = fields.length === 5 ? 2 : 3;
-  return [fields[day], fields[day + 2]].some((field) => field?.includes('*'));
+  return [fields[day], fields[day + 2]].some((field) => field?.startsWith('*'));
 }
 
 /** The library takes a `sun` that ends a range for 7, so that `0-sun` would be all days. */

@@ -4,6 +4,7 @@ import { type MysqlClient, mysql } from './index.ts';
 test.each([
   ['nothing', undefined, 'client must be a pool of mysql2'],
   ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'hand it to postgres()'],
+  ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'take mysql2'],
   ['a pool of mariadb', { query: () => {}, importFile: () => {} }, 'take mysql2'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => mysql(client as never)).toThrow(message);

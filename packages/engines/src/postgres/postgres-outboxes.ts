@@ -22,6 +22,8 @@ const messageOf = (row: Row): OutboxMessage => ({
 
 const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
 
+const UNTRANSLATABLE = '22P05';
+
 export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #query: Query;
   readonly #append: string;
@@ -147,9 +149,13 @@ select count(*)::int as count from aside`;
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
-    const text = why.replaceAll('\0', '');
-    const fence = [under.name, String(under.token)];
-    const [row] = await this.#query(this.#park, [outbox, String(position), text, holdsKey, ...fence]);
+    const park = (text: string): ReturnType<Query> =>
+      this.#query(this.#park, [outbox, String(position), text, holdsKey, under.name, String(under.token)]);
+    const [row] = await park(why.replaceAll('\0', '')).catch((error: unknown) => {
+      // A reason may have letters that the database's encoding lacks, and must not end the relay.
+      if (Object(Object(error).cause).code !== UNTRANSLATABLE) throw error;
+      return park(why.replace(/[^ -~]/gu, '?'));
+    });
     if (row?.['may'] !== true) throw leaseLost(under);
     return row['found'] === true;
   }

@@ -44,6 +44,8 @@ test.each([
   ['READONLY You can’t write against a read only replica.', 'unavailable', 'not-applied'],
   ['ERR Error running script (call to f_0): @user_script:1: -OOM command not allowed', 'unavailable', 'not-applied'],
   ['ERR max number of clients reached', 'unavailable', 'not-applied'],
+  ['ERR Script attempted to execute a write command while the cluster is down and readonly', 'unavailable', 'unknown'],
+  ['ERR Script attempted to access a slot not served', 'unavailable', 'unknown'],
   ['connect ECONNREFUSED 127.0.0.1:6379', 'unavailable', 'unknown'],
   ['Socket closed unexpectedly', 'unavailable', 'unknown'],
   ['WRONGTYPE Operation against a key holding the wrong kind of value', 'refused', 'not-applied'],
@@ -115,3 +117,26 @@ test('a server that deletes locks when it is full is used with a warning', async
   await redis(clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n')).prepare();
   expect((await warned).message).toContain('deletes a lock while it is held');
 });
+
+test('a cluster of ioredis that gathers commands by itself gets each script in a pipeline of its own', async () => {
+  const outcomes: [unknown, unknown][] = [
+    [null, 1],
+    [new Error('WRONGTYPE'), null],
+  ];
+  const cluster = {
+    isCluster: true,
+    options: { enableAutoPipelining: true },
+    call: () => Promise.reject(new Error('All keys in the pipeline should belong to the same slots allocation group')),
+    pipeline: () => ({ call: () => ({ exec: async () => [outcomes.shift()] }) }),
+  };
+  const { leases } = redis(cluster, { eviction: 'accept' }).engine;
+  expect(await leases.renew('x', 1n, 1)).toBe(true);
+  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'refused' });
+});
+
+test.each([new (class RedisLegacyClient {})(), { options: { legacyMode: true } }])(
+  'a client with callbacks is refused',
+  (marks) => {
+    expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow('client answers by callbacks');
+  },
+);

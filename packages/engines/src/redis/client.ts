@@ -78,15 +78,39 @@ type Send = (command: 'eval' | 'evalsha', script: string, keys: string[], args: 
 function senderOf(client: RedisClient): Send {
   // Every function has a `call` too: classes, and the client of postgres.js.
   const shape = (typeof client === 'object' ? (client ?? {}) : {}) as Partial<IoredisClient & NodeRedisClient>;
+  const { constructor, options } = shape as { constructor?: { name: string }; options?: { legacyMode?: unknown } };
+  if (constructor?.name === 'RedisLegacyClient' || options?.legacyMode === true)
+    throw invalid('client answers by callbacks: give the one whose legacy() it is, or one without legacyMode');
   // Both have `eval`, with different arguments.
-  if (typeof shape.call === 'function')
-    return (command, script, keys, args) =>
-      (client as IoredisClient).call(command, script, keys.length, ...keys, ...args);
+  if (typeof shape.call === 'function') {
+    const ioredis = besideAutoPipelines(client as IoredisClient);
+    return (command, script, keys, args) => ioredis.call(command, script, keys.length, ...keys, ...args);
+  }
   if (typeof shape.eval === 'function' && typeof shape.evalSha === 'function')
     return (command, script, keys, args) =>
       (client as NodeRedisClient)[command === 'eval' ? 'eval' : 'evalSha'](script, { keys, arguments: args });
   const known = 'a Redis or Cluster of ioredis, or what createClient() or createCluster() of redis gives';
   throw invalid(`client must be ${known}, not ${shown(client)}`);
+}
+
+interface IoredisCluster extends IoredisClient {
+  readonly isCluster: true;
+  readonly options?: { readonly enableAutoPipelining?: boolean };
+  pipeline(): { call(command: string, ...args: (string | number)[]): { exec(): Promise<[unknown, unknown][]> } };
+}
+
+/** Before 5.11 a cluster gathers commands by their first argument, which is the script, and refuses those that are for several nodes. A pipeline of one goes by its keys. */
+function besideAutoPipelines(client: IoredisClient): IoredisClient {
+  const cluster = client as IoredisCluster;
+  if (cluster.isCluster !== true || cluster.options?.enableAutoPipelining !== true) return client;
+  return {
+    async call(command, ...args) {
+      const one = cluster.pipeline().call(command, ...args);
+      const [error, answer] = (await one.exec())[0]!;
+      if (error !== null) throw error;
+      return answer;
+    },
+  };
 }
 
 /** What a server says begins with a code, also when a command within a script said it. Anything else is an error of the client. */
@@ -98,6 +122,9 @@ function codeOf(error: unknown): string | undefined {
 
 /** Starting, busy with a script, full, without its disk, or in the middle of a failover. */
 const PASSING = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
+
+/** A script has begun, and then its slot has moved or lost its node, or the cluster is down and lets it read only. These have no code of their own. */
+const CLUSTER_CHANGED = /non local key|cluster is down|slot not served|rehashing of the slot/;
 
 const READ_ONLY =
   "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
@@ -115,8 +142,7 @@ export function translated(error: unknown): EngineError {
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(code) || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
-  // A slot has moved between the client's question and the script.
-  if (message.includes('non local key')) return new EngineError('unavailable', `Redis: ${message}`, details);
+  if (CLUSTER_CHANGED.test(message)) return new EngineError('unavailable', `Redis: ${message}`, details);
   // Clients of a cluster follow it by themselves.
   const advice = code === 'MOVED' ? ': this server belongs to a cluster, which needs a client for clusters' : '';
   return new EngineError('refused', `Redis: ${message}${advice}`, details);

@@ -1,4 +1,4 @@
-import { reasonOf } from '@quorate/patterns/base';
+import { Instant, reasonOf } from '@quorate/patterns/base';
 import { checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
@@ -84,7 +84,7 @@ export class Registration<V> implements AsyncDisposable {
   #change = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
-  /** Resolves when others can see it. Goes on trying while the engine is away. */
+  /** Resolves when others can see it. Goes on trying while the engine is away, and waits while another instance has its `id`. */
   static async open<Tx, V>(
     place: Place<Tx>,
     service: string,
@@ -92,10 +92,11 @@ export class Registration<V> implements AsyncDisposable {
     options: RegisterOptions = {},
   ): Promise<Registration<V>> {
     const registration = new Registration(place as unknown as Place<unknown>, service, value, options);
+    const warning = registration.#warnIfTaken();
     await new Promise<void>((resolve, reject) => {
       registration.#running = registration.#run(resolve);
       registration.#running.then(resolve, reject);
-    });
+    }).finally(() => warning[Symbol.dispose]());
     return registration;
   }
 
@@ -128,7 +129,7 @@ export class Registration<V> implements AsyncDisposable {
     const { env } = this.#place;
     const { signal } = this.#ending;
     // Only one can write under it in any case, and an instance that lives must not be kept from its own id.
-    const lock = new Lock(this.#place, `instances/${this.service}/value/${this.id}`, { ttlMs: this.#ttlMs }, true);
+    const lock = new Lock(this.#place, this.#name, { ttlMs: this.#ttlMs }, true);
     let isSeen = false;
     const show = (term: Held<unknown>): Promise<void> =>
       this.#show(term, () => {
@@ -146,6 +147,19 @@ export class Registration<V> implements AsyncDisposable {
         await rest(env, REFUSED_MS, signal, this.#place.lines.closing);
       }
     }
+  }
+
+  get #name(): string {
+    return valuesOf(this.service) + this.id;
+  }
+
+  /** Once the lease of one that has died would be over. */
+  #warnIfTaken(): Disposable {
+    const { env, lines } = this.#place;
+    return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
+      if (lines.isRefused(this.#name) || lines.hasWaiters(this.#name))
+        this.#warn('waits', 'another one has this id. End that first, or give each an id of its own');
+    });
   }
 
   #warn(what: string, error: unknown): void {

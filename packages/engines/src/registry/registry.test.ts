@@ -35,6 +35,19 @@ async function simulated(
   await world.settle(called, 3_600_000);
 }
 
+test('who waits for an id that a living instance has says so, and goes on when that has ended', () =>
+  simulated(async (env, first, second) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const earlier = await first.shared.register('web', 1, { id: 'a' });
+    const later = second.shared.register('web', 2, { id: 'a' });
+    await pause(env, 60_000);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('another one has this id'), { code: 'QUORATE_REGISTRY' }],
+    ]);
+    await earlier.end();
+    await later;
+  }));
+
 describe('an instance whose writes are refused', () => {
   test.each([
     ['refused', (value?: Uint8Array) => (value?.length ?? 0) > 100, ['small']],

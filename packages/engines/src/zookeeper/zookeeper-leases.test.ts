@@ -117,3 +117,20 @@ test('a node that is made by the next session, after one has ended at that quest
   await letGo();
   expect([...nodes.keys()]).toEqual(['mine-1']);
 });
+
+test('a session gets no more paths than a server can read back when it has ended, and has room again after a release', async () => {
+  const { sessions, state } = waitingBehindOther();
+  // Ten digits, as a server writes them.
+  state.count = 1e9;
+  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never);
+  const name = '請'.repeat(170);
+  const take = (n: number) => leases.take({ name, attempt: String(n).padStart(24, '0'), ttlMs: 1000, waits: true });
+  const outcomes = await Promise.allSettled(Array.from({ length: 700 }, (_, n) => take(n)));
+  const taken = outcomes.filter(({ status }) => status === 'fulfilled').length;
+  expect(taken).toBe(
+    Math.floor(1_000_000 / `/q/lock/=${encodeURIComponent(name)}/${'0'.repeat(24)}-0000000000....`.length),
+  );
+  await expect(take(700)).rejects.toMatchObject({ code: 'refused', message: expect.stringContaining('hold fewer') });
+  await leases.release(name, '0'.repeat(24));
+  expect(await take(700)).toMatchObject({ kind: 'busy' });
+});

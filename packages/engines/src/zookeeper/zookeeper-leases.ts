@@ -28,6 +28,11 @@ const RENEW_PART = 6;
 const SWEEP_MS = 500;
 /** For questions about names of others. */
 const ASKING_MS = 10_000;
+/** When a session ends, the paths of all its nodes are one entry of the servers' log. With one beyond `jute.maxbuffer`, 1 MB, they may start no more (ZOOKEEPER-4306). */
+const PATHS_BYTES_MAX = 1_000_000;
+const LENGTH_BYTES = 4;
+/** Of a node, beside the path of its queue: the attempt and its number. */
+const NODE_BYTES = LENGTH_BYTES + 36;
 
 export class ZooKeeperLeases implements Leases {
   readonly isTimeFixed = true;
@@ -46,6 +51,8 @@ export class ZooKeeperLeases implements Leases {
   readonly #takes = new UnderWay();
   readonly #releases = new UnderWay();
   #sweepAt = 0;
+  /** Of the paths of nodes that are being made. */
+  #comingBytes = 0;
 
   constructor(sessions: Sessions, prefix: string, clock: Clock) {
     this.#sessions = sessions;
@@ -84,7 +91,7 @@ export class ZooKeeperLeases implements Leases {
     const node = queue.find((each) => each.startsWith(attempt));
     if (node === undefined && queue.length > 0 && !waits) return busy;
     const place = await (node === undefined
-      ? this.#enqueue(session, request)
+      ? this.#enqueueIfRoom(session, request)
       : this.#found(session, request, `${line}/${node}`));
     // It went with an earlier session.
     if (place === undefined) return { ...busy, retryAfterMs: 0 };
@@ -98,6 +105,22 @@ export class ZooKeeperLeases implements Leases {
     }
     if (!waits) await this.release(name, attempt);
     return busy;
+  }
+
+  async #enqueueIfRoom(session: Session, request: TakeRequest): Promise<Place> {
+    const bytes = this.#line(request.name).length + NODE_BYTES;
+    let all = this.#comingBytes + bytes;
+    for (const place of this.#places.values()) if (place.session === session) all += place.path.length + LENGTH_BYTES;
+    if (all > PATHS_BYTES_MAX) {
+      const message = `ZooKeeper: the names that this process holds or waits for with one ttlMs have 1 MB, beyond which its servers may start no more: hold fewer at a time, or give shorter names`;
+      throw new EngineError('refused', message);
+    }
+    this.#comingBytes += bytes;
+    try {
+      return await this.#enqueue(session, request);
+    } finally {
+      this.#comingBytes -= bytes;
+    }
   }
 
   async #enqueue(session: Session, request: TakeRequest): Promise<Place> {

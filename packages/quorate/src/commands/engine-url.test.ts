@@ -9,6 +9,11 @@ test('the address of an engine may name several hosts', () => {
   expect([host, password]).toEqual(['a:2379,b:2379', 'pw']);
 });
 
+test('it may name a user and no host, for a socket', () => {
+  const text = 'postgresql://ann@/shop?host=/run/postgresql';
+  expect(parseEngineUrl(text)).toMatchObject({ href: text, username: 'ann' });
+});
+
 test('an address that cannot be used is refused without being repeated', () => {
   for (const text of ['secret', 'oracle://a:secret@b', 'postgres://a:secret#1@b:x/c', 'redis://:secret@[']) {
     const refused = (): unknown => parseEngineUrl(text);

@@ -137,12 +137,13 @@ export function parseEngineUrl(given: string): URL {
     throw new SettingsError(
       `--engine must be an address such as postgres://user@host/database; it begins with ${known}`,
     );
-  // An address may name several hosts with their ports, which `URL` refuses; they are put back as they were.
+  // An address may name several hosts with their ports, or a user and no host, for a socket in its query. `URL` refuses both; they are put back as they were.
   const [, before = '', hosts = '', after = ''] = /^([a-z]+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/s.exec(text) ?? [];
+  const isOdd = hosts.includes(',') || (hosts === '' && before.endsWith('@'));
   try {
-    const url = new URL(hosts.includes(',') ? `${before}several${after}` : text);
+    const url = new URL(isOdd ? `${before}others${after}` : text);
     decodeURIComponent(url.username + url.password);
-    return hosts.includes(',') ? Object.defineProperties(url, { host: { value: hosts }, href: { value: text } }) : url;
+    return isOdd ? Object.defineProperties(url, { host: { value: hosts }, href: { value: text } }) : url;
   } catch {
     throw new SettingsError(
       '--engine cannot be read as an address: write signs such as @ : / # in a password as %40 %3A %2F %23',

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Subscriptions } from './subscriptions.ts';
 
 test('a subscriber that nobody has connected is one warning', () => {
@@ -69,3 +69,18 @@ test.each(['ready', 'end'])('a client of redis that connects anew is not asked b
   subscriber.emit(event);
   await vi.waitFor(() => expect(event === 'ready' ? begun : failed).toHaveBeenCalledOnce());
 });
+
+test.each(['ioredis', 'redis'])(
+  'an idle connection of %s is used now and then, while somebody listens',
+  async (kind) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const ask = vi.fn(async () => {});
+    const own = kind === 'ioredis' ? { call: async () => {} } : { ping: ask };
+    const subscriber = Object.assign(new EventEmitter(), { subscribe: ask }, own);
+    const listening = Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn());
+    await vi.advanceTimersByTimeAsync(31_000);
+    listening[Symbol.dispose]();
+    expect([ask.mock.calls.length, vi.getTimerCount()]).toEqual([3, 0]);
+  },
+);

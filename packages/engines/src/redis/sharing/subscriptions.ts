@@ -14,6 +14,9 @@ interface Listener {
 
 type Tell = (message: unknown) => void;
 
+/** Proxies forget a connection on which nothing is said, most after a minute and more; and only by sending does its client find that out, and connect anew. */
+const PROBE_MS = 15_000;
+
 /** Several may have been given the same connection, and none may end what another listens to. */
 const known: WeakMap<RedisSubscriber, Subscriptions> = new WeakMap();
 
@@ -28,6 +31,9 @@ export class Subscriptions {
   /** Those whose end was lost with the connection: `redis` has them again on the next one. */
   readonly #unended: Map<Tell, string> = new Map();
   #isSettling = false;
+  /** While somebody listens. It keeps no process from ending. */
+  #probing: ReturnType<typeof setInterval> | undefined;
+  #isProbed = false;
 
   private constructor(subscriber: RedisSubscriber) {
     this.#subscriber = subscriber;
@@ -51,14 +57,32 @@ export class Subscriptions {
     const listener = { hear, failed, begun };
     const listeners = this.#listeners.get(channel) ?? new Set();
     this.#listeners.set(channel, listeners.add(listener));
+    this.#probing ??= setInterval(() => void this.#probe(), PROBE_MS).unref();
     void this.#settle(channel);
     return {
       [Symbol.dispose]: () => {
         if (!listeners.delete(listener) || listeners.size > 0) return;
         this.#listeners.delete(channel);
         void this.#settle(channel);
+        if (this.#listeners.size > 0) return;
+        clearInterval(this.#probing);
+        this.#probing = undefined;
       },
     };
+  }
+
+  /** A cluster of ioredis would send a `PING` over another connection. */
+  async #probe(): Promise<void> {
+    const subscriber = this.#subscriber;
+    const [channel] = this.#subscribed.keys();
+    if (this.#isProbed || channel === undefined) return;
+    this.#isProbed = true;
+    const ask = async (): Promise<unknown> =>
+      isIoredis(subscriber)
+        ? Faults.of(subscriber).during(() => subscriber.subscribe(channel))
+        : (subscriber as { ping?(): Promise<unknown> }).ping?.();
+    await ask().catch(() => {});
+    this.#isProbed = false;
   }
 
   /** Never begins some while it ends others: a cluster client of `redis` closes its connection with the last channel. */
