@@ -32,6 +32,8 @@ test('namespaces stay apart also when Keyv leaves that to its store', async () =
   const all: unknown[] = [];
   for await (const entry of users.iterator!(undefined)) all.push(entry);
   expect(all).toEqual([['1', 'a user']]);
+  await posts.set(2 as never, 'by number');
+  expect(await posts.get('2')).toBe('by number');
   await users.clear();
   expect([await users.get('1'), await posts.get('1')]).toEqual([undefined, 'a post']);
 });

@@ -78,3 +78,12 @@ test('a question of a server that has just started is not overtaken by what it e
   expect(heard).toEqual([1, 2]);
   for (const each of [old, young]) await each.adapter.close();
 });
+
+test('an adapter is closed when its node stops, so that a script that only emits ends', async () => {
+  const node = await startNode({ core: false, port: 0, seeds: [] });
+  const io = new Server({ adapter: socketIoAdapter(node) as never });
+  const close = vi.spyOn(io.of('/').adapter, 'close');
+  io.emit('news');
+  await node.stop();
+  await vi.waitFor(() => expect(close).toHaveBeenCalled());
+});

@@ -102,6 +102,6 @@ export interface Net {
   listen(at: Address, accept: (connection: Connection) => ConnectionHandler | undefined): Promise<Listener>;
   /** Binds a UDP socket. Rejects with `NetError`. */
   bind(at: Address, receive: (from: Address, payload: Uint8Array) => void): Promise<DatagramSocket>;
-  /** All that a name stands for, of one family; none when it is not known. Left out where each name is one machine. */
-  addressesOf?(host: string): Promise<readonly string[]>;
+  /** All that a name stands for, of one family: IPv4 unless another is `preferred`, if it has any; none when it is not known. Left out where each name is one machine. */
+  addressesOf?(host: string, preferred?: 4 | 6): Promise<readonly string[]>;
 }

@@ -59,8 +59,10 @@ export class KeyvStore extends EventEmitter {
   }
 
   /** With `useKeyPrefix: false` Keyv leaves it to its store to keep namespaces apart. */
-  #stored(key: string): string {
+  #stored(given: string): string {
     const { namespace } = this;
+    // And hands a number on as it came.
+    const key = String(given);
     return !namespace || key.startsWith(`${namespace}:`) ? key : `${namespace}:${BARE}${key}`;
   }
 

@@ -11,3 +11,10 @@ test('a message arrives as it was, with bytes wherever they stand', () => {
   expect(fromText(toText([{ toJSON: () => Buffer.of(7) }]))).toEqual([Buffer.of(7)]);
   expect(fromText(toText({ plain: 'text' }))).toEqual({ plain: 'text' });
 });
+
+test('what is for clients keeps dates and infinities, and is the same to a parser of JSON', () => {
+  const packet = [new Date(0), Number.POSITIVE_INFINITY, Number.NaN, '\0d', 1];
+  expect(fromText(toText(packet, 'for-clients'))).toEqual(packet);
+  const odd = [new Date(Number.NaN), Object.assign(new Date(0), { toJSON: () => 'then' })];
+  expect(JSON.stringify(fromText(toText(odd, 'for-clients')))).toBe(JSON.stringify(odd));
+});

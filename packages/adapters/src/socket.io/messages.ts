@@ -4,15 +4,22 @@
 const ZERO = '\0';
 const BYTES = `${ZERO}b`;
 const TEXT = `${ZERO}t`;
+const DATE = `${ZERO}d`;
+const NUMBER = `${ZERO}n`;
 /** As JSON writes the zero character. */
 const WRITTEN_ZERO = '\\u0000';
 
-export function toText(message: object): string {
+/** What is `for-clients` keeps dates and infinities: the parser of their server, which may be that of msgpack, says what becomes of them. */
+export function toText(message: object, reader: 'for-clients' | 'for-servers' = 'for-servers'): string {
   return JSON.stringify(message, function (this: Record<string, unknown>, name, value: unknown) {
     // Before `toJSON`, which buffers have.
     const given = this[name];
     const bytes = bytesOf(given) ?? bytesOf(value);
     if (bytes !== undefined) return BYTES + bytes.toString('base64');
+    if (reader === 'for-clients') {
+      if (given instanceof Date && value === Date.prototype.toJSON.call(given) && value !== null) return DATE + value;
+      if (typeof value === 'number' && !Number.isFinite(value)) return NUMBER + value;
+    }
     return typeof value === 'string' && value.startsWith(ZERO) ? TEXT + value : value;
   });
 }
@@ -22,6 +29,8 @@ export function fromText(text: string): unknown {
   return JSON.parse(text, (_name, value: unknown) => {
     if (typeof value !== 'string' || !value.startsWith(ZERO)) return value;
     const rest = value.slice(BYTES.length);
+    if (value.startsWith(DATE)) return new Date(rest);
+    if (value.startsWith(NUMBER)) return Number(rest);
     return value.startsWith(BYTES) ? Buffer.from(rest, 'base64') : rest;
   });
 }

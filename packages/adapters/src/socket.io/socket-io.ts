@@ -86,6 +86,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
     const looking = setInterval(() => this.#look(), LOOK_MS).unref();
     super(namespace, options);
+    // Missed messages are not sent again. With `connectionStateRecovery` this private method would give each event an offset that there is not.
+    Object.assign(this, { addOffsetIfNecessary() {} });
     this.#shared = shared;
     this.#name = key + namespace.name;
     this.#all = shared.channel(this.#name);
@@ -102,7 +104,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         });
       };
     });
-    void this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage));
+    // With what is shared it ends too: its timers would keep a script that has no `io.close()` from ending.
+    void this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage)).then(() => this.close());
     void this.#follow(this.#answersTo(this.uid), (text) =>
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
     );
@@ -179,6 +182,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   override close(): void {
+    if (this.#isClosed) return;
     super.close();
     clearInterval(this.#looking);
     this.#met();
@@ -261,7 +265,8 @@ const hasEnded = (error: unknown): boolean => ['stopped', 'closed'].includes(Obj
 /** Socket.IO passes over what cannot be sent in silence. */
 function textOf(message: ClusterMessage | ClusterResponse): string {
   try {
-    return toText(message);
+    const isOfClients = message.type === MessageType.BROADCAST || message.type === MessageType.BROADCAST_ACK;
+    return toText(message, isOfClients ? 'for-clients' : 'for-servers');
   } catch (error) {
     process.emitWarning(`other servers of Socket.IO cannot be given this, or a socket's data: ${String(error)}`, {
       code: 'QUORATE_SOCKET_IO',

@@ -98,7 +98,7 @@ export class Members {
     }
     this.#context = { clusterId: options.clusterId, overheadBytes };
     this.#begin(Math.max(1, Math.floor(options.env.clock.wall())), options.seeds);
-    this.#names = new SeedNames(options.env, options.seeds, (addresses) => this.seek(addresses));
+    this.#names = new SeedNames(options.env, options.seeds, socket.address.host, (addresses) => this.seek(addresses));
   }
 
   /** Binds the port, and asks the seeds. Rejects with `NetError`. */

@@ -1,6 +1,7 @@
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { Members } from './members.ts';
+import { SeedNames } from './seed-names.ts';
 
 test('a seed whose name stands for many leads to the one that is there, also when that comes later', async () => {
   const world = new World({ seed: 1n });
@@ -20,4 +21,21 @@ test('a seed whose name stands for many leads to the one that is there, also whe
   service.push('b');
   await world.run({ forMs: 31_000 });
   expect([...running.get('a')!.others]).toEqual(['b:7500']);
+});
+
+test.each([
+  ['10.0.0.1', '10.0.0.2:7500'],
+  ['::', '10.0.0.2:7500'],
+  ['fd00::1', '[fd00::2]:7500'],
+])('who listens at %s asks the machines of a name with both families at %s', async (listening, other) => {
+  const world = new World({ seed: 1n });
+  const found: string[] = [];
+  const addressesOf = async (_host: string, family = 4) =>
+    [1, 2].map((n) => (family === 4 ? `10.0.0.${n}` : `fd00::${n}`));
+  world.node('a').start(async (env) => {
+    const net = Object.assign(env.net, { addressesOf });
+    return new SeedNames({ ...env, net }, ['app:7500'], listening, (addresses) => found.push(...addresses));
+  });
+  await world.run({ forMs: 100 });
+  expect(found).toEqual([expect.any(String), other]);
 });

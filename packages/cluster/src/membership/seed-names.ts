@@ -11,19 +11,23 @@ export class SeedNames implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'net'>;
   readonly #seeds: readonly string[];
   readonly #found: (addresses: readonly string[]) => void;
+  readonly #family: 4 | 6;
   #known: ReadonlySet<string> = new Set();
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  /** `found` hears of addresses that are new. */
+  /** `listening`: the address of the socket that asks them. `found` hears of addresses that are new. */
   constructor(
     env: Pick<Env, 'clock' | 'timers' | 'net'>,
     seeds: readonly string[],
+    listening: string,
     found: (addresses: readonly string[]) => void,
   ) {
     this.#env = env;
     this.#seeds = seeds;
     this.#found = found;
+    // Only one for all addresses takes both families.
+    this.#family = listening.includes(':') && listening !== '::' ? 6 : 4;
     if (env.net.addressesOf !== undefined) void this.#look(AGAIN_MS);
   }
 
@@ -46,7 +50,7 @@ export class SeedNames implements Disposable {
   /** None for a seed that stands for one machine: that is asked by its name. */
   async #addressesOf(seed: string): Promise<string[]> {
     const { host, port } = parseAddress(seed);
-    const hosts = await this.#env.net.addressesOf!(host);
+    const hosts = await this.#env.net.addressesOf!(host, this.#family);
     return hosts.length < 2 ? [] : hosts.map((each) => formatAddress({ host: each, port }));
   }
 }

@@ -23,6 +23,8 @@ test('the figure of keys counts each of them, and not the records that they shar
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).setMany(Array.from({ length: 3000 }, (_, at) => [`user ${at}`, 1])));
   expect(apps.node('a').figures.keys).toBe(3000);
+  // Also where there is nobody to compare with.
+  expect(apps.node('a').figures.bytes).toBeGreaterThan(3000 * 'user 1'.length);
 });
 
 test('who puts off the end of a value neither undoes what others set meanwhile nor brings back what they delete', async () => {

@@ -193,8 +193,13 @@ export class Records {
   /** Up to date with all that was merged. */
   get tree(): MerkleTree {
     this.#dropEmptied();
-    for (const entry of this.#stale) this.#bringUp(entry);
+    this.measure();
     return this.#tree;
+  }
+
+  /** Brings `bytes` and `withSiblings` up to date. */
+  measure(): void {
+    for (const entry of this.#stale) this.#bringUp(entry);
   }
 
   /**

@@ -38,13 +38,13 @@ export function resolveName(host: string, [family, ...others]: readonly [Family,
   });
 }
 
-/** Of IPv4, if it has any: a machine is not to count twice. Never rejects. */
-export function allAddresses(host: string): Promise<readonly string[]> {
+/** Of the `preferred` family, if it has any: a machine is not to count twice. Never rejects. */
+export function allAddresses(host: string, preferred: Family = 4): Promise<readonly string[]> {
   return new Promise((resolve) =>
     lookup(host, { all: true }, (error, found) => {
       const all = error === null ? found : [];
-      const family = all.some((each) => each.family === 4) ? 4 : 6;
-      resolve([...new Set(all.flatMap((each) => (each.family === family ? [each.address] : [])))]);
+      const best = all.filter(({ family }) => family === preferred);
+      resolve([...new Set((best.length > 0 ? best : all).map(({ address }) => address))]);
     }),
   );
 }

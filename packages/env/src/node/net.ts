@@ -90,8 +90,8 @@ export class NodeNet implements Net {
     return bindDatagramSocket(at, receive);
   }
 
-  addressesOf(host: string): Promise<readonly string[]> {
-    return allAddresses(host);
+  addressesOf(host: string, preferred?: 4 | 6): Promise<readonly string[]> {
+    return allAddresses(host, preferred);
   }
 }
 

@@ -149,3 +149,20 @@ test('when many begin large commands there is still room for small ones, and for
   for (const each of large) each.destroy();
   await expect.poll(() => other.says('INFO memory'), { timeout: 20_000 }).toMatch(/mem_clients_normal:\d{1,4}\r/);
 });
+
+test('clients are listed and ended by their type and their id', async () => {
+  const [listener, idle] = [await connected('listener'), await connected('idle')];
+  listener.write('SUBSCRIBE news\r\n');
+  await once(listener, 'data');
+  const names = async (filter: string) => (await other.says(`CLIENT LIST ${filter}`)).match(/(?<= name=)\w+/g);
+  const id = /id=(\d+) \S+ name=idle /.exec(await other.says('CLIENT LIST'))![1];
+  expect([await names('TYPE pubsub'), await names(`ID ${id}`), await names('TYPE master')]).toEqual([
+    ['listener'],
+    ['idle'],
+    null,
+  ]);
+  expect(await other.says('CLIENT LIST TYPE odd')).toContain('Unknown client type');
+  await Promise.all([other.says('CLIENT KILL TYPE pubsub'), heard(listener)]);
+  expect(await names('TYPE normal')).toContain('idle');
+  idle.destroy();
+});

@@ -1,8 +1,10 @@
 /** What a command answers, and its bytes in RESP2 and RESP3. */
-import { ByteWriter, bytesFromBinary, reasonOf } from '@quorate/patterns/base';
+import { ByteWriter, binaryFromBytes, bytesFromBinary, reasonOf } from '@quorate/patterns/base';
 import { formatNumber } from './format-number.ts';
 
-/** A line: `OK`. */
+const encoder = new TextEncoder();
+
+/** A line: `OK`. Its characters are bytes, as those of names are. */
 export class Status {
   readonly text: string;
   constructor(text: string) {
@@ -10,13 +12,16 @@ export class Status {
   }
 }
 
-/** A refusal. It begins with a code in capitals. */
+/** A refusal. It begins with a code in capitals; its characters are bytes. */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
 }
 
 /** Errors of the core are in the words of etcd, whose name means nothing to a client of Redis. */
-export const plainReason = (error: unknown): string => reasonOf(error).replace(/^etcdserver: (mvcc: )?/, '');
+export function plainReason(error: unknown): string {
+  const bytes = encoder.encode(reasonOf(error).replace(/^etcdserver: (mvcc: )?/, ''));
+  return binaryFromBytes(bytes, 0, bytes.length);
+}
 
 export const refusalOf = (error: unknown): Refusal =>
   error instanceof Refusal ? error : new Refusal(`ERR ${plainReason(error)}`);
@@ -92,8 +97,8 @@ function write(reply: Reply, version: 2 | 3, writer: ByteWriter): void {
   if (typeof reply === 'boolean') return line(writer, version === 3 ? `#${reply ? 't' : 'f'}` : `:${reply ? 1 : 0}`);
   if (typeof reply === 'string') return bulk(writer, bytesFromBinary(reply));
   if (reply instanceof Uint8Array) return bulk(writer, reply);
-  if (reply instanceof Status) return line(writer, `+${reply.text}`);
-  if (reply instanceof Refusal) return line(writer, `-${reply.message.replace(/[\r\n]+/g, ' ')}`);
+  if (reply instanceof Status) return line(writer, `+${oneLine(reply.text)}`);
+  if (reply instanceof Refusal) return line(writer, `-${oneLine(reply.message)}`);
   if (reply instanceof Push) return list(version === 3 ? '>' : '*', reply.items, version, writer);
   if (reply instanceof Set) return list(version === 3 ? '~' : '*', [...reply], version, writer);
   if (reply instanceof Map) {
@@ -121,9 +126,11 @@ function bulk(writer: ByteWriter, bytes: Uint8Array): void {
 }
 
 const END = Uint8Array.of(13, 10);
-const encoder = new TextEncoder();
+
+/** The rest would be taken for the answer to the next command. */
+const oneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
 
 function line(writer: ByteWriter, text: string): void {
-  writer.raw(encoder.encode(text));
+  writer.raw(bytesFromBinary(text));
   writer.raw(END);
 }

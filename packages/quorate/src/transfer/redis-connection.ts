@@ -75,7 +75,9 @@ export class RedisConnection implements Disposable {
     } catch (error) {
       // It would keep the process from ending.
       socket.destroy();
-      throw error;
+      if (url.username === '' || words.length > 0 || !String(error).includes('NOAUTH')) throw error;
+      // redis-cli takes it so, and most other clients for a user.
+      throw new Error(`${(error as Error).message} A password stands behind a colon: redis://:password@host`);
     } finally {
       clearTimeout(timer);
     }

@@ -57,7 +57,7 @@ test('what an interruption leaves of a large key has an end', async () => {
 test.each([
   [[-1, 5000], 0, [['hash with fields that expire', 1]]],
   [[-1, -1], 1, []],
-  [new Error("ERR unknown command 'HPTTL'"), 1, []],
+  [new Error("redis://old: ERR unknown command 'HPTTL', with args beginning with: 'NOPERM'"), 1, []],
 ])('a hash of whose fields HPTTL says %o', async (HPTTL, keys, left) => {
   const HGETALL = ['name', 'ann', 'code', '1234'].map((each) => Buffer.from(each));
   const answers: Readonly<Record<string, unknown>> = {
@@ -88,7 +88,7 @@ test('an import ends when it may not ask whether fields expire', async () => {
     HGETALL: ['code', '1'],
   };
   const source = connection((name) =>
-    name === 'HPTTL' ? Promise.reject(new Error('NOPERM hpttl')) : answers[name as string],
+    name === 'HPTTL' ? Promise.reject(new Error('redis://old: NOPERM hpttl')) : answers[name as string],
   );
   await expect(
     copyRedis({ source, target: undefined, prefix: '', signal: new AbortController().signal, progress() {} }),

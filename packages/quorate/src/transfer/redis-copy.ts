@@ -97,7 +97,7 @@ async function copyChanging(key: Buffer, copying: Copying): Promise<void> {
     try {
       return await copyKey(key, copying);
     } catch (error) {
-      if (!/^rediss?:\S+ WRONGTYPE/.test(reasonOf(error))) throw error;
+      if (!hasCode(error, 'WRONGTYPE')) throw error;
     }
   }
 }
@@ -140,13 +140,16 @@ async function hasExpiringField(source: RedisConnection, key: Buffer, elements: 
   for (const part of partsOf('hash', elements)) {
     const fields = part.filter((_, at) => at % 2 === 0);
     const left = await source.ask('HPTTL', key, 'FIELDS', fields.length, ...fields).catch((error: unknown) => {
-      if (reasonOf(error).includes('NOPERM')) throw error;
+      if (hasCode(error, 'NOPERM')) throw error;
     });
     if (!Array.isArray(left)) return false;
     if (left.some((ms) => Number(ms) >= 0)) return true;
   }
   return false;
 }
+
+/** Not anywhere in its words, which may repeat keys and fields. */
+const hasCode = (error: unknown, code: string): boolean => /^rediss?:\S+ ([A-Z]+)/.exec(reasonOf(error))?.[1] === code;
 
 /** Another node was late, this one has just started, or the core has another leader. */
 const isPassing = (error: unknown): boolean =>

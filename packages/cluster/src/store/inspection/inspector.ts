@@ -123,6 +123,8 @@ export class Inspector {
   get figures(): DataFigures {
     const { members, records, replicator, heat } = this.#of;
     const there = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
+    // Else each comparison does it.
+    if (replicator.reachable.size === 0) records.measure();
     const stores = namespacesOf(records);
     const { keys: used } = heat.seen(HOT_KEYS);
     const partitions = this.#of.partitionFigures() ?? NO_PARTITIONS;

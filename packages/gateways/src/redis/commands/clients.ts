@@ -20,7 +20,11 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'NO-EVICT': quiet,
   'NO-TOUCH': quiet,
   INFO: (_args, caller) => `${shown(caller, caller.port.nowMs)}\n`,
-  LIST: (_args, { port }) => [...port.clients.values()].map((client) => `${shown(client, port.nowMs)}\n`).join(''),
+  LIST: (args, { port }) =>
+    [...port.clients.values()]
+      .filter(listed(args))
+      .map((client) => `${shown(client, port.nowMs)}\n`)
+      .join(''),
   KILL: kill,
   REPLY: ([how = ''], caller) => {
     const muted = { ON: 0, OFF: Number.POSITIVE_INFINITY, SKIP: 2 }[how.toUpperCase()];
@@ -64,6 +68,23 @@ function shown(client: Client, nowMs: number): string {
     .join(' ');
 }
 
+type Filter = (client: Client) => boolean;
+
+function listed([condition, ...values]: readonly string[]): Filter {
+  if (condition === undefined) return () => true;
+  if (condition.toUpperCase() === 'TYPE' && values.length === 1) return ofType(values[0]!);
+  if (condition.toUpperCase() === 'ID' && values.length > 0) return ({ id }) => values.includes(String(id));
+  throw syntaxError();
+}
+
+/** No client is a master or a replica here. */
+function ofType(given: string): Filter {
+  const type = given.toLowerCase();
+  if (!['normal', 'pubsub', 'master', 'replica', 'slave'].includes(type))
+    throw new Refusal(`ERR Unknown client type '${given.slice(0, 40)}'`);
+  return ({ counts }) => type === (counts.channel + counts.pattern > 0 ? 'pubsub' : 'normal');
+}
+
 /** `host:port` alone as in old versions, or conditions that must all hold. */
 function kill(args: readonly string[], caller: Caller): Reply {
   const { clients } = caller.port;
@@ -77,6 +98,7 @@ function kill(args: readonly string[], caller: Caller): Reply {
     if (condition === 'ID') found = found.filter(({ id }) => String(id) === value);
     else if (condition === 'ADDR') found = found.filter(({ address }) => address === value);
     else if (condition === 'USER') found = found.filter(({ user }) => user === value);
+    else if (condition === 'TYPE') found = found.filter(ofType(value));
     else if (condition === 'SKIPME') sparesCaller = value.toLowerCase() !== 'no';
     else throw syntaxError();
   }

@@ -164,7 +164,7 @@ export class Machine {
         const owner = scope.of(target.name);
         if (owner === undefined)
           throw new Refusal(
-            `ERR the script changes '${target.name}', which it has not declared: write local ${target.name} = …`,
+            `ERR the script changes '${target.name}', which it has not declared: write local ${target.name} = ...`,
           );
         owner.set(target.name, value);
       } else if (target.kind === 'index') {
@@ -279,7 +279,7 @@ export class Machine {
       });
     }
     const work = library.get(name);
-    if (work === undefined) throw scriptFault(line, `there is no ${name}(…) here`);
+    if (work === undefined) throw scriptFault(line, `there is no ${name}(...) here`);
     return work(given, line);
   }
 }

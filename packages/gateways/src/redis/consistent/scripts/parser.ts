@@ -141,7 +141,7 @@ class Parser {
     this.#expect('in');
     const of = this.#expression();
     if (of.kind !== 'call' || !/^i?pairs$/.test(of.name) || of.args.length !== 1)
-      throw scriptFault(line, "'for … in' goes through ipairs(…) or pairs(…)");
+      throw scriptFault(line, "'for ... in' goes through ipairs(...) or pairs(...)");
     return { kind: 'each', names, of, body: this.#body() };
   }
 
@@ -190,7 +190,7 @@ class Parser {
         this.#expect(']');
       } else if (this.#is('(')) found = this.#call(found, line);
       else if (this.#is(':'))
-        throw scriptFault(line, 'there are no methods here: write string.sub(text, …) for text:sub(…)');
+        throw scriptFault(line, 'there are no methods here: write string.sub(text, ...) for text:sub(...)');
       else return found;
     }
   }
@@ -232,5 +232,5 @@ function nameOfCallee(callee: Expression, line: number): string {
   if (callee.kind === 'name') return callee.name;
   if (callee.kind === 'index' && callee.of.kind === 'name' && callee.at.kind === 'constant')
     return `${callee.of.name}.${callee.at.value}`;
-  throw scriptFault(line, 'a function is called by its name, like redis.call(…)');
+  throw scriptFault(line, 'a function is called by its name, like redis.call(...)');
 }
