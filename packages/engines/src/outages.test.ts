@@ -68,3 +68,34 @@ test('what PostgreSQL does not support anywhere is refused', async () => {
   const { leases } = ofPostgres('not supported', { code: '0A000' }).engine;
   await expect(leases.renew('x', 1n, 1000)).rejects.toMatchObject({ code: 'refused' });
 });
+
+test('sagas that stand still on a full disk are a warning, though locks are still given', () =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    engine.logs.append = () => Promise.reject(new EngineError('unavailable', 'no space left'));
+    shared
+      .sagas('orders', [{ name: 'pay', run() {} }])
+      .run('1', 0)
+      .catch(() => {});
+    for (let i = 0; i < 10; i++) await shared.lock('stock').run(() => pause(env, 3000));
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('no space left'), { code: 'QUORATE_UNAVAILABLE' }]]);
+    await shared.close({ timeoutMs: 1 });
+  }));
+
+test.each([
+  'PostgreSQL: password authentication failed for user "app" (28P01)',
+  "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",
+  'Redis: WRONGPASS invalid username-password pair or user is disabled.',
+])('a password that is refused ends an election at the start, and not once it has worked: %s', (message) =>
+  simulated(async (_shared, env, engine) => {
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    const take = vi.spyOn(engine.leases, 'take');
+    const elect = () => shared.election('leader').run(() => 'led');
+    take.mockRejectedValueOnce(new EngineError('refused', message));
+    await expect(elect()).rejects.toMatchObject({ code: 'refused' });
+    await elect();
+    take.mockRejectedValueOnce(new EngineError('refused', message));
+    expect(await elect()).toBe('led');
+  }),
+);

@@ -7,6 +7,8 @@ const LASTING_MS = 10_000;
 const GAP_MS = 15_000;
 /** Silence counts in steps of at most that: a process that stood still has not listened. */
 const SILENCE_STEP_MS = 6000;
+/** A question that has failed so lately is being asked again and again. */
+const INSISTING_MS = 1000;
 const FAILING_MAX = 1000;
 
 const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters', 'outboxes'];
@@ -34,8 +36,7 @@ function followed(port: object, outage: Outage): object {
       if (typeof method !== 'function') return method;
       return (...args: unknown[]) => {
         const answer: unknown = method.apply(port, args);
-        if (answer instanceof Promise) outage.follow(name, args[0], answer);
-        return answer;
+        return answer instanceof Promise ? outage.follow(name, args[0], answer) : answer;
       };
     },
   });
@@ -52,36 +53,57 @@ function hasWritten(method: PropertyKey, answer: unknown): boolean {
   return (method === 'take' && token !== undefined) || stored === true;
 }
 
+/** As PostgreSQL, MySQL, Redis and etcd end or begin their refusal of a password. */
+const WRONG_PASSWORD = /\((28P01|1045)\)|^Redis: (WRONGPASS|NOAUTH) |invalid user ID or password/;
+
+/** A password that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
+function asPassingLogin(error: unknown): unknown {
+  if (!(error instanceof EngineError && error.code === 'refused' && WRONG_PASSWORD.test(error.message))) return error;
+  return new EngineError('unavailable', error.message, { outcome: 'not-applied', cause: error.cause });
+}
+
 class Outage {
   readonly #env: EngineEnv;
   readonly #engine: string;
-  /** A server that only reads, or is full, answers much. It works again when it has written, or has answered one of these. */
-  readonly #failing = new Set<string>();
+  /** A server that only reads, or is full, answers much. It works again when it has written, or has answered one of these, and none of them fails still. With when each failed last. */
+  readonly #failing = new Map<string, number>();
   #failures: { readonly since: number; readonly last: number } | undefined;
   /** Since the first question after the last answer or error. */
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
   #isTold = false;
+  #hasAnswered = false;
 
   constructor(env: EngineEnv, engine: string) {
     this.#env = env;
     this.#engine = engine;
   }
 
-  follow(method: PropertyKey, subject: unknown, answer: Promise<unknown>): void {
+  follow(method: PropertyKey, subject: unknown, answer: Promise<unknown>): Promise<unknown> {
     const now = this.#env.clock.monotonic();
     const { lastedMs = 0, last = now } = this.#silence ?? {};
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
-    answer.then(
-      (value) => this.#answered(method, subject, value),
-      (error: unknown) => this.#failed(questionOf(method, subject), error),
+    return answer.then(
+      (value) => {
+        this.#answered(method, subject, value);
+        return value;
+      },
+      (given: unknown) => {
+        const error = this.#hasAnswered ? asPassingLogin(given) : given;
+        this.#failed(questionOf(method, subject), error);
+        throw error;
+      },
     );
   }
 
   #answered(method: PropertyKey, subject: unknown, value: unknown): void {
+    this.#hasAnswered = true;
     this.#silence = undefined;
     if (this.#failing.size > 0) {
-      if (!hasWritten(method, value) && !this.#failing.has(questionOf(method, subject))) return;
+      if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
+      // One whose disk is full still changes rows in their place.
+      const since = this.#env.clock.monotonic() - INSISTING_MS;
+      for (const failedAt of this.#failing.values()) if (failedAt > since) return;
       this.#failing.clear();
     }
     this.#failures = undefined;
@@ -91,8 +113,8 @@ class Outage {
   #failed(question: string, error: unknown): void {
     this.#silence = undefined;
     if (!(error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out'))) return;
-    if (this.#failing.size < FAILING_MAX) this.#failing.add(question);
     const now = this.#env.clock.monotonic();
+    if (this.#failing.size < FAILING_MAX || this.#failing.has(question)) this.#failing.set(question, now);
     const since = this.#failures !== undefined && now - this.#failures.last <= GAP_MS ? this.#failures.since : now;
     this.#failures = { since, last: now };
     if (now - since >= LASTING_MS) this.#tell(error.message);

@@ -40,6 +40,25 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await relaying;
   });
 
+  test('a relay reads no further than it asks, also while the server believes that nothing waits', async () => {
+    await open().query('create database backlog');
+    const pool = open({ database: 'backlog' });
+    await postgres(pool).prepare();
+    await pool.query('alter table quorate_outbox set (autovacuum_enabled = off)');
+    await pool.query(`insert into quorate_outbox (name, id, key, body, pos)
+      select 'o', i, 'k' || i % 500, to_json(i), i from generate_series(1, 60000) i`);
+    const client = await pool.connect();
+    await client.query('begin');
+    const { outboxes } = new PostgresEngine(client);
+    expect(await outboxes.readOf!('o', 0, 4, ['k1', 'k2'])).toHaveLength(4);
+    expect(await outboxes.read('o', 0, 2, { name: 'relay', token: 1n }, 'k1')).toHaveLength(2);
+    const { rows } = await client.query(
+      `select seq_tup_read + idx_tup_fetch as read from pg_stat_xact_user_tables where relname = 'quorate_outbox'`,
+    );
+    client.release(true);
+    expect(Number(rows[0].read)).toBeLessThan(2000);
+  });
+
   test('tables that different search paths lead to do not share their keys, and the same table does', async () => {
     await open().query('create schema ann; create schema ben');
     const [ann, ben, alsoAnn] = ['ann', 'ben', 'nobody,ann'].map((path) =>

@@ -13,7 +13,10 @@ export function without(preset: HeaderList, answer: Answer): Answer {
   const headers = answer.headers.filter(([anyCase, value]) => {
     const name = anyCase.toLowerCase();
     if (name === 'set-cookie') return !valuesIn(preset, name).includes(value);
-    return name.startsWith('content-') || valuesIn(preset, name).join() !== valuesIn(answer.headers, name).join();
+    const before = valuesIn(preset, name);
+    return (
+      name.startsWith('content-') || before.length === 0 || before.join() !== valuesIn(answer.headers, name).join()
+    );
   });
   return { ...answer, headers };
 }

@@ -15,7 +15,7 @@ export interface JobRun {
   readonly startedAt?: Date;
   readonly endedAt?: Date;
   readonly attempts: number;
-  /** `running`: as far as is known; when its process has vanished, another one finds that out soon. `retrying`: it will run again. */
+  /** `running`: as far as is known; when its process has vanished, another one finds that out soon. `retrying`: it will run again, or, with 0 `attempts`, was asked for by `runNow`. */
   readonly outcome: JobOutcome;
   /** Of the last attempt that failed. */
   readonly error?: string;

@@ -95,3 +95,20 @@ test('a Request, a Map and a list of headers are sent as they were given', () =>
     });
     expect((await Promise.all(calls)).join()).toBe('ann,ann,ann,ben,ben,ben');
   }));
+
+test.each([0, 8])(
+  'calls that follow each other closely pass in their order, with an engine that is %i ms away',
+  (awayMs) =>
+    simulated(async (shared, env, { meters }) => {
+      const spend = meters.spend.bind(meters);
+      if (awayMs > 0) meters.spend = (...all) => spend(...all).finally(() => pause(env, awayMs));
+      const limit = shared.limit('mail', { perSecond: 200, burst: 1 });
+      const [order, calls] = [[] as number[], [] as Promise<unknown>[]];
+      for (let i = 0; i < 40; i++) {
+        calls.push(limit.run(() => order.push(i)));
+        await (awayMs > 0 ? pause(env, 1) : undefined);
+      }
+      await Promise.all(calls);
+      expect(order).toEqual([...calls.keys()]);
+    }),
+);

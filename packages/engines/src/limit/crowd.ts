@@ -10,6 +10,9 @@ type Spend = (amount: number, isSum: boolean) => Promise<Spent>;
 
 interface Caller {
   readonly amount: number;
+  /** When refused, it stands in line. */
+  readonly waits: boolean;
+  isAnswered: boolean;
   resolve(spent: Spent): void;
   reject(error: unknown): void;
 }
@@ -21,6 +24,8 @@ interface Caller {
 export class Crowd {
   readonly #spend: Spend;
   readonly #waiting: RequestBatch<Caller>;
+  /** Those of them, and of who is being asked for, that would stand in line, in their order. */
+  readonly #patient = new Set<Caller>();
   #isAsking = false;
 
   /** `most`: that can be had at once. */
@@ -30,9 +35,15 @@ export class Crowd {
     this.#waiting = new RequestBatch({ ...unbounded, bytesMax: most });
   }
 
-  spend(amount: number): Promise<Spent> {
+  get isAsking(): boolean {
+    return this.#isAsking;
+  }
+
+  spend(amount: number, waits: boolean): Promise<Spent> {
     return new Promise((resolve, reject) => {
-      this.#waiting.add({ amount, resolve, reject }, amount, WHENEVER);
+      const caller = { amount, waits, isAnswered: false, resolve, reject };
+      this.#waiting.add(caller, amount, WHENEVER);
+      if (waits) this.#patient.add(caller);
       if (!this.#isAsking) void this.#ask();
     });
   }
@@ -48,7 +59,9 @@ export class Crowd {
     this.#isAsking = false;
   }
 
-  async #serve(callers: readonly Caller[]): Promise<void> {
+  async #serve(given: readonly Caller[]): Promise<void> {
+    const callers = given.filter(({ isAnswered }) => !isAnswered);
+    if (callers.length === 0) return;
     let spent: Spent;
     try {
       spent = await this.#spend(
@@ -56,18 +69,28 @@ export class Crowd {
         callers.length > 1,
       );
     } catch (error) {
-      for (const caller of callers) caller.reject(error);
+      for (const caller of callers) this.#answered(caller).reject(error);
       // They have waited for the same silence.
       if ((error as { code?: unknown }).code === 'timed-out')
-        for (const caller of this.#waiting.clear()) caller.reject(error);
+        for (const caller of this.#waiting.clear()) this.#answered(caller).reject(error);
       return;
     }
     if (spent.waitMs === 0 || callers.length === 1) {
-      for (const caller of callers) caller.resolve(spent);
+      for (const caller of callers) this.#answered(caller).resolve(spent);
+      const { amount, waits } = callers[0]!;
+      // Together, or who comes while they are asked for one by one would stand in line before them.
+      if (spent.waitMs > 0 && waits)
+        for (const other of this.#patient) if (other.amount === amount) this.#answered(other).resolve(spent);
       return;
     }
     const half = Math.ceil(callers.length / 2);
     await this.#serve(callers.slice(0, half));
     await this.#serve(callers.slice(half));
+  }
+
+  #answered(caller: Caller): Caller {
+    caller.isAnswered = true;
+    this.#patient.delete(caller);
+    return caller;
   }
 }

@@ -79,6 +79,9 @@ const ROUNDING_MS = 0.01;
  */
 const slow = new WeakSet<Lines>();
 
+/** Only their order counts. */
+let calls = 0;
+
 /** What all instances together may do in a time. */
 export class Limit {
   readonly name: string;
@@ -123,7 +126,7 @@ export class Limit {
 
   async #tryTake(options: SpendOptions): Promise<Verdict> {
     checkKnown('limit.tryTake', options, SPEND);
-    const { waitMs } = await this.#ask(this.#checked(options.amount ?? 1), false);
+    const { waitMs } = await this.#ask(this.#checked(options.amount ?? 1), 'once');
     return { taken: waitMs === 0, retryAfterMs: Math.ceil(waitMs) };
   }
 
@@ -145,14 +148,14 @@ export class Limit {
     if (!(waitMaxMs >= 0)) throw invalid(`waitMaxMs must be a number from 0 on, not ${shown(waitMaxMs)}`);
     signal?.throwIfAborted();
     if (this.#lines.closing.aborted) await this.#lines.refuse();
+    const want: Want = { amount, number: ++calls, isPaid: false };
     // As long as there is enough for all, nobody waits for another's answer.
     if (this.#lines.isEmpty(this.name)) {
-      const { waitMs } = await orAborted(this.#ask(amount, false), signal);
+      const { waitMs } = await orAborted(this.#ask(amount, 'before-line'), signal);
       if (waitMs === 0) return;
       if (waitMs > waitMaxMs) throw this.#refusal(waitMs);
     }
-    if (waitMaxMs === Number.POSITIVE_INFINITY)
-      return this.#wait(amount, priority, { signal, stop: signal }, waitMaxMs);
+    if (waitMaxMs === Number.POSITIVE_INFINITY) return this.#wait(want, priority, { signal, stop: signal }, waitMaxMs);
     signal?.throwIfAborted();
     const stop = new AbortController();
     const abort = { handleEvent: () => stop.abort(signal?.reason) };
@@ -160,7 +163,7 @@ export class Limit {
     const timer = this.#env.timers.at(giveUpAt, () => stop.abort(this.#refusalBehind(giveUpAt)));
     onAbort(signal, abort);
     try {
-      await this.#wait(amount, priority, { signal, stop: stop.signal }, giveUpAt);
+      await this.#wait(want, priority, { signal, stop: stop.signal }, giveUpAt);
     } finally {
       offAbort(signal, abort);
       timer[Symbol.dispose]();
@@ -191,14 +194,13 @@ export class Limit {
   }
 
   /** `signal`: the caller's. `stop`: also when the time is up; but an answer that is on its way then is waited for, since it may have spent something. */
-  async #wait(amount: number, priority: number, { signal, stop }: Ends, giveUpAt: number): Promise<void> {
-    const want: Want = { amount, isPaid: false, hasYielded: false };
+  async #wait(want: Want, priority: number, { signal, stop }: Ends, giveUpAt: number): Promise<void> {
+    const { amount } = want;
     let leave: (() => void) | undefined;
     try {
       leave = await this.#lines.enter(this.name, stop, priority, want);
       while (!want.isPaid) {
         if (this.#lines.moreUrgent(this.name, priority) !== undefined) {
-          want.hasYielded = true;
           const again = this.#lines.enter(this.name, stop, priority, want);
           leave();
           leave = await again;
@@ -208,7 +210,7 @@ export class Limit {
         const askedAt = this.#env.clock.monotonic();
         const mayGiveUp = signal !== undefined && isImpatient(this.#lines, this.name, askedAt);
         const ahead = giveUpAt === Number.POSITIVE_INFINITY && !mayGiveUp;
-        const { waitMs, isAhead } = await orAborted(this.#ask(amount, ahead), signal);
+        const { waitMs, isAhead } = await orAborted(this.#ask(amount, ahead ? 'ahead' : 'once'), signal);
         if (waitMs === 0) return;
         const turnAt = this.#env.clock.monotonic() + waitMs;
         if (turnAt > giveUpAt) throw this.#refusal(waitMs);
@@ -295,9 +297,13 @@ export class Limit {
     return amount;
   }
 
-  async #ask(amount: number, ahead: boolean): Promise<Spent> {
+  /** `before-line`: of one who will stand in line when refused, and must not hear so before those who came earlier. */
+  async #ask(amount: number, how: 'once' | 'before-line' | 'ahead'): Promise<Spent> {
     try {
-      return await (ahead ? this.#request(amount, true) : (this.#known(amount) ?? this.#crowd.spend(amount)));
+      if (how === 'ahead') return await this.#request(amount, true);
+      const waits = how === 'before-line';
+      const known = waits && this.#crowd.isAsking ? undefined : this.#known(amount);
+      return await (known ?? this.#crowd.spend(amount, waits));
     } catch (error) {
       if (this.#isOpen && error instanceof EngineError && error.retryable) return { waitMs: 0 };
       throw error;

@@ -4,11 +4,13 @@ import { LruMap } from '@quorate/patterns/resilience';
 /** What a waiter of a limit stands in line for. */
 export interface Want {
   readonly amount: number;
+  /** Of its call: one that has asked the engine first comes late to the line. */
+  readonly number: number;
   /** Who was first has let it pass, and has left it what was spent ahead. */
   isPaid: boolean;
-  /** It was first and has let another pass: it is still the first of its priority. */
-  hasYielded: boolean;
 }
+
+const isEarlier = (one?: Want, other?: Want): boolean => (one?.number ?? 0) < (other?.number ?? 0);
 
 interface Waiter {
   readonly priority: number;
@@ -171,7 +173,7 @@ export class Lines {
       // Most often nobody has another priority, and the last place is right.
       let place = line.length;
       const passes = (other: Waiter): boolean =>
-        other.priority < priority || (other.priority === priority && want?.hasYielded === true);
+        other.priority < priority || (other.priority === priority && isEarlier(want, other.want));
       while (place > 0 && passes(line[place - 1]!)) place--;
       line.splice(place, 0, waiter);
       const first = this.#sleepers.get(name);

@@ -85,6 +85,7 @@ export class Lock<Tx = never> {
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
     const { lines } = this.#place;
     if (lines.isEmpty(this.name)) return this.#take(false, options.signal);
+    if (lines.closing.aborted) return lines.refuse();
     await lines.brake();
     return undefined;
   }

@@ -2,12 +2,13 @@
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
+import type { Pace } from '../pace.ts';
 import type { Engine } from '../ports.ts';
 import { type EngineEnv, limited, pause } from '../world.ts';
 import type { Edition } from './steps.ts';
 
 /**
- * `by`: the attempt to begin it, so that one whose answer was lost knows its own. `at`: by the clock of who began it, for people who look; earlier versions left it out.
+ * `by`: the attempt to begin it, so that one whose answer was lost knows its own, and who takes over knows whose it is. `at`: by the clock of who began it, for people who look; earlier versions left it out.
  */
 export type Begun<I> = {
   readonly kind: 'begun';
@@ -15,6 +16,11 @@ export type Begun<I> = {
   readonly by: string;
   readonly at?: number;
 } & Edition;
+
+/** Of the record that says that a saga is open at a place, and of those with which it was begun or let go on from there. Earlier versions left it out of all but the first. */
+export interface Claim {
+  readonly by?: string | undefined;
+}
 
 const TIMEOUT_MS = 5000;
 const AGAIN_MS = 100;
@@ -40,8 +46,10 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   readonly #engine: Engine<Tx>;
   readonly #env: EngineEnv;
   readonly #held: Held<Tx>;
+  readonly #pace: Pace;
 
-  constructor(engine: Engine<Tx>, env: EngineEnv, held: Held<Tx>) {
+  constructor(engine: Engine<Tx>, env: EngineEnv, held: Held<Tx>, pace: Pace) {
+    this.#pace = pace;
     this.#engine = engine;
     this.#env = env;
     this.#held = held;
@@ -51,7 +59,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     return readJournal((from, limit) => this.#insist(`reading ${log}`, () => this.#engine.logs.read(log, from, limit)));
   }
 
-  async append(log: string, position: number, record: SagaRecord<I, R> | Begun<I>): Promise<boolean> {
+  async append(log: string, position: number, record: (SagaRecord<I, R> & Claim) | Begun<I>): Promise<boolean> {
     // What is under way may still say what came of it; nothing else is begun.
     if (record.kind === 'started') this.#held.signal.throwIfAborted();
     const entry = encode(record);
@@ -105,7 +113,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   async #insist<T>(what: string, call: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        return await limited(this.#env, TIMEOUT_MS, what, call);
+        return await this.#pace.run(() => limited(this.#env, TIMEOUT_MS, what, call));
       } catch (error) {
         if (!(error instanceof EngineError && error.retryable) || this.#held.signal.aborted) throw error;
       }

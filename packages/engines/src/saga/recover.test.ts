@@ -106,3 +106,30 @@ test('close does not wait for a place that is won as it is called', () =>
       await run;
     }
   }));
+
+test.each(['began it', 'let it go on'])(
+  'a saga stays with its living runner, though another has died as it %s',
+  (what) =>
+    simulated(async (dying, env, engine) => {
+      let [isUp, calls] = [what === 'began it', 0];
+      const run = (): Promise<unknown> => (isUp ? pause(env, 60_000 * ++calls) : Promise.reject(new Error('away')));
+      const steps = [
+        { name: 'first', run() {} },
+        { name: 'slow', run },
+      ];
+      const ask = (shared: Coordinator) =>
+        shared.sagas('s', steps)[what === 'began it' ? 'run' : 'retry']('x', undefined);
+      if (!isUp) expect(await dying.sagas('s', steps).run('x', undefined)).toMatchObject({ kind: 'stuck' });
+      isUp = true;
+      vi.spyOn(engine.logs, 'append').mockReturnValueOnce(new Promise(() => {}));
+      void Promise.allSettled([ask(dying)]);
+      await pause(env, 100);
+      const [living, third] = [new Coordinator(engine, env), new Coordinator(engine, env)];
+      const ended = ask(living);
+      await pause(env, 100);
+      await dying.close({ timeoutMs: 1 });
+      void third.sagas('s', steps).recover();
+      expect([(await ended).kind, calls]).toEqual(['completed', 1]);
+      await Promise.all([living.close(), third.close()]);
+    }),
+);

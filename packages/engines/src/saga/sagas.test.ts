@@ -413,3 +413,45 @@ describe('sagas', () => {
     await expect(shared.sagas('a', []).run('1', 1n)).rejects.toThrow('input must be something that JSON can hold');
   });
 });
+
+test('a thousand that begin at once leave an engine that answers one question at a time room for leases', () =>
+  simulated(async (_shared, env, engine) => {
+    let last = Promise.resolve();
+    const slowly = <P extends object>(port: P, ...names: (keyof P)[]): void => {
+      for (const name of names) {
+        const ask = (port[name] as (...all: unknown[]) => unknown).bind(port);
+        const inTurn = (...all: unknown[]): Promise<unknown> => {
+          last = last.then(() => pause(env, 10));
+          return last.then(() => ask(...all));
+        };
+        Object.assign(port, { [name]: inTurn });
+      }
+    };
+    slowly(engine.records, 'get', 'put');
+    slowly(engine.logs, 'read', 'append');
+    slowly(engine.leases, 'take', 'renew');
+    const shared = new Coordinator(engine, env);
+    const { signal } = await shared.lock('leader').take();
+    let steps = 0;
+    const orders = shared.sagas('orders', [{ name: 'pay', run: () => void steps++ }]);
+    await Promise.all(Array.from({ length: 1000 }, (_, id) => orders.run(String(id), 0)));
+    expect([steps, signal.aborted]).toEqual([1000, false]);
+    await shared.close({ timeoutMs: 1 });
+  }));
+
+test('a saga that its caller has left behind within a lock waits for that lock', () =>
+  simulated(async (shared, env) => {
+    const step = {
+      name: 'book',
+      attemptsMax: 1,
+      run: () => pause(env, 200).then(() => shared.lock('x').run(() => {})),
+    };
+    const sagas = shared.sagas('orders', [step]);
+    await shared.lock('x').run(async () => {
+      const patience = new AbortController();
+      void pause(env, 100).then(() => patience.abort());
+      await sagas.run('1', 0, { signal: patience.signal }).catch(() => {});
+      await pause(env, 5000);
+    });
+    expect((await sagas.run('1', 0)).kind).toBe('completed');
+  }));

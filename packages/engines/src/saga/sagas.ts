@@ -1,14 +1,16 @@
-import { resumeSaga, settleSaga } from '@quorate/patterns/transactions';
+import { resumeSaga, type SagaRecord, settleSaga } from '@quorate/patterns/transactions';
 import { checkAbove, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
+import { whileAwaited } from '../lock/scopes.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
+import { Pace } from '../pace.ts';
 import type { Records } from '../ports.ts';
 import { orAborted, rest } from '../world.ts';
-import { type Begun, decode, readJournal } from './journal.ts';
+import { type Begun, type Claim, decode, readJournal } from './journal.ts';
 import { SagaPlaces } from './places.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
 import type { Ended, KeptEnd, SagaKeys, SagaParts } from './worker.ts';
@@ -96,7 +98,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const at = (what: string) => (id: string) => `saga/${name}/${what}/${id}`;
     const keys: SagaKeys = { open: at('open')(''), ended: at('ended'), stuck: at('stuck'), log: at('log') };
     const edition = { version, steps: steps.map((step) => step.name) };
-    this.#parts = { name, place, keys, edition, keepMs, stepsOf: (number) => versions.get(number) };
+    this.#parts = { name, place, keys, edition, keepMs, pace: new Pace(), stepsOf: (number) => versions.get(number) };
     this.#places = new SagaPlaces(this.#parts, this.#lockOptions);
     const editions = [...versions].sort(([a], [b]) => a - b).map(([key, each]) => [key, each.map((step) => step.name)]);
     this.#election = `saga/${name}/v${fingerprintOf([editions]).slice(0, 8)}`;
@@ -116,12 +118,15 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const isTooLate = closing.aborted;
     let mayHaveBegun = false;
     const end = async (): Promise<Ended<R> | undefined> => {
-      const found = await orAborted(this.#endOf(id), signal);
+      const found = await orAborted(
+        this.#parts.pace.run(() => this.#endOf(id)),
+        signal,
+      );
       mayHaveBegun = !isTooLate;
       return found ?? orAborted(this.#go(id, kept), signal);
     };
     try {
-      return await this.#lookFor(end, signal);
+      return await whileAwaited(() => this.#lookFor(end, signal));
     } catch (error) {
       const isCutOff = error instanceof EngineError && (error.retryable || error.code === 'closed');
       throw mayHaveBegun && isCutOff ? mayGoOn(id, error) : error;
@@ -207,9 +212,12 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       const plan = worker.planFor(id, begun as Begun<I>);
       // As it is now: a verdict is not about a step at which it gets stuck later.
       const read = async (): Promise<typeof records> => records;
-      const world = { log: { read, append: journal.append.bind(journal) }, pause: async (): Promise<void> => {} };
-      const resume = (): Promise<boolean> =>
-        verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
+      const resume = (claim: Claim): Promise<boolean> => {
+        const append = (_log: string, position: number, record: SagaRecord<I, R>): Promise<boolean> =>
+          journal.append(log, position, { ...record, ...claim });
+        const world = { log: { read, append }, pause: async (): Promise<void> => {} };
+        return verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
+      };
       try {
         // Of one that is not stuck somebody takes care already.
         const isMine = records.at(-1)?.kind === 'stuck' && (await worker.adoptOne(id, resume));

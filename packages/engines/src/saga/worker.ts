@@ -4,8 +4,9 @@ import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
+import type { Pace } from '../pace.ts';
 import { drawId, rest } from '../world.ts';
-import { type Begun, SagaJournal } from './journal.ts';
+import { type Begun, type Claim, SagaJournal } from './journal.ts';
 import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
 
@@ -29,6 +30,8 @@ export interface SagaParts<Tx, I, R> {
   readonly place: Place<Tx>;
   readonly keys: SagaKeys;
   readonly edition: Edition;
+  /** For all questions about single sagas: thousands may begin at once. */
+  readonly pace: Pace;
   /** Ends. */
   readonly keepMs: number;
   /** The steps of a version, if they are known. */
@@ -59,7 +62,7 @@ export class SagaWorker<Tx, I, R> {
     this.number = number;
     this.#parts = parts;
     this.#held = held;
-    this.#journal = new SagaJournal(parts.place.engine, parts.place.env, held);
+    this.#journal = new SagaJournal(parts.place.engine, parts.place.env, held, parts.pace);
   }
 
   get isOver(): boolean {
@@ -104,12 +107,12 @@ export class SagaWorker<Tx, I, R> {
   }
 
   async #begin(id: string, input: I): Promise<boolean> {
-    const { keys, edition, place } = this.#parts;
-    if ((await inTime(place.env, place.engine.logs).read(keys.log(id), 0n, 1)).length > 0) return false;
+    const { keys, edition, place, pace } = this.#parts;
+    if ((await pace.run(() => inTime(place.env, place.engine.logs).read(keys.log(id), 0n, 1))).length > 0) return false;
     const open = this.#open(id);
     // First, so that a saga whose beginning is in its journal is found in any case.
-    await this.#journal.note(open, {});
-    const begun: Begun<I> = { kind: 'begun', input, by: drawId(place.env), at: place.env.clock.wall(), ...edition };
+    const { by = drawId(place.env) } = await this.#claim(id);
+    const begun: Begun<I> = { kind: 'begun', input, by, at: place.env.clock.wall(), ...edition };
     const isNew = await this.#journal.append(keys.log(id), 0, begun);
     const isEnded = isNew && (await this.#journal.get(keys.ended(id))) !== undefined;
     // Its journal was removed since this caller looked whether it had ended.
@@ -118,13 +121,24 @@ export class SagaWorker<Tx, I, R> {
     return isNew && !isEnded;
   }
 
-  /** Takes over a saga that has no runner, if `resume` says so. */
-  adoptOne(id: string, resume: () => Promise<boolean>): Promise<boolean> {
+  /** Notes it as open here. What is there already counts. */
+  async #claim(id: string): Promise<Claim> {
+    const claim = { by: drawId(this.#parts.place.env) };
+    if (await this.#journal.note(this.#open(id), claim)) return claim;
+    return (await this.#claimOf(id)) ?? claim;
+  }
+
+  #claimOf(id: string): Promise<Claim | undefined> {
+    return this.#journal.get(this.#open(id));
+  }
+
+  /** Takes over a saga that has no runner, if `resume` says so. That writes the claim into the journal. */
+  adoptOne(id: string, resume: (claim: Claim) => Promise<boolean>): Promise<boolean> {
     return this.#alone(id, async () => {
+      const earlier = await this.#claimOf(id);
       // Then that is for its runner to remove.
-      if (await this.#isOpen(id)) return resume();
-      await this.#journal.note(this.#open(id), {});
-      const isMine = await resume();
+      if (earlier !== undefined) return resume(earlier);
+      const isMine = await resume(await this.#claim(id));
       if (!isMine) await this.#journal.forget(this.#open(id));
       return isMine;
     });
@@ -156,7 +170,10 @@ export class SagaWorker<Tx, I, R> {
         while (this.#beginning.has(id)) await this.#beginning.get(id)!.catch(() => {});
         const ended = new AbortController();
         // Since it was listed, it may have turned out to be another's.
-        const run = async (): Promise<Ended<R> | undefined> => ((await this.#isOpen(id)) ? this.#run(id) : undefined);
+        const run = async (): Promise<Ended<R> | undefined> => {
+          const claim = await this.#claimOf(id);
+          return claim && this.#run(id, claim);
+        };
         const going = this.#join(id, run).catch((error: unknown) => failed(id, error));
         all.push(going.finally(() => ended.abort()));
         await rest(env, ADOPTED_TURN_MS, ended.signal);
@@ -170,17 +187,15 @@ export class SagaWorker<Tx, I, R> {
     return `${this.#parts.keys.open}${this.number}/${id}`;
   }
 
-  async #isOpen(id: string): Promise<boolean> {
-    return (await this.#journal.get(this.#open(id))) !== undefined;
-  }
-
-  async #run(id: string): Promise<Ended<R> | undefined> {
+  /** `left`: by who had this place before. */
+  async #run(id: string, left?: Claim): Promise<Ended<R> | undefined> {
     const { keys, place } = this.#parts;
     const log = keys.log(id);
     const records = await this.#journal.read(log);
     const [begun] = records;
-    if (begun?.kind !== 'begun') {
-      // It ended and its runner died before this was removed, or died before it had begun.
+    const runner = (records as readonly Claim[]).findLast(({ by }) => by !== undefined)?.by;
+    if (begun?.kind !== 'begun' || (left?.by !== undefined && left.by !== runner)) {
+      // It ended and its runner died before this was removed; or died before it had begun, which another may have done since.
       await this.#journal.forget(this.#open(id));
       return undefined;
     }
@@ -229,19 +244,19 @@ export class SagaWorker<Tx, I, R> {
 
   /** The journal goes when all of the end is known without it, and only then. */
   async #close(id: string, end: Ended<R>, onceKeys: ReadonlySet<string>): Promise<void> {
-    const { keys, keepMs, place } = this.#parts;
+    const { keys, keepMs, place, pace } = this.#parts;
     if (end.kind === 'stuck') await this.#journal.note(keys.stuck(id), end);
     else if (await this.#noteEnd(keys.ended(id), end)) {
       // Should either fail, the end stays for ever, which does no harm.
-      const mayGo = await this.#expireAnswers(onceKeys).then(
-        () => true,
-        () => false,
-      );
+      const mayGo = await pace
+        .run(() => this.#expireAnswers(onceKeys))
+        .then(
+          () => true,
+          () => false,
+        );
       await this.#journal.remove(keys.log(id));
-      if (mayGo)
-        await inTime(place.env, place.engine.records)
-          .expire?.(keys.ended(id), keepMs)
-          .catch(() => {});
+      const records = inTime(place.env, place.engine.records);
+      if (mayGo) await pace.run(async () => records.expire?.(keys.ended(id), keepMs)).catch(() => {});
     }
     await this.#journal.forget(this.#open(id));
   }
