@@ -9,10 +9,14 @@ test('a process that has started before it has all the data says so, until it ha
   await apps.world.run({ forMs: 2000 });
   apps.world.net.degrade({ bytesPerMs: 250 });
   await apps.add('c');
-  const state = () => [apps.node('c').isArriving, apps.node('c').figures.keys >= entries.length];
-  expect(state()).toEqual([true, false]);
+  const state = () => [
+    apps.node('c').isArriving,
+    apps.node('c').isFilling,
+    apps.node('c').figures.keys >= entries.length,
+  ];
+  expect(state()).toEqual([true, true, false]);
   await apps.world.run({ until: () => !apps.node('c').isArriving, forMs: 300_000 });
-  expect(state()).toEqual([false, true]);
+  expect(state()).toEqual([false, false, true]);
 });
 
 async function withNewcomer(): Promise<SimApps> {
@@ -22,7 +26,7 @@ async function withNewcomer(): Promise<SimApps> {
   await apps.within('a', (node) => node.store('large').setMany(entries));
   apps.world.net.degrade({ bytesPerMs: 250 });
   await apps.add('b');
-  expect(apps.node('b').isArriving).toBe(true);
+  expect([apps.node('b').isArriving, apps.node('a').isFilling]).toEqual([true, false]);
   return apps;
 }
 

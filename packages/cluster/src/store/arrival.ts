@@ -24,7 +24,14 @@ export interface Arriving {
 export async function arrive(env: Env, { members, replicator, disk, seeds }: Arriving): Promise<void> {
   if (disk?.forgotten !== undefined) {
     const remembered = replicator.catchUp().then((isWhole) => (isWhole ? disk.remembered() : undefined));
-    return within(env, CATCH_UP_MS, remembered);
+    const { counts, heard, reachable } = replicator;
+    // For as long as it is coming: else keys would be missed that somebody within reach has.
+    for (let received = -1; received < counts.changesReceived; ) {
+      received = counts.changesReceived;
+      await within(env, CATCH_UP_MS, remembered);
+      if (heard.size === reachable.size) return;
+    }
+    return;
   }
   if (seeds.every((seed) => seed === members.self)) return;
   // Not only until somebody answers: that may be another one who has just started, and has nothing either.

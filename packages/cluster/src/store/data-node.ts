@@ -66,6 +66,8 @@ export class DataNode implements AsyncDisposable {
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
   #hasArrived = false;
+  /** It had nothing, or had lost something, and has not waited until it had all. */
+  #beganWithPart = false;
 
   private constructor(env: Env, config: DataNodeConfig, clusterId: number, transport: NodeTransport, members: Members) {
     this.#transport = transport;
@@ -89,6 +91,7 @@ export class DataNode implements AsyncDisposable {
       ring: () => this.ring,
       drain: () => this.drain(),
       parts: () => this.#host.parts,
+      isSpread: (store) => this.#replicas.get(store) !== undefined,
       wallMs: () => env.clock.wall(),
     });
     this.#gathering = new Gathering(env, () => this.members.filter(isHeard));
@@ -119,7 +122,11 @@ export class DataNode implements AsyncDisposable {
           peerFrameBytesMax: STATE_BYTES_MAX,
         });
         node = new DataNode(env, config, clusterId, transport, members);
+        const wasWhole = config.disk?.isNew === false && config.disk.forgotten === undefined;
         await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
+        node.#beganWithPart = !wasWhole && node.isArriving;
+        if (node.#beganWithPart)
+          env.log.warn('this process has not got all data yet, and reads may miss keys: await ready()');
         return node;
       } catch (error) {
         members.close();
@@ -160,6 +167,12 @@ export class DataNode implements AsyncDisposable {
   get isArriving(): boolean {
     const { heard, reachable } = this.#host.replicator;
     return !this.#hasArrived && heard.size < reachable.size;
+  }
+
+  /** The same, and what it has is not merely older: it began without a whole disk. */
+  get isFilling(): boolean {
+    this.#beganWithPart &&= this.isArriving;
+    return this.#beganWithPart;
   }
 
   /** Another process is missed, or was a moment ago: it may have written what is not here. Known to who asks `heardUntilMs` every second. */

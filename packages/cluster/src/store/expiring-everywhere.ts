@@ -58,7 +58,7 @@ export class ExpiringEverywhere implements ExpiringValues {
   }
 
   get(key: string, options?: ReadOptions): Promise<Json | undefined> {
-    return this.#inSession(key, options, async () => {
+    return this.#inSession('read', key, options, async () => {
       const cells = this.#cells.read(recordOf(key));
       const bytes = isOver(cells, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
       return bytes && JSON.parse(decoder.decode(bytes));
@@ -71,11 +71,11 @@ export class ExpiringEverywhere implements ExpiringValues {
       edit.set(VALUE + key, bytes);
       edit.set(END + key, endOf(endMs));
     };
-    return this.#inSession(key, options, () => this.#cells.edit(recordOf(key), write, options));
+    return this.#inSession('write', key, options, () => this.#cells.edit(recordOf(key), write, options));
   }
 
   putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
-    return this.#inSession(key, options, async () => {
+    return this.#inSession('write', key, options, async () => {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
       if (isOver(cells, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
@@ -89,7 +89,7 @@ export class ExpiringEverywhere implements ExpiringValues {
       edit.remove(VALUE + key);
       edit.remove(END + key);
     };
-    return this.#inSession(key, options, async () => {
+    return this.#inSession('write', key, options, async () => {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
       if (!cells.has(VALUE + key)) return false;
@@ -132,14 +132,21 @@ export class ExpiringEverywhere implements ExpiringValues {
   }
 
   /** `call` reads and changes the key before it first waits. */
-  async #inSession<T>(key: string, options: ReadOptions | undefined, call: () => Promise<T>): Promise<T> {
+  async #inSession<T>(
+    kind: 'read' | 'write',
+    key: string,
+    options: ReadOptions | undefined,
+    call: () => Promise<T>,
+  ): Promise<T> {
     const { name: namespace } = this.#cells;
     const sight = sightOf(options, namespace, key);
-    if (sight === undefined) return call();
-    const awaited = { namespace, key, record: recordOf(key), timeoutMs: options?.timeoutMs };
     const seen = (): Seen => seenOf('cells', this.#cells.excerpt(key));
-    const behind = catchUp(this.#host, awaited, sight, seen);
-    if (behind !== undefined) await behind;
+    const behind =
+      sight &&
+      catchUp(this.#host, { namespace, key, record: recordOf(key), timeoutMs: options?.timeoutMs }, sight, seen);
+    const turn = this.#host.waitingWrites.turn(kind, { namespace, key }, behind);
+    if (turn !== undefined) await turn;
+    if (sight === undefined) return call();
     const done = call();
     sight.saw(seen());
     this.#host.times.saw('cells', this.#cells.excerpt(key), options?.session);

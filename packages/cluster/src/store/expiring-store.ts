@@ -5,6 +5,7 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { ExpiringEverywhere } from './expiring-everywhere.ts';
 import { ExpiringSpread } from './expiring-spread.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
+import { aboutMany } from './session.ts';
 import { keysOf } from './session-keys.ts';
 import type { StoreChange } from './store.ts';
 import type { StoreHost } from './store-host.ts';
@@ -92,10 +93,12 @@ export class ExpiringStore<T = Json> {
 
   /** In the order of the keys. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<(T | undefined)[]> {
-    return getMany(
-      keys,
-      (key) => this.get(key, options),
-      () => this.#host.nextTurn(),
+    return aboutMany(options, () =>
+      getMany(
+        keys,
+        (key) => this.get(key, options),
+        () => this.#host.nextTurn(),
+      ),
     );
   }
 
@@ -110,19 +113,23 @@ export class ExpiringStore<T = Json> {
 
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiringOptions): Promise<void> {
-    return setMany(
-      entries,
-      (key, value) => this.set(key, value, options),
-      () => this.#host.nextTurn(),
+    return aboutMany(options, () =>
+      setMany(
+        entries,
+        (key, value) => this.set(key, value, options),
+        () => this.#host.nextTurn(),
+      ),
     );
   }
 
   /** The same. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
-    return deleteMany(
-      keys,
-      (key) => this.delete(key, options),
-      () => this.#host.nextTurn(),
+    return aboutMany(options, () =>
+      deleteMany(
+        keys,
+        (key) => this.delete(key, options),
+        () => this.#host.nextTurn(),
+      ),
     );
   }
 

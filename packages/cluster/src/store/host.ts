@@ -18,6 +18,7 @@ import { Records } from './records.ts';
 import { Replicator } from './replicator.ts';
 import { Standstill } from './standstill.ts';
 import type { StoreHost } from './store-host.ts';
+import { WaitingWrites } from './waiting-writes.ts';
 import { pause, within } from './within.ts';
 import { WriteTimes } from './write-times.ts';
 
@@ -51,6 +52,7 @@ export class Host implements StoreHost {
   readonly shares: Shares;
   readonly actor: string;
   readonly writers: Writers;
+  readonly waitingWrites: WaitingWrites = new WaitingWrites();
   readonly #env: Env;
   readonly #members: Members;
   readonly #disk: StoreDisk | undefined;
@@ -178,9 +180,12 @@ export class Host implements StoreHost {
   async flush(): Promise<void> {
     if (this.#disk === undefined) await this.#partitions?.handOver();
     this.#isClosed = true;
+    this.#partitions?.sayStopping();
+    const until = this.monotonic() + FLUSH_MS;
     const ends: boolean[] = [];
     const compared = this.replicator.compareWithEach().map((each) => each.then((isDone) => ends.push(isDone)));
     await Promise.all([within(this.#env, FLUSH_MS, Promise.all(compared)), this.#partitions?.flush(FLUSH_MS)]);
+    await this.#partitions?.answered(until - this.monotonic());
     if (ends.length < compared.length && !ends.includes(true))
       this.#env.log.warn(
         'this process stops while data is on its way between it and the others, who may lack what only it has: await drain() first',

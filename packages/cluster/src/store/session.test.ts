@@ -145,3 +145,37 @@ test('options that are misspelt or make no sense are refused by name', async () 
   await expect(node.store('b', { type: 'expiring' }).set('k', 1, { ttl: 5 } as never)).rejects.toThrow('"ttlMs"?');
   await expect(node.store('c', { type: 'text' }).get('k', { session: new Session() })).rejects.toThrow('texts');
 });
+
+describe.each(['register', 'expiring'] as const)('a write to a %s store that has not arrived yet', (type) => {
+  const names = (node: DataNode) => node.store('names', { type });
+  const others = Array.from({ length: 20 }, (_, at) => `other ${at}`);
+
+  /** What `code` gives in another process, with the session of that write. */
+  async function behind<T>(code: (store: ReturnType<typeof names>, session: Session) => Promise<T>): Promise<T> {
+    const apps = new SimApps('ab');
+    await apps.untilAllMet();
+    await apps.within('a', (node) => names(node).setMany([...others, 'ann'].map((key) => [key, 'old'])));
+    await apps.world.run({ forMs: 100 });
+    apps.world.net.degrade({ bytesPerMs: 1 });
+    const session = new Session();
+    await apps.within('a', (node) => names(node).set('ann', 'new', { session }));
+    return apps.within('b', (node) => code(names(node), node.session(session.token)));
+  }
+
+  test('lets no call overtake a write that waits for it', async () => {
+    const found = await behind(async (store, session) => {
+      const calls = [store.set('ann', 'first', { session }), store.get('ann'), store.set('ann', 'second')];
+      return [(await Promise.all(calls))[1], await store.get('ann')];
+    });
+    expect(found).toEqual(['first', 'second']);
+  });
+
+  test('holds up nobody by a read that waits for it', async () => {
+    const found = await behind((store, session) => Promise.all([store.get('ann', { session }), store.get('ann')]));
+    expect(found).toEqual(['new', 'old']);
+  });
+
+  test('is seen behind more keys than a session follows', async () => {
+    expect((await behind((store, session) => store.getMany([...others, 'ann'], { session }))).at(-1)).toBe('new');
+  });
+});

@@ -35,6 +35,8 @@ export class Session {
   readonly #seen: Map<string, Seen> = new Map();
   /** By the hash of a name: those of its store and of its key. */
   readonly #marks: Map<string, string> = new Map();
+  /** What was followed when calls about many keys began, which are still under way. */
+  readonly #pinned: Set<ReadonlyMap<string, Seen>> = new Set();
   #time = 0;
 
   /** Throws `TypeError` for what is no token. */
@@ -64,10 +66,23 @@ export class Session {
   /** For stores: of a call that begins now. */
   sight(store: string, key: string): Sight {
     const name = nameOf(store, key);
-    return new Sight(this.#seen.get(name) ?? enableWinsFlag.empty, (seen) => {
+    let wanted = this.#seen.get(name) ?? enableWinsFlag.empty;
+    for (const pinned of this.#pinned) wanted = enableWinsFlag.merge(wanted, pinned.get(name) ?? enableWinsFlag.empty);
+    return new Sight(wanted, (seen) => {
       this.#note(name, seen);
       if (this.#seen.has(name)) this.#marks.set(hashOf(name), hashOf(store) + hashOf(key));
     });
+  }
+
+  /** For stores: a call about many keys must not forget, over the first of them, what was seen of the last. */
+  async pinning<T>(call: () => Promise<T>): Promise<T> {
+    const pinned = new Map(this.#seen);
+    this.#pinned.add(pinned);
+    try {
+      return await call();
+    } finally {
+      this.#pinned.delete(pinned);
+    }
   }
 
   /** For stores: its keys in one of them. */
@@ -122,6 +137,11 @@ export class Session {
       else this.#note(name, seen);
     }
   }
+}
+
+/** For a call about many keys, with a session or without. */
+export function aboutMany<T>(options: { readonly session?: unknown } | undefined, call: () => Promise<T>): Promise<T> {
+  return options?.session instanceof Session ? options.session.pinning(call) : call();
 }
 
 function nameOf(store: string, key: string): string {

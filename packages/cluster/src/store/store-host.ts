@@ -2,6 +2,7 @@ import type { Contact } from './contact.ts';
 import type { DataHost } from './data-host.ts';
 import type { Feed } from './feed.ts';
 import type { Partitions } from './partitions/partitions.ts';
+import type { WaitingWrites } from './waiting-writes.ts';
 import type { WriteTimes } from './write-times.ts';
 
 /** What stores, presences and channels take from the process that they are in. */
@@ -9,6 +10,7 @@ export interface StoreHost extends DataHost {
   /** For values of which the last one counts. */
   readonly times: WriteTimes;
   readonly contact: Contact;
+  readonly waitingWrites: WaitingWrites;
   /** What not all processes have. */
   readonly partitions: Partitions;
   /** Resolves when what has arrived meanwhile has been handled. */

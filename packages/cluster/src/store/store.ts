@@ -120,15 +120,15 @@ export abstract class Store<K extends KindName> {
       this.#host.expectOpen();
       return this.#spread.read(key, options, sight);
     }
-    const behind = sight && this.#catchUp(key, options, sight);
-    if (behind === undefined) {
-      const state = this.state(key);
-      this.#host.times.saw(this.#namespace.kind, state, options?.session);
-      return state;
+    let waiting = this.#turn('read', key, options, sight);
+    while (waiting !== undefined) {
+      await waiting;
+      // It may have changed once more.
+      waiting = sight && this.#catchUp(key, options, sight);
     }
-    await behind;
-    // It may have changed once more.
-    return this.look(key, options);
+    const state = this.state(key);
+    this.#host.times.saw(this.#namespace.kind, state, options?.session);
+    return state;
   }
 
   /** Between parts of a call about many keys. */
@@ -157,11 +157,9 @@ export abstract class Store<K extends KindName> {
       this.note('write', key);
       return void (await this.#spread.write(key, edit, { ...options, sight }));
     }
-    if (sight !== undefined) {
-      const behind = this.#catchUp(key, options, sight);
-      // Else in the order of the calls, like all others.
-      if (behind !== undefined) await behind;
-    }
+    const turn = this.#turn('write', key, options, sight);
+    // Else at once, before any later call.
+    if (turn !== undefined) await turn;
     return this.change(key, options, (state, actor) => {
       const change = deltaOf(kind, edit, state, authorOf(kind, actor, this.name, key));
       return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K], sight };
@@ -206,6 +204,11 @@ export abstract class Store<K extends KindName> {
     const emptied = [...this.#namespace].find(({ key }) => is(key));
     const here = emptied === undefined ? [] : [seenOf(this.#namespace.kind, this.state(emptied.key))];
     return hasCome(this.#host, wanted, here);
+  }
+
+  #turn(kind: 'read' | 'write', key: string, options?: ReadOptions, sight?: Sight): Promise<unknown> | undefined {
+    const behind = sight && this.#catchUp(key, options, sight);
+    return this.#host.waitingWrites.turn(kind, { namespace: this.name, key }, behind);
   }
 
   #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {

@@ -4,6 +4,7 @@ import { shownValue } from '@quorate/patterns/base';
 import { setMany } from '@quorate/patterns/channels';
 import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
 import { counterType, mapType, registerType, setType } from './kinds.ts';
+import { aboutMany } from './session.ts';
 import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
@@ -31,10 +32,12 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
 
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: WriteOptions): Promise<void> {
-    return setMany(
-      entries,
-      (key, value) => this.set(key, value, options),
-      () => this.nextTurn(),
+    return aboutMany(options, () =>
+      setMany(
+        entries,
+        (key, value) => this.set(key, value, options),
+        () => this.nextTurn(),
+      ),
     );
   }
 }

@@ -1,5 +1,6 @@
 import { deleteMany, getMany, scan } from '@quorate/patterns/channels';
 import type { KindName } from './kinds.ts';
+import { aboutMany } from './session.ts';
 import { Store } from './store.ts';
 import { listOptionsOf, type ReadOptions, type WriteOptions } from './store-options.ts';
 
@@ -9,10 +10,12 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
 
   /** In the order of the keys. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<V[]> {
-    return getMany(
-      keys,
-      (key) => this.get(key, options),
-      () => this.nextTurn(),
+    return aboutMany(options, () =>
+      getMany(
+        keys,
+        (key) => this.get(key, options),
+        () => this.nextTurn(),
+      ),
     );
   }
 
@@ -27,10 +30,12 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
 
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
-    return deleteMany(
-      keys,
-      (key) => this.delete(key, options),
-      () => this.nextTurn(),
+    return aboutMany(options, () =>
+      deleteMany(
+        keys,
+        (key) => this.delete(key, options),
+        () => this.nextTurn(),
+      ),
     );
   }
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Client } from './client.fixture.ts';
 import { startRedisGateway } from './server.ts';
 
@@ -165,4 +165,14 @@ test('clients are listed and ended by their type and their id', async () => {
   await Promise.all([other.says('CLIENT KILL TYPE pubsub'), heard(listener)]);
   expect(await names('TYPE normal')).toContain('idle');
   idle.destroy();
+});
+
+test('a node that is getting its data says that it loads, and answers for no key', async () => {
+  await other.says('SET kept 1');
+  {
+    using _ = vi.spyOn(DataNode.prototype, 'isFilling', 'get').mockReturnValue(true);
+    for (const command of ['GET kept', 'DEL kept', 'FLUSHALL']) expect(await other.says(command)).toContain('LOADING ');
+    expect(await other.says('INFO persistence')).toContain('loading:1');
+  }
+  expect(await other.says('GET kept')).toContain('1');
 });

@@ -4,6 +4,7 @@ import type { Connection, ConnectionHandler } from '@quorate/env';
 import { Instant, type RandomNumber, reasonOf } from '@quorate/patterns/base';
 import type { Kind } from './channels.ts';
 import { type Caller, type Command, checkCount, withKeys } from './commands/command.ts';
+import { keySpecOf } from './commands/specs.ts';
 import { commands } from './commands/table.ts';
 import type { Consistent, Work } from './consistent/consistent.ts';
 import { type Demand, underPattern } from './demands.ts';
@@ -38,6 +39,10 @@ const LOADING_LOOK_MS = 20;
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
 /** They answer once for each channel, which the one answer of `EXEC` has no place for. */
 const NOT_IN_TRANSACTION = /^P?(UN)?SUBSCRIBE$/;
+
+/** Keys would seem absent, and a deletion would leave them. Clients know the first word, and try again. */
+const FILLING = 'LOADING this node has begun without its data, and is getting that of the others';
+const isAboutKeys = (name: string): boolean => keySpecOf(name) !== undefined || name.startsWith('FLUSH');
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -349,6 +354,7 @@ export class Session implements ConnectionHandler, Caller, Client {
         this.#trail?.refused(name, args, objection);
         throw objection;
       }
+      if (this.port.node.isFilling && isAboutKeys(name)) throw new Refusal(FILLING);
       if (this.version === 2 && this.subscriptions.count > 0 && !WHILE_SUBSCRIBED.test(name))
         throw new Refusal(
           `ERR Can't execute '${given.toLowerCase()}' while you listen to channels: use RESP3, or another connection`,

@@ -115,3 +115,10 @@ test('bounded counter: never below 0, also where the taking is heard of before t
   expect(boundedCounter.decrement(elsewhere, 'a')).toBeUndefined();
   expect(value(merge(elsewhere, added))).toBe(3);
 });
+
+test('a small value is exact where what was added and taken off is not', () => {
+  const most = Number.MAX_SAFE_INTEGER;
+  const { empty, increment, decrement, merge } = pnCounter;
+  const deltas = [increment(empty, 'a', most), decrement(empty, 'a', most), increment(empty, 'b', 2)];
+  expect(pnCounter.value(deltas.reduce(merge))).toBe(2);
+});

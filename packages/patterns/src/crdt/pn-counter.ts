@@ -37,5 +37,15 @@ export const pnCounter: PnCounterType = {
   read: (reader) => ({ up: gCounter.read(reader), down: gCounter.read(reader) }),
   increment: (state, actor, by = 1) => ({ up: gCounter.increment(state.up, actor, by), down: gCounter.empty }),
   decrement: (state, actor, by = 1) => ({ up: gCounter.empty, down: gCounter.increment(state.down, actor, by) }),
-  value: (state) => gCounter.value(state.up) - gCounter.value(state.down),
+  value: (state) => {
+    const [up, down] = [gCounter.value(state.up), gCounter.value(state.down)];
+    // Both may be too large to be exact, where their difference is small.
+    return Number.isSafeInteger(up + down) ? up - down : Number(exactly(state.up) - exactly(state.down));
+  },
 };
+
+function exactly({ counters }: PnCounter['up']): bigint {
+  let sum = 0n;
+  for (const counter of counters) sum += BigInt(counter);
+  return sum;
+}

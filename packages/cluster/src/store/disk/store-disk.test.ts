@@ -91,6 +91,21 @@ test.each([
   expect(await cart(apps, 'a')).toHaveLength(300);
 });
 
+test('what a damaged disk has lost is waited for as long as it is coming', async () => {
+  const apps = new SimApps('ab', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('b', (node) => node.store('large').set('first', 1, { copies: 2 }));
+  await cutPower(apps, 'a');
+  for (let i = 0; i < 10; i++) apps.world.node('a').disk.flipRandomBit((path) => LOG.test(path));
+  await apps.within('b', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 400 });
+  const since = apps.world.nowMs;
+  await start(apps, 'a');
+  expect(apps.world.nowMs - since).toBeGreaterThan(10_000);
+  expect(apps.node('a').figures.keys).toBeGreaterThan(entries.length);
+});
+
 test.each([2n, 3n, 5n])('a disk that was mended is whole at the next start: seed %s', async (seed) => {
   const apps = new SimApps('ab', seed, { onDisk: true });
   await apps.untilAllMet();

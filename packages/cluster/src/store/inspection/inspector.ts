@@ -46,6 +46,8 @@ export interface Inspected {
   drain(): Promise<void>;
   /** What it has of stores with `replicas`. */
   parts(): Iterable<Records>;
+  /** Whether this process has opened that store with `replicas`. */
+  isSpread(store: string): boolean;
   wallMs(): number;
 }
 
@@ -198,7 +200,8 @@ export class Inspector {
         const each = seenStore(namespace, this.#of.wallMs());
         const known = stores.get(each.name) ?? { keys: 0, removed: 0 };
         const sums = { keys: known.keys + each.keys, removed: known.removed + each.removed };
-        stores.set(each.name, { ...each, ...sums, ...(records === this.#of.records ? {} : { isPart: true }) });
+        const isPart = records !== this.#of.records || (namespace.size === 0 && this.#of.isSpread(each.name));
+        stores.set(each.name, { ...each, ...sums, ...(isPart && { isPart }) });
       }
     return [...stores.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

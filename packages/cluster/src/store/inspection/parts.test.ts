@@ -16,3 +16,10 @@ test('of a store with replicas an operator sees what the process has that is ask
   const seen = a.ask({ ask: 'stores' }).find(({ name }) => name === 'orders');
   expect(seen).toMatchObject({ type: 'register', keys: kept[0]!.length });
 });
+
+test('a process that has opened such a store and has none of its keys calls it a part too, so that the keepers are asked', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  await apps.within('a', async (node) => void node.store('orders', { replicas: 2 }));
+  expect(apps.node('a').ask({ ask: 'stores' })[0]).toMatchObject({ name: 'orders', keys: 0, isPart: true });
+});

@@ -38,6 +38,7 @@ export const LOOK_MS = 100;
 export const NOBODY_MS = 15_000;
 /** Without a partition less, until that is worth a warning. */
 const STALLED_MS = 30_000;
+const ANSWERED_MS = 5;
 const HAND_OVER_MS = 7000;
 /** In which a process that has just started says that it takes part. */
 const NEWCOMER_MS = 1500;
@@ -88,6 +89,7 @@ export class Partitions implements Disposable {
   readonly view: RingView;
   readonly order: KeyOrder = new KeyOrder();
   readonly #env: Env;
+  readonly #ring: Ring;
   readonly #shared: SharedReads;
   readonly #earlier: EarlierOwners;
   readonly #reads: Reads;
@@ -111,6 +113,7 @@ export class Partitions implements Disposable {
     this.#shared = new SharedReads(env);
     const { self } = members;
     const ring = new Ring({ env, host, self, core });
+    this.#ring = ring;
     const line = new Line({
       transport,
       ring,
@@ -132,7 +135,7 @@ export class Partitions implements Disposable {
     this.#reads = new Reads(quorum, this.#earlier);
     this.#follow = (followed, follower) => new Following(quorum, followed, follower);
     this.#news = news;
-    this.#writes = new Writes(quorum, this.#reads, host.standstill);
+    this.#writes = new Writes(quorum, this.#reads, host.standstill, members);
     this.#listing = new Listing(quorum, this.#reads, this.#earlier);
     this.#exchange = new Exchange({ ...quorum, pace, compareMs });
     this.#sweep = new Sweep(quorum, this.#writes);
@@ -339,6 +342,18 @@ export class Partitions implements Disposable {
 
   get #takersNeeded(): number {
     return Math.max(0, ...this.view.partitions.map(({ replicas }) => majority(replicas)));
+  }
+
+  /** Others who have heard of this ask other owners to write. */
+  sayStopping(): void {
+    this.#ring.say({ stops: this.#members.epoch });
+  }
+
+  /** Resolves when the writes that others have asked for are answered, or after `timeoutMs`. */
+  async answered(timeoutMs: number): Promise<void> {
+    const { clock } = this.#env;
+    const until = Instant.add(clock.monotonic(), timeoutMs);
+    while (this.#writes.owed > 0 && clock.monotonic() < until) await pause(this.#env, ANSWERED_MS);
   }
 
   /** Sees to it that the others have all that this process has, as far as that can be done within `timeoutMs`. */

@@ -24,7 +24,7 @@ export interface Keeper {
   readonly zone?: string;
 }
 
-/** What is known of one that takes part; all but `whole` only when it has a disk. */
+/** What is known of one that takes part; all but `whole`, `stops` and `wants` only when it has a disk. */
 export interface KeeperRun {
   /** Another text for each time that it has started, and now and then while it runs. */
   readonly run?: string | undefined;
@@ -32,6 +32,8 @@ export interface KeeperRun {
   readonly was?: string | undefined;
   /** The number of its run as a member, once that has all of what it keeps. */
   readonly whole?: number | undefined;
+  /** The number of its run as a member, once that is about to stop: it is asked to write only where no other owner is. */
+  readonly stops?: number | undefined;
   /** Numbers of copies that it uses, and for which it found no partitions: who plans may use none of them. */
   readonly wants?: readonly number[] | undefined;
 }
@@ -180,10 +182,13 @@ export class Ring {
 
   /** Of this process, while it takes part. */
   want(wants: readonly number[]): void {
+    if (!wants.every((replicas) => this.runOf(this.#self).wants?.includes(replicas))) this.say({ wants });
+  }
+
+  /** The same. */
+  say(news: KeeperRun): void {
     const keeper = this.keepers.find(({ name }) => name === this.#self);
-    const run = this.runOf(this.#self);
-    if (keeper === undefined || wants.every((replicas) => run.wants?.includes(replicas))) return;
-    this.join({ ...run, name: keeper.name, zone: keeper.zone, wants });
+    if (keeper !== undefined) this.join({ ...this.runOf(this.#self), name: keeper.name, zone: keeper.zone, ...news });
   }
 
   leave(name: string): void {

@@ -5,6 +5,7 @@
 import { ByteWriter, Instant, reasonOf } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
+import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
 import { Taken } from '../comparing.ts';
@@ -35,8 +36,17 @@ export class Writes {
   readonly #options: QuorumOptions;
   readonly #reads: Reads;
   readonly #standstill: Pick<Standstill, 'doubt'>;
+  readonly #members: Pick<Members, 'isThere'>;
+  /** Writes that others have asked for, and that are not answered yet. */
+  owed = 0;
 
-  constructor(options: QuorumOptions, reads: Reads, standstill: Pick<Standstill, 'doubt'>) {
+  constructor(
+    options: QuorumOptions,
+    reads: Reads,
+    standstill: Pick<Standstill, 'doubt'>,
+    members: Pick<Members, 'isThere'>,
+  ) {
+    this.#members = members;
     this.#standstill = standstill;
     this.#options = options;
     this.#reads = reads;
@@ -72,6 +82,7 @@ export class Writes {
         seen = enableWinsFlag.merge(seen!, more);
       });
     const until = Instant.add(env.clock.monotonic(), leftMs);
+    this.owed += 1;
     try {
       await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#standstill.doubt());
       return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
@@ -80,6 +91,8 @@ export class Writes {
       const why = reasonOf(error).replace(/^".*" (was not written|may be written or not): /s, '');
       const isUnknown = error instanceof CoreError && error.outcome === 'unknown';
       return isUnknown ? { kind: 'failed', outcome: 'unknown', why } : { kind: 'refused', why };
+    } finally {
+      this.owed -= 1;
     }
   }
 
@@ -106,7 +119,9 @@ export class Writes {
   async #try(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
     const { env, ring, line } = this.#options;
     const placement = ring.at(target.place)!;
-    const up = byNearness(placement.owners, line).filter((owner) => line.isUp(owner));
+    const up = byNearness(placement.owners, line)
+      .filter((owner) => line.isUp(owner))
+      .sort((a, b) => Number(this.#isStopping(a)) - Number(this.#isStopping(b)));
     const mayStandIn = settings.isSloppy && !needsState(target.kind, edit);
     if (up[0] === line.self || (up.length === 0 && mayStandIn)) {
       await this.#make(target, edit, settings);
@@ -136,6 +151,13 @@ export class Writes {
     if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
     await this.#make(target, edit, settings);
     return undefined;
+  }
+
+  /** What it is asked in its last moment would end as unknown. */
+  #isStopping(owner: string): boolean {
+    const { ring, line } = this.#options;
+    const stops = owner === line.self ? undefined : ring.runOf(owner).stops;
+    return stops !== undefined && this.#members.isThere(owner, stops);
   }
 
   async #make<K extends KindName>(

@@ -54,7 +54,12 @@ const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
       maxmemory_policy: 'noeviction',
     };
   },
-  Persistence: () => ({ loading: 0, rdb_bgsave_in_progress: 0, rdb_last_bgsave_status: 'ok', aof_enabled: 0 }),
+  Persistence: ({ node }) => ({
+    loading: Number(node.isFilling),
+    rdb_bgsave_in_progress: 0,
+    rdb_last_bgsave_status: 'ok',
+    aof_enabled: 0,
+  }),
   Stats: ({ connections, refused, commands, channels }, may) => ({
     total_connections_received: connections,
     rejected_connections: refused,

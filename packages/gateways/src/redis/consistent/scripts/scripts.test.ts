@@ -54,7 +54,7 @@ test.each([
   ['x = 1', /changes 'x', which it has not declared/],
   ['return ("a"):upper()', /line 1: there are no methods here/],
   ['return\n{} < 1', /line 2: cannot compare table with number/],
-  ['return os.exit()', /there is no os\.exit\(…\) here/],
+  ['return os.exit()', /there is no os\.exit\(\.\.\.\) here/],
   ['return constructor.constructor', /reads 'constructor', which it has not declared/],
   ['local limit = 1 if limt then return 0 end', /reads 'limt', which it has not declared/],
   ['return 1e19', /no integer of 64 bits/],
