@@ -103,3 +103,21 @@ test('who stops while a newcomer lacks its data says so', async () => {
   await apps.within('a', (node) => node.stop());
   expect(logged.mock.calls.filter(([, message]) => message.includes('while data is on its way'))).toHaveLength(1);
 });
+
+test('one that began without anybody is filling too, once the data comes', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 250 });
+  apps.world.node('b');
+  const cut = apps.world.net.partition(['a'], ['b']);
+  await apps.add('b');
+  cut[Symbol.dispose]();
+  const filling = () => apps.names.map((name) => apps.node(name).isFilling);
+  expect(filling()).toEqual([false, false]);
+  await apps.world.run({ until: () => filling()[1]!, forMs: 60_000 });
+  expect([filling(), apps.node('b').figures.keys < 500]).toEqual([[false, true], true]);
+  await apps.world.run({ forMs: 60_000 });
+  expect(filling()).toEqual([false, false]);
+});

@@ -41,6 +41,8 @@ export interface StoreTypes<T = Json> {
   readonly expiring: ExpiringStore<T>;
 }
 
+/** So many may come of two that have nothing, and meet. */
+const FEW_CHANGES = 100;
 const PORTS_TRIED = 10;
 /** A key with all that it holds travels in one piece to a process that has not heard of it. */
 const STATE_BYTES_MAX = 512 * 1024 * 1024;
@@ -66,8 +68,8 @@ export class DataNode implements AsyncDisposable {
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
   #hasArrived = false;
-  /** It had nothing, or had lost something, and has not waited until it had all. */
-  #beganWithPart = false;
+  /** Undefined with a whole disk. `with-a-part`: data was still coming when it had waited long enough. */
+  #began: 'blank' | 'with-a-part' | undefined;
 
   private constructor(env: Env, config: DataNodeConfig, clusterId: number, transport: NodeTransport, members: Members) {
     this.#transport = transport;
@@ -124,8 +126,8 @@ export class DataNode implements AsyncDisposable {
         node = new DataNode(env, config, clusterId, transport, members);
         const wasWhole = config.disk?.isNew === false && config.disk.forgotten === undefined;
         await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
-        node.#beganWithPart = !wasWhole && node.isArriving;
-        if (node.#beganWithPart)
+        if (!wasWhole) node.#began = node.isArriving ? 'with-a-part' : 'blank';
+        if (node.#began === 'with-a-part')
           env.log.warn('this process has not got all data yet, and reads may miss keys: await ready()');
         return node;
       } catch (error) {
@@ -171,8 +173,11 @@ export class DataNode implements AsyncDisposable {
 
   /** The same, and what it has is not merely older: it began without a whole disk. */
   get isFilling(): boolean {
-    this.#beganWithPart &&= this.isArriving;
-    return this.#beganWithPart;
+    if (this.#began === undefined || !this.isArriving) return false;
+    // One that began alone may be the first, and be giving all to a newcomer.
+    const { replicator, records } = this.#host;
+    const keys = [...records.namespaces].reduce((sum, { size }) => sum + size, 0);
+    return this.#began === 'with-a-part' || replicator.counts.changesReceived > Math.max(FEW_CHANGES, keys / 2);
   }
 
   /** Another process is missed, or was a moment ago: it may have written what is not here. Known to who asks `heardUntilMs` every second. */

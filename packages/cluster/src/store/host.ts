@@ -37,6 +37,8 @@ export interface HostConfig {
 
 /** How long a process that stops waits for others to take what they lack. */
 const FLUSH_MS = 2000;
+/** Before that, for its own writes that stand in line. */
+const CALLED_MS = 1000;
 /** In which an application opens its stores itself, or crashes again. */
 const OPENING_MS = 2000;
 
@@ -181,6 +183,8 @@ export class Host implements StoreHost {
     if (this.#disk === undefined) await this.#partitions?.handOver();
     this.#isClosed = true;
     this.#partitions?.sayStopping();
+    const called = this.#partitions?.order.ended();
+    if (called !== undefined) await within(this.#env, CALLED_MS, called);
     const until = this.monotonic() + FLUSH_MS;
     const ends: boolean[] = [];
     const compared = this.replicator.compareWithEach().map((each) => each.then((isDone) => ends.push(isDone)));

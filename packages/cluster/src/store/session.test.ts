@@ -170,6 +170,16 @@ describe.each(['register', 'expiring'] as const)('a write to a %s store that has
     expect(found).toEqual(['first', 'second']);
   });
 
+  test('stores the value as it was at the call that waits for it', async () => {
+    const found = await behind(async (store, session) => {
+      const cart = ['tea'];
+      const written = store.set('ann', cart, { session });
+      cart.pop();
+      return written.then(() => store.get('ann'));
+    });
+    expect(found).toEqual(['tea']);
+  });
+
   test('holds up nobody by a read that waits for it', async () => {
     const found = await behind((store, session) => Promise.all([store.get('ann', { session }), store.get('ann')]));
     expect(found).toEqual(['new', 'old']);

@@ -73,7 +73,10 @@ export class Spread<K extends KindName> {
     if (answers !== undefined) expectCount('answers', answers, this.#replicas);
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
     const call = { ...this.#call({ answers, timeoutMs }), sight };
-    const state = await this.#partitions.order.read(this.#nameOf(key), () => this.#partitions.read(target, call));
+    const { until } = this.#partitions.settings(call);
+    const state = await this.#partitions.order.read(this.#nameOf(key), () =>
+      this.#partitions.read(target, call, until),
+    );
     this.#times.saw(this.#kind, state, session);
     return state;
   }
@@ -99,7 +102,8 @@ export class Spread<K extends KindName> {
     const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
     return this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), async () => {
       // What stand-ins do not find may be there.
-      const isRefuted = condition !== undefined && !condition(await this.#partitions.read(target, call));
+      const isRefuted =
+        condition !== undefined && !condition(await this.#partitions.read(target, call, settings.until));
       if (isRefuted && (!call.isSloppy || this.#partitions.hasOwner(target))) return false;
       await this.#partitions.write(target, edit, settings);
       return true;

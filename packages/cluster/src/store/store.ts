@@ -1,6 +1,6 @@
 /** Data that processes of an application share: what stores of all types have in common. */
 import { wellFormedKey } from '@quorate/patterns/base';
-import type { Json, Page } from '@quorate/patterns/crdt';
+import { frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
 import { catchUp, hasCome } from './catch-up.ts';
 import { authorOf, deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
@@ -151,7 +151,7 @@ export abstract class Store<K extends KindName> {
     const { kind } = this.#namespace;
     const key = wellFormedKey(given, 'a key');
     const sight = this.#sight(key, options, CALLS.write);
-    const edit: Edit = { name, args, atMs: this.timeOf(options) };
+    let edit: Edit = { name, args, atMs: this.timeOf(options) };
     if (this.#spread !== undefined) {
       this.#host.expectOpen();
       this.note('write', key);
@@ -159,7 +159,11 @@ export abstract class Store<K extends KindName> {
     }
     const turn = this.#turn('write', key, options, sight);
     // Else at once, before any later call.
-    if (turn !== undefined) await turn;
+    if (turn !== undefined) {
+      // Their owner may change them meanwhile.
+      edit = { ...edit, args: frozenJson(args, 'a value') as readonly Json[] };
+      await turn;
+    }
     return this.change(key, options, (state, actor) => {
       const change = deltaOf(kind, edit, state, authorOf(kind, actor, this.name, key));
       return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K], sight };

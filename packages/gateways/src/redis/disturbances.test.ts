@@ -162,6 +162,7 @@ test('clients are listed and ended by their type and their id', async () => {
     null,
   ]);
   expect(await other.says('CLIENT LIST TYPE odd')).toContain('Unknown client type');
+  expect(await other.says('CLIENT KILL SKIPME x')).toContain('syntax error');
   await Promise.all([other.says('CLIENT KILL TYPE pubsub'), heard(listener)]);
   expect(await names('TYPE normal')).toContain('idle');
   idle.destroy();

@@ -32,6 +32,11 @@ export class KeyOrder {
   readonly #lines: Map<string, Line> = new Map();
   readonly #readsOfTurn: Map<string, Promise<unknown>[]> = new Map();
 
+  /** Resolves when the writes that were called so far have ended. Undefined when they have. */
+  ended(): Promise<unknown> | undefined {
+    return this.#lines.size === 0 ? undefined : Promise.allSettled([...this.#lines.values()].flatMap(({ all }) => all));
+  }
+
   /**
    * Begins when the writes that were called before have ended, well or not. Writes that are called in the same turn wait for it. Later ones do not: the reads and writes of all who
    * use a hot key would go one by one.

@@ -17,7 +17,7 @@ import type { CoreLine } from './core-line.ts';
 import { EarlierOwners } from './earlier-owners.ts';
 import { Exchange } from './exchange.ts';
 import { type Follower, Following } from './following.ts';
-import { Holdings, type Target } from './holdings.ts';
+import { Holdings, nameOf, type Target } from './holdings.ts';
 import { KeyOrder } from './key-order.ts';
 import { Asked, Line } from './line.ts';
 import { Listing } from './listing.ts';
@@ -173,7 +173,12 @@ export class Partitions implements Disposable {
     this.#planner.begin();
   }
 
-  read<K extends KindName>(target: Target<K>, call: QuorumCall): Promise<States[K]> {
+  /** `until`: of one that may have waited for earlier calls. */
+  read<K extends KindName>(target: Target<K>, call: QuorumCall, until?: Instant): Promise<States[K]> {
+    if (until !== undefined && this.#env.clock.monotonic() >= until) {
+      const message = `${nameOf(target)} was not read: its time went by behind earlier calls`;
+      return Promise.reject(new CoreError('unavailable', message, { retryable: true }));
+    }
     const { answers, isSloppy, timeoutMs, sight } = call;
     const read = (): Promise<States[K]> =>
       this.#inTouch(this.settings(call), (settings) => this.#reads.read(target, settings));
@@ -198,6 +203,7 @@ export class Partitions implements Disposable {
   }
 
   #inTouch<T>(settings: WriteSettings, call: (settings: WriteSettings) => Promise<T>): Promise<T> {
+    if (this.#isClosed) return Promise.reject(new CoreError('stopped', 'this node was stopped'));
     const over = this.#host.standstill.over();
     if (over === undefined) return call(settings);
     return within(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
@@ -364,6 +370,7 @@ export class Partitions implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
+    this.#writes.close();
     this.#exchange[Symbol.dispose]();
     this.#earlier[Symbol.dispose]();
     this.#sweep[Symbol.dispose]();

@@ -29,3 +29,52 @@ test.each([1n, 2n, 3n])('an owner that stops in order fails no write of those th
   expect(outcomes.failed).toEqual([]);
   expect(outcomes.done).toBeGreaterThan(before);
 });
+
+test.each([20, 5000])(
+  'of %i writes that stand in line at a stop, all that are acknowledged are on the disk',
+  async (count) => {
+    const apps = new SimApps('a', 1n, { onDisk: true });
+    await apps.untilAllMet();
+    const own = (node: DataNode) => node.store('visits', { type: 'counter', replicas: 1 });
+    const outcomes = await apps.within('a', async (node) => {
+      await own(node).add('home');
+      const calls = Array.from({ length: count }, () => [
+        own(node).add('home', 1, { timeoutMs: 60_000 }),
+        own(node).get('home'),
+      ]);
+      for (const [, read] of calls) read!.catch(() => {});
+      const writes = Promise.all(
+        calls.map(([write]) =>
+          write!.then(
+            () => 'done',
+            ({ code }) => code,
+          ),
+        ),
+      );
+      await node.stop();
+      return writes;
+    });
+    expect(new Set(outcomes)).toEqual(new Set(count === 20 ? ['done'] : ['done', 'stopped']));
+    apps.running.delete('a');
+    apps.world.node('a').kill();
+    apps.world.node('a').start();
+    await apps.untilAllMet();
+    expect(await apps.within('a', (node) => own(node).get('home'))).toBe(
+      1 + outcomes.filter((each) => each === 'done').length,
+    );
+  },
+);
+
+test('calls that stand in line while their owners are away end with their own time', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3 });
+  for (const name of apps.names) await apps.within(name, async (node) => void logins(node));
+  await apps.world.run({ forMs: 15_000 });
+  await apps.within('a', (node) => logins(node).set('ann', 1));
+  apps.world.net.partition(['a'], ['b', 'c']);
+  const since = apps.world.nowMs;
+  const touch = (node: DataNode) => logins(node).touch('ann', { ttlMs: 60_000, timeoutMs: 1000 });
+  await apps.within('a', (node) => Promise.allSettled(Array.from({ length: 10 }, () => touch(node))));
+  expect(apps.world.nowMs - since).toBeLessThan(2100);
+});

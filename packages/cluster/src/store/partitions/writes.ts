@@ -39,6 +39,7 @@ export class Writes {
   readonly #members: Pick<Members, 'isThere'>;
   /** Writes that others have asked for, and that are not answered yet. */
   owed = 0;
+  #isClosed = false;
 
   constructor(
     options: QuorumOptions,
@@ -57,7 +58,7 @@ export class Writes {
     const { env, gatheringUntil } = this.#options;
     const { attempts } = this.#reads;
     const startedAt = env.clock.monotonic();
-    if (startedAt >= settings.until) throw notWritten(target, 'its time went by behind earlier writes');
+    if (startedAt >= settings.until) throw notWritten(target, 'its time went by behind earlier calls');
     attempts.begin(startedAt);
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const failure = await this.#attempt(target, edit, settings);
@@ -94,6 +95,11 @@ export class Writes {
     } finally {
       this.owed -= 1;
     }
+  }
+
+  /** The disk takes nothing from now on, and a write that is in memory alone must not be acknowledged. */
+  close(): void {
+    this.#isClosed = true;
   }
 
   canBeAsked({ place }: Target): boolean {
@@ -172,6 +178,7 @@ export class Writes {
     if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
     const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
     if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
+    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
     const placement = ring.at(place)!;
     const { copies, isSloppy } = settings;
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));

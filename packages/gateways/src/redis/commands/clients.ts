@@ -99,7 +99,7 @@ function kill(args: readonly string[], caller: Caller): Reply {
     else if (condition === 'ADDR') found = found.filter(({ address }) => address === value);
     else if (condition === 'USER') found = found.filter(({ user }) => user === value);
     else if (condition === 'TYPE') found = found.filter(ofType(value));
-    else if (condition === 'SKIPME') sparesCaller = value.toLowerCase() !== 'no';
+    else if (condition === 'SKIPME' && /^(yes|no)$/i.test(value)) sparesCaller = value.toLowerCase() === 'yes';
     else throw syntaxError();
   }
   if (sparesCaller) found = found.filter((client) => client !== caller);
