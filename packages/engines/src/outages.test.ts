@@ -85,7 +85,10 @@ test('sagas that stand still on a full disk are a warning, though locks are stil
 
 test.each([
   'PostgreSQL: password authentication failed for user "app" (28P01)',
+  'PostgreSQL: SASL authentication failed (08P01)',
+  'PostgreSQL: no such user in the directory (28000)',
   "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",
+  'MySQL: You must SET PASSWORD before executing this statement (1820)',
   'Redis: WRONGPASS invalid username-password pair or user is disabled.',
 ])('a password that is refused ends an election at the start, and not once it has worked: %s', (message) =>
   simulated(async (_shared, env, engine) => {
@@ -99,3 +102,16 @@ test.each([
     expect(await elect()).toBe('led');
   }),
 );
+
+test('two failures twelve seconds apart are no outage', () =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    engine.meters.spend = () => Promise.reject(new EngineError('unavailable', 'a hiccup'));
+    for (const ms of [12_000, 0])
+      await shared
+        .limit('mail', { perSecond: 1 })
+        .tryTake()
+        .catch(() => pause(env, ms));
+    expect(warn).not.toHaveBeenCalled();
+  }));

@@ -9,6 +9,8 @@ const GAP_MS = 15_000;
 const SILENCE_STEP_MS = 6000;
 /** A question that has failed so lately is being asked again and again. */
 const INSISTING_MS = 1000;
+/** Fewer may be hiccups, between which all was well. */
+const FAILURES_MIN = 4;
 const FAILING_MAX = 1000;
 
 const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters', 'outboxes'];
@@ -22,8 +24,9 @@ export function tellingOutages<E extends { readonly name: string }>(env: EngineE
       const part = Reflect.get(engine, name) as unknown;
       if (typeof part === 'function')
         return name === 'now' ? Reflect.get(followed(engine, outage), name) : part.bind(engine);
-      if (!part || !PORTS.includes(name)) return part;
-      if (!ports.has(name)) ports.set(name, followed(part, outage));
+      if (!part || !(PORTS.includes(name) || name === 'transactions')) return part;
+      if (!ports.has(name))
+        ports.set(name, name === 'transactions' ? withLogins(part, outage) : followed(part, outage));
       return ports.get(name);
     },
   });
@@ -42,6 +45,18 @@ function followed(port: object, outage: Outage): object {
   });
 }
 
+/** They last as long as the caller's work, and fail with it: so only their login is looked at. */
+function withLogins(transactions: object, outage: Outage): object {
+  return new Proxy(transactions, {
+    get(_target, name) {
+      const part = Reflect.get(transactions, name) as unknown;
+      if (typeof part !== 'function' || name === 'client') return part;
+      if (name !== 'run') return part.bind(transactions);
+      return (work: unknown) => outage.logIn(part.call(transactions, work) as Promise<unknown>);
+    },
+  });
+}
+
 function questionOf(method: PropertyKey, subject: unknown): string {
   return `${String(method)} ${typeof subject === 'string' ? subject : (subject as { name?: string } | undefined)?.name}`;
 }
@@ -53,8 +68,9 @@ function hasWritten(method: PropertyKey, answer: unknown): boolean {
   return (method === 'take' && token !== undefined) || stored === true;
 }
 
-/** As PostgreSQL, MySQL, Redis and etcd end or begin their refusal of a password. */
-const WRONG_PASSWORD = /\((28P01|1045)\)|^Redis: (WRONGPASS|NOAUTH) |invalid user ID or password/;
+/** As PostgreSQL, also by way of a directory or a pooler, MySQL, Redis and etcd refuse a login: its password is wrong or has expired, or its user is locked. */
+const WRONG_PASSWORD =
+  /\((28P01|28000|1045|1820|1862|3118|4151)\)|authentication failed|^Redis: (WRONGPASS|NOAUTH) |invalid user ID or password/;
 
 /** A password that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
 function asPassingLogin(error: unknown): unknown {
@@ -67,7 +83,7 @@ class Outage {
   readonly #engine: string;
   /** A server that only reads, or is full, answers much. It works again when it has written, or has answered one of these, and none of them fails still. With when each failed last. */
   readonly #failing = new Map<string, number>();
-  #failures: { readonly since: number; readonly last: number } | undefined;
+  #failures: { readonly since: number; readonly last: number; readonly count: number } | undefined;
   /** Since the first question after the last answer or error. */
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
   #isTold = false;
@@ -83,21 +99,28 @@ class Outage {
     const { lastedMs = 0, last = now } = this.#silence ?? {};
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
+    answer.then(
+      (value) => this.#answered(method, subject, value),
+      (error: unknown) => this.#failed(questionOf(method, subject), this.#told(error)),
+    );
+    return this.logIn(answer);
+  }
+
+  logIn(answer: Promise<unknown>): Promise<unknown> {
     return answer.then(
       (value) => {
-        this.#answered(method, subject, value);
+        this.#hasAnswered = true;
         return value;
       },
-      (given: unknown) => {
-        const error = this.#hasAnswered ? asPassingLogin(given) : given;
-        this.#failed(questionOf(method, subject), error);
-        throw error;
-      },
+      (error: unknown) => Promise.reject(this.#told(error)),
     );
   }
 
+  #told(error: unknown): unknown {
+    return this.#hasAnswered ? asPassingLogin(error) : error;
+  }
+
   #answered(method: PropertyKey, subject: unknown, value: unknown): void {
-    this.#hasAnswered = true;
     this.#silence = undefined;
     if (this.#failing.size > 0) {
       if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
@@ -115,9 +138,10 @@ class Outage {
     if (!(error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out'))) return;
     const now = this.#env.clock.monotonic();
     if (this.#failing.size < FAILING_MAX || this.#failing.has(question)) this.#failing.set(question, now);
-    const since = this.#failures !== undefined && now - this.#failures.last <= GAP_MS ? this.#failures.since : now;
-    this.#failures = { since, last: now };
-    if (now - since >= LASTING_MS) this.#tell(error.message);
+    const before = this.#failures;
+    const { since, count } = before !== undefined && now - before.last <= GAP_MS ? before : { since: now, count: 0 };
+    this.#failures = { since, last: now, count: count + 1 };
+    if (now - since >= LASTING_MS && count + 1 >= FAILURES_MIN) this.#tell(error.message);
   }
 
   #tell(why: string): void {

@@ -1,4 +1,5 @@
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -134,11 +135,27 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     }
   });
 
-  test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
+  async function applicationWith(name: string): Promise<string> {
     const cwd = await mkdtemp(join(tmpdir(), 'quorate-application-'));
     await mkdir(join(cwd, 'node_modules'));
     const installed = fileURLToPath(new URL(`../../../node_modules/${name}`, import.meta.url));
     await symlink(installed, join(cwd, 'node_modules', name));
+    return cwd;
+  }
+
+  test.each(['ioredis', 'redis'])('a server that accepts and stays silent ends the command, with %s', async (name) => {
+    const cwd = await applicationWith(name);
+    const silent = createServer((socket) => socket.on('error', () => {}).resume());
+    await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
+    const address = `redis://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    const ended = await quorate(['locks', '--timeout', '1', '--engine', address], { cwd });
+    silent.close();
+    await rm(cwd, { recursive: true });
+    expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('no answer') });
+  });
+
+  test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
+    const cwd = await applicationWith(name);
     const cluster = await RedisCluster.start(redisProgram!);
     const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }]);
     try {

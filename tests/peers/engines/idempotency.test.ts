@@ -93,7 +93,8 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
   test('a key is the same with parameters, and when its header is there twice', async () => {
     let paid = 0;
     const ask = await served({}, async () => [201, ++paid]);
-    for (const key of ['"k"', '"k", "k"', 'k, k', '"k";attempt=3']) await (await ask(key)).text();
+    for (const key of ['"k"', '"k", "k"', 'k,"k"', '"k";attempt=3', '"k", "k";attempt=2'])
+      await (await ask(key)).text();
     expect(paid).toBe(1);
   });
 

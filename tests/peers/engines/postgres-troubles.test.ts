@@ -59,6 +59,14 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(Number(rows[0].read)).toBeLessThan(2000);
   });
 
+  test('once calls a login that has worked, and is refused now, unavailable', async () => {
+    await open().query('create user changing superuser');
+    const shared = postgres(open({ user: 'changing', database: 'postgres', maxUses: 1 }));
+    await shared.once('before', () => 1);
+    await open().query('alter user changing nologin');
+    await expect(shared.once('after', () => 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  });
+
   test('tables that different search paths lead to do not share their keys, and the same table does', async () => {
     await open().query('create schema ann; create schema ben');
     const [ann, ben, alsoAnn] = ['ann', 'ben', 'nobody,ann'].map((path) =>
@@ -66,8 +74,12 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     );
     for (const each of [ann!, ben!]) await each.prepare();
     const others = () =>
-      Promise.all([ben!, alsoAnn!].map((each) => each.once('k', () => 'done').catch(({ code }) => code)));
-    expect(await ann!.once('k', others)).toEqual(['done', 'in-progress']);
+      Promise.all(
+        [ben!, alsoAnn!, postgres(open(), { schema: 'ann' })].map((each) =>
+          each.once('k', () => 'done').catch(({ code }) => code),
+        ),
+      );
+    expect(await ann!.once('k', others)).toEqual(['done', 'in-progress', 'in-progress']);
   });
 
   test('an application that listens to no errors goes on when all its connections are cut, also within a transaction', async () => {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { fromText, toText } from './messages.ts';
 
 test('a message arrives as it was, with bytes wherever they stand', () => {
@@ -17,4 +17,9 @@ test('what is for clients keeps dates and infinities, and is the same to a parse
   expect(fromText(toText(packet, 'for-clients'))).toEqual(packet);
   const odd = [new Date(Number.NaN), Object.assign(new Date(0), { toJSON: () => 'then' })];
   expect(JSON.stringify(fromText(toText(odd, 'for-clients')))).toBe(JSON.stringify(odd));
+});
+
+test('a date is what the toJSON of the application makes of it', () => {
+  using _ = vi.spyOn(Date.prototype, 'toJSON').mockReturnValue('04/03/2027');
+  expect(fromText(toText([new Date(0)], 'for-clients'))).toEqual(['04/03/2027']);
 });

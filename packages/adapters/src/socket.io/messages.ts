@@ -17,7 +17,8 @@ export function toText(message: object, reader: 'for-clients' | 'for-servers' = 
     const bytes = bytesOf(given) ?? bytesOf(value);
     if (bytes !== undefined) return BYTES + bytes.toString('base64');
     if (reader === 'for-clients') {
-      if (given instanceof Date && value === Date.prototype.toJSON.call(given) && value !== null) return DATE + value;
+      // An application may have a `toJSON` of its own.
+      if (given instanceof Date && !Number.isNaN(given.getTime()) && value === given.toISOString()) return DATE + value;
       if (typeof value === 'number' && !Number.isFinite(value)) return NUMBER + value;
     }
     return typeof value === 'string' && value.startsWith(ZERO) ? TEXT + value : value;

@@ -91,8 +91,11 @@ export class Members {
     let { overheadBytes } = seal;
     if (seal.isSecret === true) {
       const random = options.env.random.stream('membership/run');
-      this.#guard = new ReplayGuard(this.self, random, (to, packet) =>
-        socket.send(parseAddress(to), seal.seal(packet)),
+      this.#guard = new ReplayGuard(
+        this.self,
+        random,
+        (to, packet) => socket.send(parseAddress(to), seal.seal(packet)),
+        (name) => this.seek([name]),
       );
       overheadBytes += ReplayGuard.overheadBytes(this.self);
     }

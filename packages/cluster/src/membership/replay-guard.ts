@@ -36,14 +36,21 @@ export class ReplayGuard {
   readonly #self: string;
   readonly #random: RandomStream;
   readonly #send: (to: string, packet: Uint8Array) => void;
+  readonly #answeredAs: ((name: string) => void) | undefined;
   /** By the run of who sends. */
   readonly #heard: Map<number, Heard> = new Map();
   readonly #partners: Map<string, Partner> = new Map();
   #run: number;
   #count = 0;
 
-  /** `send` seals a packet and lets it go. */
-  constructor(self: string, random: RandomStream, send: (to: string, packet: Uint8Array) => void) {
+  /** `send` seals a packet and lets it go. `answeredAs` hears the name of one that was asked by another, as a seed may be: what it was sent then has not counted. */
+  constructor(
+    self: string,
+    random: RandomStream,
+    send: (to: string, packet: Uint8Array) => void,
+    answeredAs?: (name: string) => void,
+  ) {
+    this.#answeredAs = answeredAs;
     this.#self = self;
     this.#random = random;
     this.#send = send;
@@ -79,6 +86,7 @@ export class ReplayGuard {
     if (partner.run !== run) {
       partner.run = run;
       for (const packet of unanswered) this.#send(from, this.#wrapped(run, packet));
+      if (unanswered.length === 0 && reader.remaining === 0 && from !== this.#self) this.#answeredAs?.(from);
     }
     const packet = reader.rest();
     return packet.length === 0 ? undefined : packet;

@@ -1,6 +1,8 @@
+import type { Address } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { Members } from './members.ts';
+import { checkedPackets } from './packet-seal.ts';
 import { SeedNames } from './seed-names.ts';
 
 test('a seed whose name stands for many leads to the one that is there, also when that comes later', async () => {
@@ -38,4 +40,31 @@ test.each([
   });
   await world.run({ forMs: 100 });
   expect(found).toEqual([expect.any(String), other]);
+});
+
+test('with a key, a seed is met that calls itself otherwise than it was called', async () => {
+  const world = new World({ seed: 1n });
+  const running = new Map<string, Members>();
+  const seal = { ...checkedPackets, isSecret: true };
+  const aliases: Readonly<Record<string, string>> = { service: 'a' };
+  for (const [name, seeds] of [
+    ['a', []],
+    ['b', ['service:7500']],
+  ] as const)
+    world.node(name).start(async (env) => {
+      const bind = env.net.bind.bind(env.net);
+      env.net.bind = async (at, receive) => {
+        const socket = await bind(at, receive);
+        const send = socket.send.bind(socket);
+        return Object.assign(socket, {
+          send: (to: Address, payload: Uint8Array) => send({ ...to, host: aliases[to.host] ?? to.host }, payload),
+        });
+      };
+      const listen = { host: name, port: 7500 };
+      const members = await Members.start({ env, listen, advertise: listen, clusterId: 1, seeds, seal });
+      running.set(name, members);
+      return { [Symbol.dispose]: () => members.close() };
+    });
+  await world.run({ forMs: 1000 });
+  expect([...running.get('b')!.others, ...running.get('a')!.others]).toEqual(['a:7500', 'b:7500']);
 });

@@ -11,6 +11,7 @@ import { arrive } from './arrival.ts';
 import { CellStore } from './cell-store.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { ExpiringStore } from './expiring-store.ts';
+import { Filling } from './filling.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { Answers, DataFigures, Question } from './inspection/questions.ts';
@@ -41,8 +42,6 @@ export interface StoreTypes<T = Json> {
   readonly expiring: ExpiringStore<T>;
 }
 
-/** So many may come of two that have nothing, and meet. */
-const FEW_CHANGES = 100;
 const PORTS_TRIED = 10;
 /** A key with all that it holds travels in one piece to a process that has not heard of it. */
 const STATE_BYTES_MAX = 512 * 1024 * 1024;
@@ -64,12 +63,10 @@ export class DataNode implements AsyncDisposable {
   readonly #disk: StoreDisk | undefined;
   readonly #inspector: Inspector;
   readonly #gathering: Gathering;
+  readonly #filling: Filling;
   /** What the stores that were opened say. */
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
-  #hasArrived = false;
-  /** Undefined with a whole disk. `with-a-part`: data was still coming when it had waited long enough. */
-  #began: 'blank' | 'with-a-part' | undefined;
 
   private constructor(env: Env, config: DataNodeConfig, clusterId: number, transport: NodeTransport, members: Members) {
     this.#transport = transport;
@@ -97,10 +94,8 @@ export class DataNode implements AsyncDisposable {
       wallMs: () => env.clock.wall(),
     });
     this.#gathering = new Gathering(env, () => this.members.filter(isHeard));
-    replicator.onHeard(() => {
-      this.#hasArrived ||= replicator.heard.size === replicator.reachable.size;
-      this.#gathering.look();
-    });
+    this.#filling = new Filling(env, this.#host, transport, config.disk);
+    replicator.onHeard(() => this.#gathering.look());
     members.onChange(() => {
       this.#connect();
       this.#gathering.look();
@@ -124,10 +119,9 @@ export class DataNode implements AsyncDisposable {
           peerFrameBytesMax: STATE_BYTES_MAX,
         });
         node = new DataNode(env, config, clusterId, transport, members);
-        const wasWhole = config.disk?.isNew === false && config.disk.forgotten === undefined;
         await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
-        if (!wasWhole) node.#began = node.isArriving ? 'with-a-part' : 'blank';
-        if (node.#began === 'with-a-part')
+        node.#filling.start();
+        if (node.isFilling)
           env.log.warn('this process has not got all data yet, and reads may miss keys: await ready()');
         return node;
       } catch (error) {
@@ -167,17 +161,12 @@ export class DataNode implements AsyncDisposable {
 
   /** It has not yet had the data of all that it reaches: `start` does not wait for very much. */
   get isArriving(): boolean {
-    const { heard, reachable } = this.#host.replicator;
-    return !this.#hasArrived && heard.size < reachable.size;
+    return this.#filling.isArriving;
   }
 
   /** The same, and what it has is not merely older: it began without a whole disk. */
   get isFilling(): boolean {
-    if (this.#began === undefined || !this.isArriving) return false;
-    // One that began alone may be the first, and be giving all to a newcomer.
-    const { replicator, records } = this.#host;
-    const keys = [...records.namespaces].reduce((sum, { size }) => sum + size, 0);
-    return this.#began === 'with-a-part' || replicator.counts.changesReceived > Math.max(FEW_CHANGES, keys / 2);
+    return this.#filling.hasOnlyPart;
   }
 
   /** Another process is missed, or was a moment ago: it may have written what is not here. Known to who asks `heardUntilMs` every second. */
@@ -291,6 +280,7 @@ export class DataNode implements AsyncDisposable {
     this.#host.close();
     this.#members.close();
     await this.#transport.close();
+    this.#filling[Symbol.dispose]();
     await this.#disk?.close();
   }
 

@@ -210,7 +210,8 @@ function decode(reply: string): Kept {
 
 /** The draft has it as a string of RFC 8941, in quotes and perhaps with parameters; most clients leave these out. A layer that repeats a request may add the header once more. */
 function keyIn(header: string): string {
-  const lines = new Set(header.split(', '));
-  const key = lines.size === 1 ? [...lines][0]! : header;
-  return (/^"((?:[^"\\]|\\.)*)";/.exec(key) ?? /^"(.*)"$/.exec(key))?.[1] ?? key;
+  const keys = new Set(header.split(',').map((line) => unquoted(line.trim())));
+  return keys.size === 1 ? [...keys][0]! : unquoted(header);
 }
+
+const unquoted = (item: string): string => (/^"((?:[^"\\]|\\.)*)";/.exec(item) ?? /^"(.*)"$/.exec(item))?.[1] ?? item;

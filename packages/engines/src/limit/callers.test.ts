@@ -112,3 +112,65 @@ test.each([0, 8])(
       expect(order).toEqual([...calls.keys()]);
     }),
 );
+
+test.each([{ perSecond: 1 }, { max: 1, windowMs: 1000 }])(
+  'calls with a signal and without keep their order: %j',
+  (rule) =>
+    simulated(async (shared) => {
+      const limit = shared.limit('mail', rule);
+      const { signal } = new AbortController();
+      const order: number[] = [];
+      await Promise.all([0, 1, 2, 3, 4, 5].map((i) => limit.run(() => order.push(i), i % 2 === 1 ? { signal } : {})));
+      expect(order).toEqual([0, 1, 2, 3, 4, 5]);
+    }),
+);
+
+test('behind a backlog that an engine slower than the rate makes, priority, waitMaxMs and tryTake count as ever', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spend.bind(meters);
+    meters.spend = (...all) => spend(...all).finally(() => pause(env, 15));
+    const limit = shared.limit('mail', { perSecond: 100, burst: 1 });
+    let passed = 0;
+    const backlog = Promise.all(Array.from({ length: 200 }, () => limit.run(() => passed++)));
+    await pause(env, 1);
+    const bounded = limit.take({ waitMaxMs: 100 }).catch(({ code }) => code);
+    const after = await Promise.all(
+      [limit.tryTake(), limit.take({ priority: 9 }), bounded].map((call) => call.then(() => passed)),
+    );
+    expect(Math.max(...after)).toBeLessThan(10);
+    expect(await bounded).toBe('rate-limited');
+    await backlog;
+  }));
+
+test('of a crowd that does not wait, all beyond a quota hear when there is more', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spendWithin!.bind(meters);
+    meters.spendWithin = (...all) => spend(...all).finally(() => pause(env, 15));
+    const limit = shared.limit('mail', { max: 10, windowMs: 60_000 });
+    const calls = Array.from({ length: 100 }, (_, i) =>
+      i % 2 === 0 ? limit.tryTake() : limit.take({ waitMaxMs: 0 }).catch((error) => error),
+    );
+    const beyond = (await Promise.all(calls)).slice(10);
+    expect(Math.min(...beyond.map(({ retryAfterMs }) => retryAfterMs))).toBeGreaterThan(59_000);
+  }));
+
+test('calls that are granted together go on in their order, with a signal and without', () =>
+  simulated(async (shared) => {
+    const limit = shared.limit('mail', { perSecond: 10 });
+    const { signal } = new AbortController();
+    const order: number[] = [];
+    await Promise.all([{ signal }, {}].map((options, i) => limit.run(() => order.push(i), options)));
+    expect(order).toEqual([0, 1]);
+  }));
+
+test('no later call that costs as much or more passes an earlier one, though the limit fills while they are asked for', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spendWithin!.bind(meters);
+    meters.spendWithin = (...all) => spend(...all).finally(() => pause(env, 3));
+    const limit = shared.limit('mail', { max: 10, windowMs: 20 });
+    const amounts = Array.from({ length: 100 }, (_, i) => 1 + ((i * 7) % 9));
+    const order: number[] = [];
+    await Promise.all(amounts.map((amount, i) => limit.run(() => order.push(i), { amount })));
+    const isPassed = (i: number, at: number) => order.slice(0, at).some((j) => j > i && amounts[j]! >= amounts[i]!);
+    expect(order.filter(isPassed)).toEqual([]);
+  }));

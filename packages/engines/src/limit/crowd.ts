@@ -4,14 +4,25 @@ import type { Spent } from '../ports.ts';
 
 /** Nothing here waits for a time. */
 const WHENEVER: Instant = Instant.of(0);
+const UNBOUNDED = { itemsMax: Number.POSITIVE_INFINITY, queuedMax: Number.POSITIVE_INFINITY };
+
+/** The answer to who has given up before it was his turn to be asked for. */
+export const NOT_ASKED: Spent = { waitMs: Number.POSITIVE_INFINITY };
 
 /** `isSum`: of several callers, none of whom is told how long that would take. */
 type Spend = (amount: number, isSum: boolean) => Promise<Spent>;
 
-interface Caller {
+export interface Wish {
   readonly amount: number;
-  /** When refused, it stands in line. */
-  readonly waits: boolean;
+  readonly priority: number;
+  /** Of one that stands in line when it is refused. */
+  readonly waitMaxMs?: number;
+  /** Asked only while more wait before it than one request takes. */
+  readonly hasGivenUp?: (() => boolean) | undefined;
+}
+
+interface Caller {
+  readonly wish: Wish;
   isAnswered: boolean;
   resolve(spent: Spent): void;
   reject(error: unknown): void;
@@ -19,31 +30,37 @@ interface Caller {
 
 /**
  * Callers of one process who ask at the same moment go as one request, for the sum of what they want. Who comes while a request is under way goes with the next one; who comes
- * alone is asked for at once. When there is not enough for all, those who came first are served.
+ * alone is asked for at once. When there is not enough for all, those who came first are served. Where the engine is slower than the rate nobody is refused, and the queue is here:
+ * so it goes by priority too.
  */
 export class Crowd {
+  readonly #most: number;
   readonly #spend: Spend;
-  readonly #waiting: RequestBatch<Caller>;
+  /** By priority. Invariant: none is empty. */
+  readonly #waiting = new Map<number, RequestBatch<Caller>>();
   /** Those of them, and of who is being asked for, that would stand in line, in their order. */
   readonly #patient = new Set<Caller>();
+  /** Those who may give up before their turn, with `#granted` when they came. */
+  readonly #behind = new Map<Caller, number>();
+  /** Batches for which there was enough. */
+  #granted = 0;
   #isAsking = false;
 
   /** `most`: that can be had at once. */
   constructor(most: number, spend: Spend) {
+    this.#most = most;
     this.#spend = spend;
-    const unbounded = { itemsMax: Number.POSITIVE_INFINITY, queuedMax: Number.POSITIVE_INFINITY };
-    this.#waiting = new RequestBatch({ ...unbounded, bytesMax: most });
   }
 
-  get isAsking(): boolean {
-    return this.#isAsking;
-  }
-
-  spend(amount: number, waits: boolean): Promise<Spent> {
+  spend(wish: Wish): Promise<Spent> {
     return new Promise((resolve, reject) => {
-      const caller = { amount, waits, isAnswered: false, resolve, reject };
-      this.#waiting.add(caller, amount, WHENEVER);
-      if (waits) this.#patient.add(caller);
+      const caller = { wish, isAnswered: false, resolve, reject };
+      const queue = this.#waiting.get(wish.priority) ?? new RequestBatch({ ...UNBOUNDED, bytesMax: this.#most });
+      this.#waiting.set(wish.priority, queue);
+      queue.add(caller, wish.amount, WHENEVER);
+      if (wish.waitMaxMs !== undefined) this.#patient.add(caller);
+      if (wish.hasGivenUp !== undefined && this.#queuedFrom(wish.priority) > this.#most)
+        this.#behind.set(caller, this.#granted);
       if (!this.#isAsking) void this.#ask();
     });
   }
@@ -52,45 +69,89 @@ export class Crowd {
     this.#isAsking = true;
     // Those who are called back together ask again together.
     await undefined;
-    for (let next = this.#waiting.take(WHENEVER); next !== undefined; next = this.#waiting.take(WHENEVER)) {
-      await this.#serve(next);
-      this.#waiting.answered();
+    while (this.#waiting.size > 0) {
+      const next = this.#next();
+      if (next.every(({ isAnswered }) => isAnswered)) continue;
+      if (await this.#serve(next)) this.#sendAway();
     }
     this.#isAsking = false;
   }
 
-  async #serve(given: readonly Caller[]): Promise<void> {
+  #queuedFrom(least: number): number {
+    let amount = 0;
+    for (const [priority, { queuedBytes }] of this.#waiting) if (priority >= least) amount += queuedBytes;
+    return amount;
+  }
+
+  /** Not after the first batch: most often the next one is refused, and all hear for how long. */
+  #sendAway(): void {
+    this.#granted += 1;
+    for (const [caller, since] of this.#behind)
+      if (this.#granted > since + 1 && caller.wish.hasGivenUp!()) this.#answered(caller).resolve(NOT_ASKED);
+  }
+
+  /** For one request, the most urgent first. */
+  #next(): readonly Caller[] {
+    const next: Caller[] = [];
+    let left = this.#most;
+    for (const [priority, queue] of [...this.#waiting].sort(([a], [b]) => b - a)) {
+      if (next.length > 0 && queue.queuedBytes > left) break;
+      left -= queue.queuedBytes;
+      for (const caller of queue.take(WHENEVER)!) next.push(caller);
+      queue.answered();
+      if (queue.queued === 0) this.#waiting.delete(priority);
+    }
+    return next;
+  }
+
+  /** Whether there was enough for all. */
+  async #serve(given: readonly Caller[]): Promise<boolean> {
     const callers = given.filter(({ isAnswered }) => !isAnswered);
-    if (callers.length === 0) return;
+    if (callers.length === 0) return false;
     let spent: Spent;
     try {
       spent = await this.#spend(
-        callers.reduce((sum, { amount }) => sum + amount, 0),
+        callers.reduce((sum, { wish }) => sum + wish.amount, 0),
         callers.length > 1,
       );
     } catch (error) {
-      for (const caller of callers) this.#answered(caller).reject(error);
-      // They have waited for the same silence.
-      if ((error as { code?: unknown }).code === 'timed-out')
-        for (const caller of this.#waiting.clear()) this.#answered(caller).reject(error);
-      return;
+      this.#fail(callers, error);
+      return false;
     }
     if (spent.waitMs === 0 || callers.length === 1) {
       for (const caller of callers) this.#answered(caller).resolve(spent);
-      const { amount, waits } = callers[0]!;
-      // Together, or who comes while they are asked for one by one would stand in line before them.
-      if (spent.waitMs > 0 && waits)
-        for (const other of this.#patient) if (other.amount === amount) this.#answered(other).resolve(spent);
-      return;
+      if (spent.waitMs > 0) this.#refuseBehind(callers[0]!.wish, spent);
+      return spent.waitMs === 0;
     }
     const half = Math.ceil(callers.length / 2);
     await this.#serve(callers.slice(0, half));
     await this.#serve(callers.slice(half));
+    return false;
+  }
+
+  /** Together: asked for one by one, they might be served before who stands in line by then, or come to it after later ones. Who wants more and has a bound must hear his own time. */
+  #refuseBehind({ amount, waitMaxMs }: Wish, refusal: Spent): void {
+    if (waitMaxMs === undefined) return;
+    for (const other of this.#patient) {
+      const { wish } = other;
+      const wantsMore = wish.amount > amount && wish.waitMaxMs === Number.POSITIVE_INFINITY;
+      if (wish.amount === amount || wantsMore) this.#answered(other).resolve(refusal);
+    }
+  }
+
+  #fail(callers: readonly Caller[], error: unknown): void {
+    for (const caller of callers) this.#answered(caller).reject(error);
+    if ((error as { code?: unknown }).code !== 'timed-out') return;
+    // They have waited for the same silence.
+    for (const queue of this.#waiting.values())
+      for (const caller of queue.clear()) this.#answered(caller).reject(error);
+    this.#waiting.clear();
   }
 
   #answered(caller: Caller): Caller {
     caller.isAnswered = true;
     this.#patient.delete(caller);
+    this.#behind.delete(caller);
     return caller;
   }
 }

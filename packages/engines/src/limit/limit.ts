@@ -5,7 +5,7 @@ import type { Lines, Want } from '../lock/line.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { type EngineEnv, limited, orAborted, wait } from '../world.ts';
-import { Crowd } from './crowd.ts';
+import { Crowd, NOT_ASKED, type Wish } from './crowd.ts';
 import { isImpatient, noteImpatience } from './impatience.ts';
 
 const WAIT: Names<WaitOptions> = { amount: true, signal: true, priority: true, waitMaxMs: true };
@@ -79,6 +79,8 @@ const ROUNDING_MS = 0.01;
  */
 const slow = new WeakSet<Lines>();
 
+const always = (): boolean => true;
+
 /** Only their order counts. */
 let calls = 0;
 
@@ -126,8 +128,11 @@ export class Limit {
 
   async #tryTake(options: SpendOptions): Promise<Verdict> {
     checkKnown('limit.tryTake', options, SPEND);
-    const { waitMs } = await this.#ask(this.#checked(options.amount ?? 1), 'once');
-    return { taken: waitMs === 0, retryAfterMs: Math.ceil(waitMs) };
+    const spent = await this.#ask(
+      { amount: this.#checked(options.amount ?? 1), priority: 0, hasGivenUp: always },
+      false,
+    );
+    return { taken: spent.waitMs === 0, retryAfterMs: spent === NOT_ASKED ? 1 : Math.ceil(spent.waitMs) };
   }
 
   /** Waits until it is there: in turn, by priority within this process. With `perSecond`, nobody who needs much is overtaken for ever by those who need little. */
@@ -151,9 +156,12 @@ export class Limit {
     const want: Want = { amount, number: ++calls, isPaid: false };
     // As long as there is enough for all, nobody waits for another's answer.
     if (this.#lines.isEmpty(this.name)) {
-      const { waitMs } = await orAborted(this.#ask(amount, 'before-line'), signal);
-      if (waitMs === 0) return;
-      if (waitMs > waitMaxMs) throw this.#refusal(waitMs);
+      const wish = { amount, priority, waitMaxMs, hasGivenUp: this.#givingUp(signal, waitMaxMs) };
+      const asked = this.#ask(wish, false);
+      // With a signal and without in as many steps: who are answered together go on in their order.
+      const spent = await (signal === undefined ? asked.then() : orAborted(asked, signal));
+      if (spent.waitMs === 0) return;
+      if (spent.waitMs > waitMaxMs) throw this.#refusal(spent === NOT_ASKED ? waitMaxMs : spent.waitMs);
     }
     if (waitMaxMs === Number.POSITIVE_INFINITY) return this.#wait(want, priority, { signal, stop: signal }, waitMaxMs);
     signal?.throwIfAborted();
@@ -168,6 +176,13 @@ export class Limit {
       offAbort(signal, abort);
       timer[Symbol.dispose]();
     }
+  }
+
+  #givingUp(signal: AbortSignal | undefined, waitMaxMs: number): Wish['hasGivenUp'] {
+    if (signal === undefined && waitMaxMs === Number.POSITIVE_INFINITY) return undefined;
+    const { clock } = this.#env;
+    const at = clock.monotonic() + waitMaxMs;
+    return () => signal?.aborted === true || clock.monotonic() > at;
   }
 
   /** Runs `fn` when it is its turn, and gives what that gives. */
@@ -200,7 +215,7 @@ export class Limit {
     try {
       leave = await this.#lines.enter(this.name, stop, priority, want);
       while (!want.isPaid) {
-        if (this.#lines.moreUrgent(this.name, priority) !== undefined) {
+        if (this.#lines.moreUrgent(this.name, priority, want) !== undefined) {
           const again = this.#lines.enter(this.name, stop, priority, want);
           leave();
           leave = await again;
@@ -210,7 +225,7 @@ export class Limit {
         const askedAt = this.#env.clock.monotonic();
         const mayGiveUp = signal !== undefined && isImpatient(this.#lines, this.name, askedAt);
         const ahead = giveUpAt === Number.POSITIVE_INFINITY && !mayGiveUp;
-        const { waitMs, isAhead } = await orAborted(this.#ask(amount, ahead ? 'ahead' : 'once'), signal);
+        const { waitMs, isAhead } = await orAborted(this.#ask({ amount, priority }, ahead), signal);
         if (waitMs === 0) return;
         const turnAt = this.#env.clock.monotonic() + waitMs;
         if (turnAt > giveUpAt) throw this.#refusal(waitMs);
@@ -219,12 +234,12 @@ export class Limit {
         const debtMs = ahead && isAhead !== true ? this.#debtIn(waitMs, amount) : 0;
         const nextAt = debtMs > 0 ? askedAt + Math.max(1, debtMs) : turnAt;
         // Who has spent nothing makes way at once: there may be enough for one who needs less.
-        const passed = isAhead === true ? undefined : this.#lines.whenPassed(this.name, priority);
+        const passed = isAhead === true ? undefined : this.#lines.whenPassed(this.name, priority, want);
         // What was spent ahead is a debt, which a reset forgives.
         const enough = isAhead === true ? 0 : amount;
         const isReset = await this.#isResetBefore(nextAt, enough, stop, passed);
         if (isReset) this.#empty = NOTHING_KNOWN;
-        else if (isAhead === true && !this.#handOn(amount, priority)) return;
+        else if (isAhead === true && !this.#handOn(want, priority)) return;
       }
     } finally {
       if (signal?.aborted === true && 'perSecond' in this.#rule) {
@@ -240,10 +255,10 @@ export class Limit {
     return 'perSecond' in this.#rule ? waitMs - (amount / this.#rule.perSecond) * 1000 + ROUNDING_MS : 0;
   }
 
-  /** What was spent ahead is for who has come since with more priority. Only as a whole: a rest that is used later would be more than the rate allows then. */
-  #handOn(amount: number, priority: number): boolean {
-    const urgent = this.#lines.moreUrgent(this.name, priority);
-    if (urgent?.amount !== amount) return false;
+  /** What was spent ahead is for who has come since, and is more urgent. Only as a whole: a rest that is used later would be more than the rate allows then. */
+  #handOn(want: Want, priority: number): boolean {
+    const urgent = this.#lines.moreUrgent(this.name, priority, want);
+    if (urgent?.amount !== want.amount) return false;
     urgent.isPaid = true;
     return true;
   }
@@ -297,13 +312,9 @@ export class Limit {
     return amount;
   }
 
-  /** `before-line`: of one who will stand in line when refused, and must not hear so before those who came earlier. */
-  async #ask(amount: number, how: 'once' | 'before-line' | 'ahead'): Promise<Spent> {
+  async #ask(wish: Wish, ahead: boolean): Promise<Spent> {
     try {
-      if (how === 'ahead') return await this.#request(amount, true);
-      const waits = how === 'before-line';
-      const known = waits && this.#crowd.isAsking ? undefined : this.#known(amount);
-      return await (known ?? this.#crowd.spend(amount, waits));
+      return await (ahead ? this.#request(wish.amount, true) : (this.#known(wish.amount) ?? this.#crowd.spend(wish)));
     } catch (error) {
       if (this.#isOpen && error instanceof EngineError && error.retryable) return { waitMs: 0 };
       throw error;

@@ -10,17 +10,20 @@ export interface Want {
   isPaid: boolean;
 }
 
-const isEarlier = (one?: Want, other?: Want): boolean => (one?.number ?? 0) < (other?.number ?? 0);
-
-interface Waiter {
+interface Rank {
   readonly priority: number;
   readonly want: Want | undefined;
+}
+
+const passes = (one: Rank, other: Rank): boolean =>
+  one.priority === other.priority ? (one.want?.number ?? 0) < (other.want?.number ?? 0) : one.priority > other.priority;
+
+interface Waiter extends Rank {
   proceed(): void;
 }
 
 /** The first in line, while it sleeps. */
-interface Sleeper {
-  readonly priority: number;
+interface Sleeper extends Rank {
   readonly passed: AbortController;
 }
 
@@ -94,16 +97,16 @@ export class Lines {
     return (this.#lines.get(name)?.length ?? 0) > 0;
   }
 
-  /** Of the second in line, if that has more than `priority`. */
-  moreUrgent(name: string, priority: number): Want | undefined {
+  /** Of the second in line, if that has more than `priority`, or as much and was called before `want`. */
+  moreUrgent(name: string, priority: number, want?: Want): Want | undefined {
     const next = this.#lines.get(name)?.[0];
-    return next !== undefined && next.priority > priority ? next.want : undefined;
+    return next !== undefined && passes(next, { priority, want }) ? next.want : undefined;
   }
 
-  /** For the first in line: aborts once somebody with more than `priority` stands behind it. */
-  whenPassed(name: string, priority: number): AbortSignal {
+  /** For the first in line: aborts once somebody more urgent stands behind it. */
+  whenPassed(name: string, priority: number, want?: Want): AbortSignal {
     const passed = new AbortController();
-    if (this.moreUrgent(name, priority) === undefined) this.#sleepers.set(name, { priority, passed });
+    if (this.moreUrgent(name, priority, want) === undefined) this.#sleepers.set(name, { priority, want, passed });
     else passed.abort();
     return passed.signal;
   }
@@ -172,12 +175,10 @@ export class Lines {
       for (const each of signals) onAbort(each, abort);
       // Most often nobody has another priority, and the last place is right.
       let place = line.length;
-      const passes = (other: Waiter): boolean =>
-        other.priority < priority || (other.priority === priority && isEarlier(want, other.want));
-      while (place > 0 && passes(line[place - 1]!)) place--;
+      while (place > 0 && passes(waiter, line[place - 1]!)) place--;
       line.splice(place, 0, waiter);
       const first = this.#sleepers.get(name);
-      if (first !== undefined && first.priority < priority) first.passed.abort();
+      if (first !== undefined && passes(waiter, first)) first.passed.abort();
     });
     return this.#wayOut(name);
   }

@@ -199,7 +199,10 @@ async function onceWithin<Tx>(
   const answer = encodeAnswer(fingerprint, reply);
   const adding = isNew ? transactions.add?.(tx, name, answer) : undefined;
   const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(endedItself(key));
-  if (!isStored) throw invalid(`${key} was done within its own work: use another key there`);
+  if (!isStored)
+    throw invalid(
+      `${key} was done within its own work: use another key there; where the work changes search_path, say { schema }`,
+    );
   if (keepMs !== undefined) await records.expire!(name, keepMs);
   return reply;
 }

@@ -40,7 +40,8 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
     this.#query = query;
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
-    const isFree = `not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)`;
+    // As a filter: a join would compare each message with each parked one, where the server expects few.
+    const isFree = `(not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)) is true`;
     // Along the index, and no further than is asked for. A limit that the planner cannot see makes it choose that also when it believes that little waits; else it reads and sorts all.
     const onward = `(select * from ${outbox} where name = $1 and pos > $2::bigint order by pos limit (select null::int)) m`;
     this.#appendOne = `insert into ${outbox} (name, id, key, body) values ($1, $2, $3, $4::text::json)`;
@@ -63,7 +64,7 @@ numbers as materialized (
   select * from numbered where pos > $2::bigint and ($6::text is null or key = $6)
   union all
   (select pos, id, key, body from ${onward} where why is null
-    and (${isFree}) is true and ($6::text is null or key = $6) order by pos limit $3::int)
+    and ${isFree} and ($6::text is null or key = $6) order by pos limit $3::int)
 )
 select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind, next.*
 from (select) one left join (
@@ -72,7 +73,7 @@ from (select) one left join (
 ) next on true order by n`;
     // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each.
     this.#readOf = `select pos::text as pos, id, key, body::text as body from ${onward}
-where why is null and (${isFree}) is true
+where why is null and ${isFree}
   and (key in (select json_array_elements_text($4::text::json) collate "C")) is true order by m.pos limit $3::int`;
     this.#remove = `delete from ${outbox}
 where name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))

@@ -16,14 +16,13 @@ interface PgPool extends PgClient {
   connect(): Promise<PgPoolClient>;
 }
 
-/** Locks are of the whole database, where each `search_path` may lead to tables of its own. Nothing for the usual schema, as in earlier builds. */
-const FOUND_IN = `nullif((pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)).schema, 'public') || '.'`;
+const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)).schema`;
+/** Locks are of the whole database: so that of a name is called after the schema in which the table is, whether that was said or is found by `search_path`. Earlier builds spelled it so. */
+const CLAIMED = `concat('"' || btrim(nullif(${SCHEMA}, 'public'), '"') || '".', 'quorate_record ', $1::text)`;
 
 export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly client: PostgresClient;
   readonly #record: string;
-  /** What the lock of a name is called, as an expression. */
-  readonly #claimed: string;
   /** Those that may not be let write an answer: they only read, lack the right, or see for ever what there was when they began to look. */
   readonly #doubtful = new WeakSet<PostgresClient>();
   /** As of their last claim. */
@@ -35,7 +34,6 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     this.#recordsIn = recordsIn;
     this.client = client;
     this.#record = record;
-    this.#claimed = record.includes('.') ? '$1' : `concat(${FOUND_IN}, $1::text)`;
   }
 
   run<T>(work: (tx: PostgresClient) => Promise<T>): Promise<T> {
@@ -48,10 +46,10 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   /** The server gives it back with the transaction, also behind a pooler. Two names with one hash exclude each other for a moment, no more. */
   async claim(tx: PostgresClient, name: string): Promise<boolean> {
-    const statement = `select pg_try_advisory_xact_lock(hashtextextended(${this.#claimed}, 0)) as done, ${BEGUN} as begun,
+    const statement = `select pg_try_advisory_xact_lock(hashtextextended(${CLAIMED}, 0)) as done, ${BEGUN} as begun,
   current_setting('transaction_isolation') in ('repeatable read', 'serializable')
   or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful`;
-    const [row] = await queryWithin(tx)(statement, [`${this.#record} ${name}`, this.#record]);
+    const [row] = await queryWithin(tx)(statement, [name, this.#record]);
     if (row?.['doubtful'] === true) this.#doubtful.add(tx);
     else this.#doubtful.delete(tx);
     this.#begun.set(tx, row?.['begun'] as string);

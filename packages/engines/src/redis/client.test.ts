@@ -122,6 +122,7 @@ test('a cluster of ioredis that gathers commands by itself gets each script in a
   const outcomes: [unknown, unknown][] = [
     [null, 1],
     [new Error('WRONGTYPE'), null],
+    [new Error('ASK 15712 127.0.0.1:6381'), null],
   ];
   const cluster = {
     isCluster: true,
@@ -132,11 +133,24 @@ test('a cluster of ioredis that gathers commands by itself gets each script in a
   const { leases } = redis(cluster, { eviction: 'accept' }).engine;
   expect(await leases.renew('x', 1n, 1)).toBe(true);
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'refused' });
+  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 test.each([new (class RedisLegacyClient {})(), { options: { legacyMode: true } }])(
   'a client with callbacks is refused',
   (marks) => {
     expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow('client answers by callbacks');
+  },
+);
+
+test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClosedError' }), new Error('WRONGPASS no')])(
+  'a server that could not be asked what it deletes is asked again: %s',
+  async (error) => {
+    const client = clientOf('maxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n');
+    const asking = vi.spyOn(client, 'evalSha').mockRejectedValue(error);
+    const shared = redis(client);
+    await expect(shared.prepare()).rejects.toThrow(error.message);
+    asking.mockRestore();
+    await expect(shared.prepare()).rejects.toThrow('not allkeys-lru');
   },
 );

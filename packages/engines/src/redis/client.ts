@@ -107,8 +107,10 @@ function besideAutoPipelines(client: IoredisClient): IoredisClient {
     async call(command, ...args) {
       const one = cluster.pipeline().call(command, ...args);
       const [error, answer] = (await one.exec())[0]!;
-      if (error !== null) throw error;
-      return answer;
+      if (error === null) return answer;
+      // A pipeline follows a slot to no node that the client has not met yet.
+      if (!/^(ASK|MOVED) /.test(messageOf(error))) throw error;
+      throw new EngineError('unavailable', `Redis: ${messageOf(error)}`, { cause: error, outcome: 'not-applied' });
     },
   };
 }

@@ -16,7 +16,9 @@ async function askEviction(
   try {
     memory = String(await run(MEMORY, keys.slice(0, 1)));
   } catch (error) {
-    if ((error as EngineError).retryable) throw error;
+    const { retryable, message } = error as EngineError;
+    // These say nothing of what the user may do, once the client is connected and let in.
+    if (retryable || /^Redis: (WRONGPASS|NOAUTH) |call connect\(\)/.test(message)) throw error;
     return askEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';

@@ -201,6 +201,8 @@ export class Session {
       return new EngineError('unavailable', 'ZooKeeper: the session has ended', details);
     if (code === Refused.throttled)
       return new EngineError('unavailable', 'ZooKeeper: the server has too much to do', details);
+    if (code === Refused.quotaExceeded)
+      return new EngineError('unavailable', 'ZooKeeper: the hard quota of the prefix is used up: raise it', details);
     if (code === Refused.requestTimeout)
       return new EngineError('unavailable', 'ZooKeeper: not done in time', { cause: error, outcome: 'unknown' });
     if (code === Refused.noAuth) {

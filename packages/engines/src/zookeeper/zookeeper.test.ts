@@ -60,6 +60,7 @@ function refuse(socket: Socket, request: Buffer, code: number): void {
 
 test.each([
   ['a server that has too much to do', -127, 'unavailable', 'not-applied'],
+  ['a quota that is used up', -125, 'unavailable', 'not-applied'],
   ['what was not done in time', -122, 'unavailable', 'unknown'],
   ['what is not allowed', -102, 'refused', 'not-applied'],
 ])('%s is reported by its code', async (_what, refusal, code, outcome) => {

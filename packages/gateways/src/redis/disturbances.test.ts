@@ -172,8 +172,19 @@ test('a node that is getting its data says that it loads, and answers for no key
   await other.says('SET kept 1');
   {
     using _ = vi.spyOn(DataNode.prototype, 'isFilling', 'get').mockReturnValue(true);
-    for (const command of ['GET kept', 'DEL kept', 'FLUSHALL']) expect(await other.says(command)).toContain('LOADING ');
+    for (const command of ['GET kept', 'DEL kept', 'FLUSHALL', 'PING'])
+      expect(await other.says(command)).toContain('LOADING ');
     expect(await other.says('INFO persistence')).toContain('loading:1');
   }
   expect(await other.says('GET kept')).toContain('1');
+});
+
+test('refusals are not answered either while answers are off, and RESET switches them on', async () => {
+  const socket = await connected('quiet');
+  socket.end(
+    ['CLIENT REPLY SKIP', 'NONE', 'ECHO a', 'CLIENT REPLY OFF', 'NONE', 'RESET', 'HELLO 2 SETNAME "a b"', ''].join(
+      '\r\n',
+    ),
+  );
+  expect(await heard(socket)).toMatch(/^\$1\r\na\r\n\+RESET\r\n-ERR the name of a client/);
 });

@@ -42,7 +42,8 @@ const NOT_IN_TRANSACTION = /^P?(UN)?SUBSCRIBE$/;
 
 /** Keys would seem absent, and a deletion would leave them. Clients know the first word, and try again. */
 const FILLING = 'LOADING this node has begun without its data, and is getting that of the others';
-const isAboutKeys = (name: string): boolean => keySpecOf(name) !== undefined || name.startsWith('FLUSH');
+/** And `PING`, which probes ask. */
+const needsData = (name: string): boolean => keySpecOf(name) !== undefined || /^(FLUSH|PING)/.test(name);
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -282,10 +283,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       const isDecided = !isLater && (work !== undefined || (name === 'EXEC' && this.transaction.isDecided));
       const reply = isLater ? this.#queue(name, command, args, work) : this.#perform(name, command, args, work);
       if (reply === undefined) return;
-      if (this.muted > 0) {
-        this.muted -= 1;
-        place.isMuted = true;
-      }
+      this.#mute(place);
       if (!(reply instanceof Promise)) return this.#answer(place, reply, true);
       this.#places.push(place);
       if (name !== 'HELLO') place.version = this.version;
@@ -295,8 +293,15 @@ export class Session implements ConnectionHandler, Caller, Client {
       );
       if (command.isAwaited === true || isDecided) this.#await(reply);
     } catch (error) {
+      this.#mute(place);
       this.#answer(place, this.#refusalOf(error), true);
     }
+  }
+
+  #mute(place: Place): void {
+    if (this.muted === 0) return;
+    this.muted -= 1;
+    place.isMuted = true;
   }
 
   #turnAwayHttp(): void {
@@ -354,7 +359,7 @@ export class Session implements ConnectionHandler, Caller, Client {
         this.#trail?.refused(name, args, objection);
         throw objection;
       }
-      if (this.port.node.isFilling && isAboutKeys(name)) throw new Refusal(FILLING);
+      if (this.port.node.isFilling && needsData(name)) throw new Refusal(FILLING);
       if (this.version === 2 && this.subscriptions.count > 0 && !WHILE_SUBSCRIBED.test(name))
         throw new Refusal(
           `ERR Can't execute '${given.toLowerCase()}' while you listen to channels: use RESP3, or another connection`,

@@ -17,8 +17,11 @@ const isNode = (hello: Promise<unknown>): Promise<boolean> =>
   );
 
 export async function withIoredis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
-  const one = await ready(new library.Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null }));
-  if (!(await isNode(one.client.call('hello')))) return one;
+  const one = await ready(
+    new library.Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null }),
+    timeoutMs,
+  );
+  if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
   const { host, port, username, password, tls, connectTimeout } = one.client.options;
   const redisOptions = { username, password, connectTimeout, ...(tls && { tls: {} }) };
@@ -26,17 +29,18 @@ export async function withIoredis(library: Module, url: URL, timeoutMs: number):
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
   // The ready check asks any node, also one that is down and has nothing of ours.
   const options = { redisOptions, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: () => null };
-  return ready(new library.Cluster([{ host, port }], options));
+  return ready(new library.Cluster([{ host, port }], options), timeoutMs);
 }
 
-async function ready(client: Module): Promise<Connected> {
+async function ready(client: Module, timeoutMs: number): Promise<Connected> {
   client.on('error', () => {});
   // Later it only says that the connection is closed, and no more why.
-  await new Promise<void>((resolve, reject) => {
+  const isReady = new Promise<void>((resolve, reject) => {
     client.once('ready', resolve);
     client.once('error', (error: Error) => reject(new Error(`Redis: ${error.message}`)));
     client.once('end', () => reject(new Error('Redis: the connection was closed')));
-  }).catch((error: unknown) => {
+  });
+  await inTime(isReady, timeoutMs).catch((error: unknown) => {
     // After a refused SELECT it is still open, and would keep the process from ending.
     client.disconnect();
     throw error;
@@ -46,19 +50,31 @@ async function ready(client: Module): Promise<Connected> {
 
 export async function withNodeRedis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
   const socket = { connectTimeout: timeoutMs, reconnectStrategy: false };
-  const one = await connected(library.createClient({ url: url.href, socket }));
-  if (!(await isNode(one.client.sendCommand(['HELLO'])))) return one;
+  const one = await connected(library.createClient({ url: url.href, socket }), timeoutMs);
+  if (!(await isNode(inTime(one.client.sendCommand(['HELLO']), timeoutMs)))) return one;
   await one.close();
   const defaults = {
     ...(url.username !== '' && { username: decodeURIComponent(url.username) }),
     ...(url.password !== '' && { password: decodeURIComponent(url.password) }),
     socket: { ...socket, tls: url.protocol === 'rediss:' },
   };
-  return connected(library.createCluster({ rootNodes: [{ url: url.href }], defaults }));
+  return connected(library.createCluster({ rootNodes: [{ url: url.href }], defaults }), timeoutMs);
 }
 
-async function connected(client: Module): Promise<Connected> {
+async function connected(client: Module, timeoutMs: number): Promise<Connected> {
   client.on('error', () => {});
-  await client.connect();
-  return { client, close: () => (client.destroy === undefined ? client.disconnect() : client.destroy()) };
+  const close = (): unknown => (client.destroy === undefined ? client.disconnect() : client.destroy());
+  await inTime(client.connect(), timeoutMs).catch(async (error: unknown) => {
+    if (client.isOpen) await close();
+    throw error;
+  });
+  return { client, close };
+}
+
+/** `connectTimeout` ends when the system has accepted, which it does for a server that stands still too. */
+function inTime<T>(answer: Promise<T>, timeoutMs: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`Redis: no answer within ${timeoutMs} ms`)), timeoutMs);
+    answer.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }

@@ -106,6 +106,24 @@ test('what a damaged disk has lost is waited for as long as it is coming', async
   expect(apps.node('a').figures.keys).toBeGreaterThan(entries.length);
 });
 
+test('a new disk that was being filled is not whole at the next start, and is once it has all', async () => {
+  const apps = new SimApps('a', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 400 });
+  await apps.add('b');
+  expect(apps.node('b').isFilling).toBe(true);
+  await cutPower(apps, 'b');
+  apps.world.node('b').start();
+  await apps.world.run({ forMs: 500 });
+  expect(apps.disks.get('b')!.forgotten).toContain('it was new');
+  await apps.world.run({ forMs: 40_000 });
+  await cutPower(apps);
+  await start(apps, 'b');
+  expect([apps.disks.get('b')!.forgotten, apps.node('b').figures.keys]).toEqual([undefined, entries.length]);
+});
+
 test.each([2n, 3n, 5n])('a disk that was mended is whole at the next start: seed %s', async (seed) => {
   const apps = new SimApps('ab', seed, { onDisk: true });
   await apps.untilAllMet();

@@ -53,6 +53,8 @@ export class StoreDisk implements AsyncDisposable {
   #common!: KeptContent;
   #keptShares!: KeptContent;
   #forgotten: string | undefined;
+  /** The last change of the note that says so. */
+  #noting: Promise<void> | undefined;
   #cutting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
@@ -118,11 +120,25 @@ export class StoreDisk implements AsyncDisposable {
     return this.#common.written();
   }
 
+  /** The next start takes it for one that has forgotten, unless `remembered` is called before. */
+  lacks(why: string): void {
+    if (this.#forgotten !== undefined || this.#closing !== undefined) return;
+    this.#forgotten = why;
+    // A disk that fails says so by its log.
+    this.#noting = noteLoss(this.#env.disk, this.#opened.directory.path, why).catch(() => {});
+  }
+
   /** All that was lost has come from another process. */
   async remembered(): Promise<void> {
     if (this.#forgotten === undefined || this.#closing !== undefined) return;
     this.#forgotten = undefined;
+    this.#noting = this.#settle(this.#noting);
+    await this.#noting;
+  }
+
+  async #settle(noting: Promise<void> | undefined): Promise<void> {
     try {
+      await Promise.all([noting, this.written()]);
       await settleLoss(this.#env.disk, this.#opened.directory.path);
     } catch (error) {
       // The next start asks once more.
@@ -194,7 +210,7 @@ export class StoreDisk implements AsyncDisposable {
     this.shares.keepIn(undefined);
     this.#common.flush();
     this.#keptShares.flush();
-    await this.#cutting;
+    await Promise.all([this.#cutting, this.#noting]);
     await this.#opened.log.close();
     await this.#opened.directory[Symbol.asyncDispose]();
   }

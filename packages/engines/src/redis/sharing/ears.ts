@@ -7,6 +7,7 @@ import { type Hear, Subscriptions } from './subscriptions.ts';
 export class Ears {
   readonly #subscriber: RedisSubscriber | undefined;
   readonly #feeds: Set<{ end(): void }> = new Set();
+  #subscriptions: Subscriptions | undefined;
   #isClosed = false;
 
   constructor(subscriber: RedisSubscriber | undefined) {
@@ -23,7 +24,8 @@ export class Ears {
       const advice = 'redis(client, { subscriber: client.duplicate() })';
       throw new EngineError('unsupported', `Redis tells of this only over a connection of its own: say ${advice}`);
     }
-    return Subscriptions.of(this.#subscriber).listen(channel, hear, failed, begun);
+    this.#subscriptions ??= Subscriptions.of(this.#subscriber);
+    return this.#subscriptions.listen(channel, hear, failed, begun);
   }
 
   /** `begin` says how it hears of items, and what ends that. */
@@ -42,9 +44,10 @@ export class Ears {
     return feed;
   }
 
-  /** Ends all feeds. */
-  close(): void {
+  /** Ends all feeds at once. Resolves when the server has been told. */
+  async close(): Promise<void> {
     this.#isClosed = true;
     for (const feed of [...this.#feeds]) feed.end();
+    await this.#subscriptions?.settling;
   }
 }

@@ -26,6 +26,9 @@ const STORES = {
 } as const;
 
 /** The calls of `startNode({ core: false })`, with the data on the server. */
+/** Nothing is lost when that is not heard. */
+const UNSUBSCRIBE_MS = 1000;
+
 export class RedisSharing implements Sharing {
   readonly #prefix: string;
   readonly #ears: Ears;
@@ -87,10 +90,11 @@ export class RedisSharing implements Sharing {
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {
-    this.#ears.close();
+    const deaf = this.#ears.close();
     const { env, order } = this.#parts;
     // The application may end its client next.
     const sent = limited(env, checkAbove('timeoutMs', timeoutMs, 0), 'closing', async () => order.ended());
-    await Promise.all([sent.catch(() => {}), this.#presences.close(timeoutMs)]);
+    const told = limited(env, Math.min(timeoutMs, UNSUBSCRIBE_MS), 'closing', () => deaf);
+    await Promise.all([Promise.allSettled([sent, told]), this.#presences.close(timeoutMs)]);
   }
 }

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { redis } from '../redis.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 test('a subscriber that nobody has connected is one warning', () => {
@@ -76,11 +77,26 @@ test.each(['ioredis', 'redis'])(
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const ask = vi.fn(async () => {});
-    const own = kind === 'ioredis' ? { call: async () => {} } : { ping: ask };
-    const subscriber = Object.assign(new EventEmitter(), { subscribe: ask }, own);
+    const own = kind === 'ioredis' ? { call: async () => {} } : {};
+    const subscriber = Object.assign(new EventEmitter(), { subscribe: ask, unsubscribe: async () => {} }, own);
     const listening = Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn());
     await vi.advanceTimersByTimeAsync(31_000);
     listening[Symbol.dispose]();
     expect([ask.mock.calls.length, vi.getTimerCount()]).toEqual([3, 0]);
   },
 );
+
+test('once close has resolved, nothing more is sent over the subscriber', async () => {
+  const ended: string[] = [];
+  const unsubscribe = (channel: string) => new Promise((resolve) => setImmediate(() => resolve(ended.push(channel))));
+  const subscriber = Object.assign(new EventEmitter(), {
+    subscribe: async () => {},
+    unsubscribe,
+    call: async () => {},
+  });
+  const shared = redis(subscriber, { subscriber });
+  for (const name of ['a', 'b', 'c']) shared.channel(name)[Symbol.asyncIterator]();
+  await new Promise(setImmediate);
+  await shared.close();
+  expect(ended).toHaveLength(3);
+});

@@ -30,10 +30,9 @@ export class Subscriptions {
   readonly #changed: Set<string> = new Set();
   /** Those whose end was lost with the connection: `redis` has them again on the next one. */
   readonly #unended: Map<Tell, string> = new Map();
-  #isSettling = false;
+  #settling: Promise<void> | undefined;
   /** While somebody listens. It keeps no process from ending. */
   #probing: ReturnType<typeof setInterval> | undefined;
-  #isProbed = false;
 
   private constructor(subscriber: RedisSubscriber) {
     this.#subscriber = subscriber;
@@ -42,7 +41,7 @@ export class Subscriptions {
       subscriber.on('ready' as 'message', () => this.#confirm(subscriber));
     } else
       (subscriber as Partial<EventEmitter>).on?.('ready', () => {
-        for (const channel of this.#unended.values()) void this.#settle(channel);
+        for (const channel of this.#unended.values()) this.#settle(channel);
       });
   }
 
@@ -58,12 +57,12 @@ export class Subscriptions {
     const listeners = this.#listeners.get(channel) ?? new Set();
     this.#listeners.set(channel, listeners.add(listener));
     this.#probing ??= setInterval(() => void this.#probe(), PROBE_MS).unref();
-    void this.#settle(channel);
+    this.#settle(channel);
     return {
       [Symbol.dispose]: () => {
         if (!listeners.delete(listener) || listeners.size > 0) return;
         this.#listeners.delete(channel);
-        void this.#settle(channel);
+        this.#settle(channel);
         if (this.#listeners.size > 0) return;
         clearInterval(this.#probing);
         this.#probing = undefined;
@@ -71,32 +70,35 @@ export class Subscriptions {
     };
   }
 
-  /** A cluster of ioredis would send a `PING` over another connection. */
+  /** Clusters and sentinels would send a `PING` over another connection. */
   async #probe(): Promise<void> {
-    const subscriber = this.#subscriber;
     const [channel] = this.#subscribed.keys();
-    if (this.#isProbed || channel === undefined) return;
-    this.#isProbed = true;
-    const ask = async (): Promise<unknown> =>
-      isIoredis(subscriber)
-        ? Faults.of(subscriber).during(() => subscriber.subscribe(channel))
-        : (subscriber as { ping?(): Promise<unknown> }).ping?.();
-    await ask().catch(() => {});
-    this.#isProbed = false;
+    if (channel === undefined || this.#settling !== undefined) return;
+    const ignore = (): void => {};
+    const listening = this.listen(`${channel}:probe`, ignore, ignore);
+    await this.#settling;
+    listening[Symbol.dispose]();
+  }
+
+  /** Resolves when the server has been told all that has changed. Undefined when it has. */
+  get settling(): Promise<void> | undefined {
+    return this.#settling;
+  }
+
+  #settle(channel: string): void {
+    this.#changed.add(channel);
+    this.#settling ??= this.#settleAll();
   }
 
   /** Never begins some while it ends others: a cluster client of `redis` closes its connection with the last channel. */
-  async #settle(channel: string): Promise<void> {
-    this.#changed.add(channel);
-    if (this.#isSettling) return;
-    this.#isSettling = true;
+  async #settleAll(): Promise<void> {
     while (this.#changed.size > 0) {
       const channels = [...this.#changed];
       this.#changed.clear();
       await Promise.allSettled(channels.map((each) => this.#begin(each)));
       await Promise.allSettled(channels.map((each) => this.#end(each)));
     }
-    this.#isSettling = false;
+    this.#settling = undefined;
   }
 
   async #begin(channel: string): Promise<void> {

@@ -11,9 +11,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   ID: (_args, { id }) => id,
   GETNAME: (_args, { name }) => (name === '' ? null : name),
   SETNAME: ([name = ''], caller) => {
-    if (/[^!-~]/.test(name))
-      throw new Refusal('ERR the name of a client has no spaces, line ends or special characters');
-    caller.name = name;
+    caller.name = clientName(name);
     return OK;
   },
   SETINFO: quiet,
@@ -47,6 +45,12 @@ export const clients: Commands = {
     },
   },
 };
+
+/** Throws for one that would garble the list of clients. */
+export function clientName(name: string): string {
+  if (/[^!-~]/.test(name)) throw new Refusal('ERR the name of a client has no spaces, line ends or special characters');
+  return name;
+}
 
 function shown(client: Client, nowMs: number): string {
   const seconds = (sinceMs: number): number => Math.floor((nowMs - sinceMs) / 1000);

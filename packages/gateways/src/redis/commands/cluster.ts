@@ -20,7 +20,8 @@ async function answer(what: string, [key]: readonly Uint8Array[], neighbours: Ne
     case 'MYID':
       return neighbours.id;
     case 'KEYSLOT':
-      return slotOf(key!);
+      if (key === undefined) throw new Refusal("ERR wrong number of arguments for 'cluster|keyslot' command");
+      return slotOf(key);
     case 'SLOTS':
       return all.map(({ first, last, host, port, id }) => [first, last, [host, port, id, []]]);
     case 'SHARDS':

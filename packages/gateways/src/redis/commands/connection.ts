@@ -1,5 +1,6 @@
 import { nameOf, textOf } from '../keyspace.ts';
 import { OK, Push, Refusal, type Reply, Status } from '../reply.ts';
+import { clientName } from './clients.ts';
 import { type Caller, type Commands, syntaxError } from './command.ts';
 import { VERSION } from './version.ts';
 
@@ -44,6 +45,7 @@ export const connection: Commands = {
       caller.login.leave();
       caller.name = '';
       caller.version = 2;
+      caller.muted = 0;
       return new Status('RESET');
     },
   },
@@ -62,7 +64,7 @@ async function hello([version, ...options]: readonly Uint8Array[], caller: Calle
     const option = texts.shift()!.toUpperCase();
     if (option === 'AUTH' && texts.length >= 2)
       await caller.login.enter(textOf(texts.shift()!), textOf(texts.shift()!));
-    else if (option === 'SETNAME' && texts.length >= 1) rest.name = texts.shift()!;
+    else if (option === 'SETNAME' && texts.length >= 1) rest.name = clientName(texts.shift()!);
     else throw syntaxError();
   }
   const { objection } = caller.login;

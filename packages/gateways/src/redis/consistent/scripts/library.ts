@@ -42,7 +42,8 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
   [
     'error',
     ([value], line) => {
-      throw new Refusal(`ERR ${value instanceof Table ? value.get('err') : textIn(value, line)}`);
+      const own = value instanceof Table ? value.get('err') : `ERR ${textIn(value, line)}`;
+      throw new Refusal(typeof own === 'string' ? own : 'ERR the script has failed');
     },
   ],
   ['math.floor', ofNumber(Math.floor)],
@@ -67,7 +68,7 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
       return undefined;
     },
   ],
-  ['redis.error_reply', ([text], line) => named('err', textIn(text, line))],
+  ['redis.error_reply', ([text], line) => named('err', textIn(text, line).replace(/^-/, ''))],
   ['redis.status_reply', ([text], line) => named('ok', textIn(text, line))],
   // The node's log is not for applications.
   ['redis.log', () => undefined],

@@ -63,6 +63,7 @@ test.each([
   ['local t = "0123456789" while true do t = t .. t end', /texts of more than 16 MB/],
   [`return ${'('.repeat(1000)}1${')'.repeat(1000)}`, /more than \d+ levels/],
   [`return 1${' + 1'.repeat(1000)}`, /more than \d+ operators in a row/],
+  ["error(redis.error_reply('-LIMIT reached'))", /^LIMIT reached/],
   ['local t = {} t[1] = t return t', /lists in lists/],
 ])('%s is refused', async (source, why) => {
   await expect(run(source)).rejects.toThrow(why);
