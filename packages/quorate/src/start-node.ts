@@ -106,7 +106,8 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
   let sharing: NodeSharing | undefined;
   let hasStarted = false;
   const failures: string[] = [];
-  const isStarting = (): boolean => !hasStarted || sharing?.node.isArriving === true;
+  const isStarting = (): boolean =>
+    !hasStarted || sharing?.node.isArriving === true || sharing?.node.isFilling === true;
   try {
     auditFile = settings.auditLog === undefined ? undefined : await AuditFile.open(settings.auditLog, env);
     const audit = auditFile?.audit;

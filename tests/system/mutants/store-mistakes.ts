@@ -130,6 +130,7 @@ export const storeMistakes: readonly StoreMistake[] = [
     find: 'if (isSafe && open.length === 0)',
     replace: 'if (isSafe)',
     run: { ...bySome, sloppy: true, faults: ['partition', 'pause', 'kill'] },
+    from: 28,
     checks: lost,
   },
   {

@@ -121,3 +121,10 @@ test('one that began without anybody is filling too, once the data comes', async
   await apps.world.run({ forMs: 60_000 });
   expect(filling()).toEqual([false, false]);
 });
+
+test('one that is filling stays so when the others go', async () => {
+  const apps = await withNewcomer();
+  apps.world.node('a').kill();
+  await apps.world.run({ forMs: 60_000 });
+  expect(apps.node('b').isFilling).toBe(true);
+});

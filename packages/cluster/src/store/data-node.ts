@@ -164,7 +164,7 @@ export class DataNode implements AsyncDisposable {
     return this.#filling.isArriving;
   }
 
-  /** The same, and what it has is not merely older: it began without a whole disk. */
+  /** It began without a whole disk, and has got only a part of what the others have. */
   get isFilling(): boolean {
     return this.#filling.hasOnlyPart;
   }

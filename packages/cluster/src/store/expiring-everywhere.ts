@@ -141,10 +141,9 @@ export class ExpiringEverywhere implements ExpiringValues {
     const { name: namespace } = this.#cells;
     const sight = sightOf(options, namespace, key);
     const seen = (): Seen => seenOf('cells', this.#cells.excerpt(key));
-    const behind =
-      sight &&
-      catchUp(this.#host, { namespace, key, record: recordOf(key), timeoutMs: options?.timeoutMs }, sight, seen);
-    const turn = this.#host.waitingWrites.turn(kind, { namespace, key }, behind);
+    const awaited = { namespace, key, timeoutMs: options?.timeoutMs };
+    const behind = sight && catchUp(this.#host, { ...awaited, record: recordOf(key) }, sight, seen);
+    const turn = this.#host.waitingWrites.turn(kind, awaited, behind);
     if (turn !== undefined) await turn;
     if (sight === undefined) return call();
     const done = call();

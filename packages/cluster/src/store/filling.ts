@@ -26,11 +26,14 @@ export class Filling implements Disposable {
     const { replicator } = host;
     this.#host = host;
     this.#wasWhole = disk?.isNew === false && disk.forgotten === undefined;
-    replicator.onHeard(() => {
-      this.#hasArrived ||= replicator.heard.size === replicator.reachable.size;
+    const look = (): void => {
+      const { heard, reachable } = replicator;
+      this.#hasArrived ||= heard.size > 0 && heard.size === reachable.size;
       if (this.#hasArrived && disk?.isNew === true) void disk.remembered();
-    });
+    };
+    replicator.onHeard(look);
     transport.onReachable(() => {
+      look();
       if (disk?.isNew !== true || this.#timer !== undefined || this.#keys > FEW) return;
       // Else it would pass for whole at the next start.
       this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), NOTE_MS), () => {
@@ -44,8 +47,9 @@ export class Filling implements Disposable {
     return !this.#hasArrived && heard.size < reachable.size;
   }
 
+  /** Also when those have gone from whom the rest was coming. */
   get hasOnlyPart(): boolean {
-    if (this.#wasWhole || !this.isArriving) return false;
+    if (this.#wasWhole || this.#hasArrived) return false;
     // One that began alone may be the first, and be giving all to a newcomer.
     return this.#hasWaitedInVain || this.#host.replicator.counts.changesReceived > Math.max(FEW, this.#keys / 2);
   }

@@ -54,7 +54,7 @@ export class Host implements StoreHost {
   readonly shares: Shares;
   readonly actor: string;
   readonly writers: Writers;
-  readonly waitingWrites: WaitingWrites = new WaitingWrites();
+  readonly waitingWrites: WaitingWrites;
   readonly #env: Env;
   readonly #members: Members;
   readonly #disk: StoreDisk | undefined;
@@ -79,6 +79,7 @@ export class Host implements StoreHost {
       this.#diskFailure = reason;
     });
     this.heat = new Heat(env);
+    this.waitingWrites = new WaitingWrites(env);
     this.suspicions = new Suspicions(env, transport);
     this.standstill = new Standstill(env, transport);
     this.records = disk?.records ?? new Records();

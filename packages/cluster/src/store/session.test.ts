@@ -180,6 +180,13 @@ describe.each(['register', 'expiring'] as const)('a write to a %s store that has
     expect(found).toEqual(['tea']);
   });
 
+  test('holds up no call for longer than its own timeoutMs', async () => {
+    const calls = await behind((store, session) =>
+      Promise.allSettled([store.set('ann', 1, { session }), store.set('ann', 2, { timeoutMs: 1 })]),
+    );
+    expect(calls).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'unavailable', outcome: 'not-applied' } }]);
+  });
+
   test('holds up nobody by a read that waits for it', async () => {
     const found = await behind((store, session) => Promise.all([store.get('ann', { session }), store.get('ann')]));
     expect(found).toEqual(['new', 'old']);

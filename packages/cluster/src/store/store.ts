@@ -212,7 +212,7 @@ export abstract class Store<K extends KindName> {
 
   #turn(kind: 'read' | 'write', key: string, options?: ReadOptions, sight?: Sight): Promise<unknown> | undefined {
     const behind = sight && this.#catchUp(key, options, sight);
-    return this.#host.waitingWrites.turn(kind, { namespace: this.name, key }, behind);
+    return this.#host.waitingWrites.turn(kind, { namespace: this.name, key, timeoutMs: options?.timeoutMs }, behind);
   }
 
   #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {

@@ -133,6 +133,14 @@ test('seeds that were never seen are asked again, so that two groups that began 
   expect(asked).toContain('sync b');
 });
 
+test('a seed that has left is asked again, for it may be back and know of nobody; another member is not', () => {
+  const { step, hear } = one({ syncMs: 1000 });
+  step(0, { kind: 'join', seeds: ['c'] });
+  hear(0, { member: 'c', state: of('left') }, { member: 'd', state: of('left') });
+  const asked = [2000, 4000].flatMap((ms) => kinds(step(ms, { kind: 'tick' })));
+  expect([asked.includes('sync c'), asked.includes('sync d')]).toEqual([true, false]);
+});
+
 test('what is no number is refused by name, and changes nothing', () => {
   const { step, hear, swim } = one();
   expect(() => step(Number.NaN, { kind: 'tick' })).toThrow(/now must be/);

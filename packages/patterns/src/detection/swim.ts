@@ -350,12 +350,13 @@ export class Swim {
     return { kind, updates };
   }
 
-  /** One of those who should be there and are not: taken for dead, or a seed that was never seen. */
+  /** One of those who should be there and are not: taken for dead, or a seed that was never seen. And a seed that has left: it may be back, and know of nobody. */
   #missing(): string[] {
     const missing = new Set<string>();
     for (const [member, { rank }] of this.#table.entries()) if (rank === 'dead') missing.add(member);
     for (const seed of this.#seeds) if (this.#table.get(seed) === undefined) missing.add(seed);
-    return randomSample(this.#options.random, [...missing], 1);
+    const left = this.#seeds.filter((seed) => this.#table.get(seed)?.rank === 'left');
+    return [[...missing], left].flatMap((some) => randomSample(this.#options.random, some, 1));
   }
 
   #send(to: string, message: SwimMessage, out: SwimEffect[]): void {

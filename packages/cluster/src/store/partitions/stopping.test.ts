@@ -78,3 +78,18 @@ test('calls that stand in line while their owners are away end with their own ti
   await apps.within('a', (node) => Promise.allSettled(Array.from({ length: 10 }, () => touch(node))));
   expect(apps.world.nowMs - since).toBeLessThan(2100);
 });
+
+test('a sloppy write waits for an owner that is slow, when nobody could stand in for it', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });
+  for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
+  await apps.world.run({ forMs: 15_000 });
+  apps.world.node('c').kill();
+  await apps.world.run({ forMs: 5000 });
+  const cut = apps.world.net.partition(['a'], ['b']);
+  const written = apps.world.node('a').call(() => carts(apps.node('a')).add('ann', 'tea', { timeoutMs: 10_000 }));
+  await apps.world.run({ forMs: 800 });
+  cut[Symbol.dispose]();
+  await expect(apps.world.settle(written)).resolves.toBeUndefined();
+});

@@ -230,12 +230,16 @@ export class Writes {
         (isKept ? has : failed).add(line.self);
         look();
       };
+      const hasStandIn = (member: string): boolean => {
+        const isUp = (other: string): boolean => other !== member && line.isUp(other) && !failed.has(other);
+        return standingIn(ring.at(place)!, place, this.#options, isUp).length >= copies;
+      };
       const give = async (member: string): Promise<void> => {
         asked.add(member);
         waiting += 1;
         const leftMs = Math.max(1, until - env.clock.monotonic());
         const question = ring.at(place)!.writers.includes(member) ? Asked.changes : Asked.lent;
-        const isImpatient = isSloppy && attempts.hasSpare;
+        const isImpatient = isSloppy && attempts.hasSpare && hasStandIn(member);
         const answer = await line.ask(
           member,
           question,
