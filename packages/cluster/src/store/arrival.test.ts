@@ -104,10 +104,10 @@ test('who stops while a newcomer lacks its data says so', async () => {
   expect(logged.mock.calls.filter(([, message]) => message.includes('while data is on its way'))).toHaveLength(1);
 });
 
-test('one that began without anybody is filling too, once the data comes', async () => {
+test.each([1500, 90])('one that began without anybody is filling too, once %i keys come', async (length) => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
-  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  const entries = Array.from({ length }, (_, at) => [`key ${at}`, 'x'.repeat(6e6 / length)] as const);
   await apps.within('a', (node) => node.store('large').setMany(entries));
   apps.world.net.degrade({ bytesPerMs: 250 });
   apps.world.node('b');
@@ -117,7 +117,7 @@ test('one that began without anybody is filling too, once the data comes', async
   const filling = () => apps.names.map((name) => apps.node(name).isFilling);
   expect(filling()).toEqual([false, false]);
   await apps.world.run({ until: () => filling()[1]!, forMs: 60_000 });
-  expect([filling(), apps.node('b').figures.keys < 500]).toEqual([[false, true], true]);
+  expect([filling(), apps.node('b').figures.keys < length / 3]).toEqual([[false, true], true]);
   await apps.world.run({ forMs: 60_000 });
   expect(filling()).toEqual([false, false]);
 });

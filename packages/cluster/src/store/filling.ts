@@ -5,8 +5,9 @@ import type { NodeTransport } from '../transport/index.ts';
 import type { DataHost } from './data-host.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 
-/** So many changes may come of two that have nothing, and meet. */
+/** So many changes, and bytes, may come of two that have nothing, and meet. */
 const FEW = 100;
+const FEW_BYTES = 256 * 1024;
 /** Most have all before that, and write no note. */
 const NOTE_MS = 250;
 
@@ -15,6 +16,8 @@ export class Filling implements Disposable {
   readonly #wasWhole: boolean;
   #hasArrived = false;
   #hasWaitedInVain = false;
+  /** When it first reached somebody. */
+  #ownBytes: number | undefined;
   #timer: Disposable | undefined;
 
   constructor(
@@ -34,7 +37,10 @@ export class Filling implements Disposable {
     replicator.onHeard(look);
     transport.onReachable(() => {
       look();
-      if (disk?.isNew !== true || this.#timer !== undefined || this.#keys > FEW) return;
+      if (this.#wasWhole || this.#ownBytes !== undefined) return;
+      host.records.measure();
+      this.#ownBytes = host.records.bytes;
+      if (disk?.isNew !== true || this.#ownBytes > FEW_BYTES) return;
       // Else it would pass for whole at the next start.
       this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), NOTE_MS), () => {
         if (this.isArriving) disk.lacks('it was new, and had not got all data yet');
@@ -50,8 +56,12 @@ export class Filling implements Disposable {
   /** Also when those have gone from whom the rest was coming. */
   get hasOnlyPart(): boolean {
     if (this.#wasWhole || this.#hasArrived) return false;
+    if (this.#hasWaitedInVain) return true;
     // One that began alone may be the first, and be giving all to a newcomer.
-    return this.#hasWaitedInVain || this.#host.replicator.counts.changesReceived > Math.max(FEW, this.#keys / 2);
+    const { replicator, records } = this.#host;
+    const { changesReceived } = replicator.counts;
+    const hasGrown = changesReceived > 0 && records.bytes > 2 * (this.#ownBytes ?? records.bytes) + FEW_BYTES;
+    return hasGrown || changesReceived > Math.max(FEW, this.#keys / 2);
   }
 
   /** The process waits no longer. */

@@ -174,3 +174,13 @@ test('no later call that costs as much or more passes an earlier one, though the
     const isPassed = (i: number, at: number) => order.slice(0, at).some((j) => j > i && amounts[j]! >= amounts[i]!);
     expect(order.filter(isPassed)).toEqual([]);
   }));
+
+test('who does not wait lets no later one pass an earlier one by being refused', () =>
+  simulated(async (shared) => {
+    const limit = shared.limit('mail', { perSecond: 4 });
+    await limit.take({ amount: 4 });
+    const order: number[] = [];
+    const calls = [{ amount: 4, waitMaxMs: 0 }, { amount: 1 }, { amount: 4 }];
+    await Promise.allSettled(calls.map((options, i) => limit.run(() => order.push(i), options)));
+    expect(order).toEqual([1, 2]);
+  }));

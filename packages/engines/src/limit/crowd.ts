@@ -131,7 +131,8 @@ export class Crowd {
 
   /** Together: asked for one by one, they might be served before who stands in line by then, or come to it after later ones. Who wants more and has a bound must hear his own time. */
   #refuseBehind({ amount, waitMaxMs }: Wish, refusal: Spent): void {
-    if (waitMaxMs === undefined) return;
+    // Nobody would stand in line before them, though some have come earlier.
+    if (waitMaxMs === undefined || waitMaxMs < refusal.waitMs) return;
     for (const other of this.#patient) {
       const { wish } = other;
       const wantsMore = wish.amount > amount && wish.waitMaxMs === Number.POSITIVE_INFINITY;
