@@ -84,7 +84,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Creates what the engine needs, such as tables, unless it is there. To be called once when the application is deployed, or at each start. */
   async prepare(): Promise<void> {
-    await this.engine.prepare?.();
+    await this.#followed.prepare?.();
   }
 
   /** One holder at a time. */

@@ -85,20 +85,23 @@ test('sagas that stand still on a full disk are a warning, though locks are stil
 
 test.each([
   'PostgreSQL: password authentication failed for user "app" (28P01)',
-  'PostgreSQL: SASL authentication failed (08P01)',
+  'PostgreSQL: FATAL of a pooler (08P01)',
+  'Consul: ACL not found',
+  'MySQL: Account is blocked due to 5 consecutive failed logins (3955)',
   'PostgreSQL: no such user in the directory (28000)',
   "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",
-  'MySQL: You must SET PASSWORD before executing this statement (1820)',
+  'PostgreSQL: SASL: client password must be a non-empty string: give the client its password',
   'Redis: WRONGPASS invalid username-password pair or user is disabled.',
 ])('a password that is refused ends an election at the start, and not once it has worked: %s', (message) =>
   simulated(async (_shared, env, engine) => {
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const take = vi.spyOn(engine.leases, 'take');
     const elect = () => shared.election('leader').run(() => 'led');
-    take.mockRejectedValueOnce(new EngineError('refused', message));
+    const refusal = new EngineError('refused', message, { cause: { severity: /FATAL/.exec(message)?.[0] } });
+    take.mockRejectedValueOnce(refusal);
     await expect(elect()).rejects.toMatchObject({ code: 'refused' });
     await elect();
-    take.mockRejectedValueOnce(new EngineError('refused', message));
+    take.mockRejectedValueOnce(refusal);
     expect(await elect()).toBe('led');
   }),
 );

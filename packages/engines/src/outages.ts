@@ -22,6 +22,7 @@ export function tellingOutages<E extends { readonly name: string }>(env: EngineE
   return new Proxy(engine, {
     get(_target, name) {
       const part = Reflect.get(engine, name) as unknown;
+      if (typeof part === 'function' && name === 'prepare') return () => outage.logIn(part.call(engine));
       if (typeof part === 'function')
         return name === 'now' ? Reflect.get(followed(engine, outage), name) : part.bind(engine);
       if (!part || !(PORTS.includes(name) || name === 'transactions')) return part;
@@ -68,13 +69,23 @@ function hasWritten(method: PropertyKey, answer: unknown): boolean {
   return (method === 'take' && token !== undefined) || stored === true;
 }
 
-/** As PostgreSQL, also by way of a directory or a pooler, MySQL, Redis and etcd refuse a login: its password is wrong or has expired, or its user is locked. */
-const WRONG_PASSWORD =
-  /\((28P01|28000|1045|1820|1862|3118|4151)\)|authentication failed|^Redis: (WRONGPASS|NOAUTH) |invalid user ID or password/;
+/**
+ * How a login is refused. Not MySQL's 1820, for a password that has expired: a connection that says so stays in the pool, and goes on saying it. Consul says its words of a good
+ * token too, while it reads its log after a restart.
+ */
+const LOGIN_REFUSALS: readonly RegExp[] = [
+  /^PostgreSQL: .*(\(28(000|P01)\)|password must be a)/s,
+  /^MySQL: .*(\((1044|1045|1698|1862|3118|3955|4150|4151)\)|public key)/is,
+  /^Redis: (WRONGPASS|NOAUTH) /,
+  /invalid user ID or password|ACL not found/,
+];
 
-/** A password that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
+/** A login that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
 function asPassingLogin(error: unknown): unknown {
-  if (!(error instanceof EngineError && error.code === 'refused' && WRONG_PASSWORD.test(error.message))) return error;
+  if (!(error instanceof EngineError && error.code === 'refused')) return error;
+  // So PostgreSQL and its poolers mark all that ends a connection, whatever the words.
+  const isFatal = Object(error.cause).severity === 'FATAL';
+  if (!isFatal && !LOGIN_REFUSALS.some((words) => words.test(error.message))) return error;
   return new EngineError('unavailable', error.message, { outcome: 'not-applied', cause: error.cause });
 }
 

@@ -165,6 +165,13 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([await answers[3]!.json(), paid]).toEqual([{ id: 1 }, 2]);
   });
 
+  test('a sender that is an object, whose fields may change, is one warning', async () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const ask = await served({ sender: () => ({ id: 1 }) as never }, async () => [201, 1]);
+    await Promise.all([ask('a'), ask('b')]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('give its id'), { code: 'QUORATE_IDEMPOTENCY' }]]);
+  });
+
   test('503 when the engine does not answer: nothing was done', async () => {
     const shared = memory();
     const { get } = shared.engine.records;

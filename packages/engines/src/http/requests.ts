@@ -130,8 +130,16 @@ async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Pro
     throw invalid(
       `sender must give text, such as the number of a customer, not ${shown(name)}: put idempotency after what finds out who asks, and give '' for nobody`,
     );
+  if (JSON.stringify(name).startsWith('{') && !warnedOf.has(sender)) {
+    warnedOf.add(sender);
+    const warning =
+      'sender gives an object, and a request is carried out again when a field of that has changed: give its id';
+    globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_IDEMPOTENCY' });
+  }
   return name;
 }
+
+const warnedOf = new WeakSet<object>();
 
 /** Nothing was done. By these properties Express, Fastify and Hono answer with 503 and not with 500, unless the application has an answer of its own. */
 function comeAgain(error: EngineError): EngineError {

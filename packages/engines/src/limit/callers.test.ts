@@ -184,3 +184,83 @@ test('who does not wait lets no later one pass an earlier one by being refused',
     await Promise.allSettled(calls.map((options, i) => limit.run(() => order.push(i), options)));
     expect(order).toEqual([1, 2]);
   }));
+
+test.each([
+  [{ perSecond: 2000 }, 1, 6000],
+  [{ max: 100, windowMs: 60_000 }, 5, 100],
+  [{ max: 1000, windowMs: 60_000 }, 400, 1000],
+])('in a flood, %j answers who does not wait within some rounds, with amounts up to %i', (rule, most, passedMax) =>
+  simulated(async (shared, env, { meters }) => {
+    const [spend, within] = [meters.spend.bind(meters), meters.spendWithin!.bind(meters)];
+    meters.spend = (...all) => spend(...all).finally(() => pause(env, 2));
+    meters.spendWithin = (...all) => within(...all).finally(() => pause(env, 2));
+    const limit = shared.limit('door', rule);
+    const calls: Promise<number>[] = [];
+    let passed = 0;
+    for (let i = 0; i < 12_000; i++) {
+      const since = env.clock.monotonic();
+      calls.push(
+        limit.tryTake({ amount: 1 + ((i * 7) % most) }).then(({ taken }) => {
+          passed += Number(taken);
+          return env.clock.monotonic() - since;
+        }),
+      );
+      if (i % 6 === 0) await pause(env, 1);
+    }
+    expect(Math.max(...(await Promise.all(calls)))).toBeLessThan(200);
+    expect(passed).toBeLessThanOrEqual(passedMax * 1.1);
+  }),
+);
+
+test('all who stand in line have waited for the same silence', () =>
+  simulated(async (shared, env, { meters }) => {
+    const limit = shared.limit('mail', { perSecond: 1, onFailure: 'allow' });
+    const calls = Array.from({ length: 20 }, () => limit.take());
+    await pause(env, 100);
+    meters.spend = () => new Promise(() => {});
+    const since = env.clock.monotonic();
+    await Promise.all(calls);
+    expect(env.clock.monotonic() - since).toBeLessThan(7000);
+  }));
+
+test('who is known to be refused does not pass one who is still being asked for', () =>
+  simulated(async (shared) => {
+    const limit = shared.limit('mail', { perSecond: 2 });
+    await limit.take({ amount: 2 });
+    await limit.tryTake({ amount: 2 });
+    const order: number[] = [];
+    await Promise.all([1, 2].map((amount) => limit.run(() => order.push(amount), { amount })));
+    expect(order).toEqual([1, 2]);
+  }));
+
+test.each([
+  { perSecond: 10, burst: 1 },
+  { max: 1, windowMs: 100 },
+])('%j is used up by callers who give up, with an engine that is far', (rule) =>
+  simulated(async (shared, env, { meters }) => {
+    const [spend, within] = [meters.spend.bind(meters), meters.spendWithin!.bind(meters)];
+    meters.spend = (...all) => spend(...all).finally(() => pause(env, 20));
+    meters.spendWithin = (...all) => within(...all).finally(() => pause(env, 20));
+    const limit = shared.limit('bank', rule);
+    let passed = 0;
+    for (let i = 0; i < 1000; i++) {
+      const patience = new AbortController();
+      void pause(env, 503).then(() => patience.abort());
+      limit.run(() => passed++, patience).catch(() => {});
+      await pause(env, 10);
+    }
+    expect(passed).toBeGreaterThan(70);
+  }),
+);
+
+test('who does not wait is answered soon behind thousands who are granted of what comes in meanwhile', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spend.bind(meters);
+    meters.spend = (...all) => spend(...all).finally(() => pause(env, 2));
+    const limit = shared.limit('mail', { perSecond: 2000 });
+    let passed = 0;
+    const backlog = Promise.all(Array.from({ length: 8000 }, () => limit.run(() => passed++)));
+    await limit.tryTake();
+    expect(passed).toBeLessThan(3000);
+    await backlog;
+  }));

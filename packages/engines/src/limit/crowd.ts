@@ -17,7 +17,7 @@ export interface Wish {
   readonly priority: number;
   /** Of one that stands in line when it is refused. */
   readonly waitMaxMs?: number;
-  /** Asked only while more wait before it than one request takes. */
+  /** Asked only when there was not enough for it and those before it. */
   readonly hasGivenUp?: (() => boolean) | undefined;
 }
 
@@ -26,6 +26,14 @@ interface Caller {
   isAnswered: boolean;
   resolve(spent: Spent): void;
   reject(error: unknown): void;
+}
+
+/** The callers of one request, who are asked for by halves when there is not enough for all. */
+interface Round {
+  readonly callers: readonly Caller[];
+  /** So many halves use up what there was. More are granted of what comes in meanwhile, which may go on for as long as there are callers. */
+  grantsLeft: number;
+  hasGranted: boolean;
 }
 
 /**
@@ -42,7 +50,7 @@ export class Crowd {
   readonly #patient = new Set<Caller>();
   /** Those who may give up before their turn, with `#granted` when they came. */
   readonly #behind = new Map<Caller, number>();
-  /** Batches for which there was enough. */
+  /** Batches of which something was granted. */
   #granted = 0;
   #isAsking = false;
 
@@ -50,6 +58,10 @@ export class Crowd {
   constructor(most: number, spend: Spend) {
     this.#most = most;
     this.#spend = spend;
+  }
+
+  get hasPatient(): boolean {
+    return this.#patient.size > 0;
   }
 
   spend(wish: Wish): Promise<Spent> {
@@ -72,7 +84,9 @@ export class Crowd {
     while (this.#waiting.size > 0) {
       const next = this.#next();
       if (next.every(({ isAnswered }) => isAnswered)) continue;
-      if (await this.#serve(next)) this.#sendAway();
+      const round = { callers: next, grantsLeft: Math.log2(next.length) + 1, hasGranted: false };
+      await this.#serve(next, round);
+      if (round.hasGranted) this.#sendAway();
     }
     this.#isAsking = false;
   }
@@ -104,10 +118,9 @@ export class Crowd {
     return next;
   }
 
-  /** Whether there was enough for all. */
-  async #serve(given: readonly Caller[]): Promise<boolean> {
+  async #serve(given: readonly Caller[], round: Round): Promise<void> {
     const callers = given.filter(({ isAnswered }) => !isAnswered);
-    if (callers.length === 0) return false;
+    if (callers.length === 0) return;
     let spent: Spent;
     try {
       spent = await this.#spend(
@@ -115,18 +128,19 @@ export class Crowd {
         callers.length > 1,
       );
     } catch (error) {
-      this.#fail(callers, error);
-      return false;
+      return this.#fail(callers, error);
     }
     if (spent.waitMs === 0 || callers.length === 1) {
       for (const caller of callers) this.#answered(caller).resolve(spent);
-      if (spent.waitMs > 0) this.#refuseBehind(callers[0]!.wish, spent);
-      return spent.waitMs === 0;
+      if (spent.waitMs > 0) return this.#refuseBehind(callers[0]!.wish, spent);
+      round.hasGranted = true;
+      if (--round.grantsLeft >= 0) return;
+      for (const caller of round.callers) if (caller.wish.hasGivenUp?.()) this.#answered(caller).resolve(NOT_ASKED);
+      return this.#sendAway();
     }
     const half = Math.ceil(callers.length / 2);
-    await this.#serve(callers.slice(0, half));
-    await this.#serve(callers.slice(half));
-    return false;
+    await this.#serve(callers.slice(0, half), round);
+    await this.#serve(callers.slice(half), round);
   }
 
   /** Together: asked for one by one, they might be served before who stands in line by then, or come to it after later ones. Who wants more and has a bound must hear his own time. */

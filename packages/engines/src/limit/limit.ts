@@ -7,6 +7,7 @@ import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { type EngineEnv, limited, orAborted, wait } from '../world.ts';
 import { Crowd, NOT_ASKED, type Wish } from './crowd.ts';
 import { isImpatient, noteImpatience } from './impatience.ts';
+import { KNOWN_MAX_MS, Refusals } from './refusals.ts';
 
 const WAIT: Names<WaitOptions> = { amount: true, signal: true, priority: true, waitMaxMs: true };
 const SPEND: Names<SpendOptions> = { amount: true };
@@ -55,17 +56,10 @@ const TAKE = new Operation('limit.take');
 
 /** As many times have to be kept for a quota. */
 const MAX = 10_000;
-/** Somebody may have reset it. */
-const KNOWN_MAX_MS = 1000;
 /** A call that a quota has counted longer ago would go out too close to those of the next window: it is counted anew. */
 const LATE_MS = 1000;
 /** Or that part of the window: of a long one, a second count takes much and makes up for little. */
 const LATE_PART = 0.01;
-const NOTHING_KNOWN = {
-  until: Number.NEGATIVE_INFINITY,
-  isKnownUntil: Number.NEGATIVE_INFINITY,
-  from: 0,
-};
 
 /** So many times as long as a burst takes to come back, or seconds, it is remembered that a caller has given up: each process loses no more than a tenth of a rate that way. */
 const IMPATIENT_TURNS = 10;
@@ -99,8 +93,9 @@ export class Limit {
   /** A quota counts calls. */
   readonly #isWhole: boolean;
   readonly #crowd: Crowd;
-  /** As the engine has said last: until then, there is less than that. */
-  #empty = NOTHING_KNOWN;
+  readonly #refusals: Refusals;
+  /** Of the last question that timed out, and the last call that had been made by then. */
+  #silence: { readonly error: EngineError; readonly number: number } | undefined;
 
   /** `lines`: those of limits alone. */
   constructor(engine: Engine<never>, env: EngineEnv, lines: Lines, name: string, options: LimitOptions) {
@@ -115,6 +110,7 @@ export class Limit {
     this.#lines = lines;
     [this.#most, this.#spend, this.#meters, this.#rule] = spendingOf(engine, name, options);
     this.#isWhole = options?.max !== undefined;
+    this.#refusals = new Refusals(options?.perSecond);
     this.#crowd = new Crowd(
       this.#most,
       async (amount, isSum) => this.#known(amount, isSum) ?? this.#request(amount, false),
@@ -154,9 +150,10 @@ export class Limit {
     signal?.throwIfAborted();
     if (this.#lines.closing.aborted) await this.#lines.refuse();
     const want: Want = { amount, number: ++calls, isPaid: false };
+    const giveUpAt = waitMaxMs === Number.POSITIVE_INFINITY ? waitMaxMs : this.#env.clock.monotonic() + waitMaxMs;
     // As long as there is enough for all, nobody waits for another's answer.
     if (this.#lines.isEmpty(this.name)) {
-      const wish = { amount, priority, waitMaxMs, hasGivenUp: this.#givingUp(signal, waitMaxMs) };
+      const wish = { amount, priority, waitMaxMs, hasGivenUp: this.#givingUp(signal, giveUpAt) };
       const asked = this.#ask(wish, false);
       // With a signal and without in as many steps: who are answered together go on in their order.
       const spent = await (signal === undefined ? asked.then() : orAborted(asked, signal));
@@ -167,8 +164,7 @@ export class Limit {
     signal?.throwIfAborted();
     const stop = new AbortController();
     const abort = { handleEvent: () => stop.abort(signal?.reason) };
-    const giveUpAt = Instant.add(this.#env.clock.monotonic(), waitMaxMs);
-    const timer = this.#env.timers.at(giveUpAt, () => stop.abort(this.#refusalBehind(giveUpAt)));
+    const timer = this.#env.timers.at(Instant.of(giveUpAt), () => stop.abort(this.#refusalBehind(giveUpAt)));
     onAbort(signal, abort);
     try {
       await this.#wait(want, priority, { signal, stop: stop.signal }, giveUpAt);
@@ -178,11 +174,9 @@ export class Limit {
     }
   }
 
-  #givingUp(signal: AbortSignal | undefined, waitMaxMs: number): Wish['hasGivenUp'] {
-    if (signal === undefined && waitMaxMs === Number.POSITIVE_INFINITY) return undefined;
-    const { clock } = this.#env;
-    const at = clock.monotonic() + waitMaxMs;
-    return () => signal?.aborted === true || clock.monotonic() > at;
+  #givingUp(signal: AbortSignal | undefined, at: number): Wish['hasGivenUp'] {
+    if (signal === undefined && at === Number.POSITIVE_INFINITY) return undefined;
+    return () => signal?.aborted === true || this.#env.clock.monotonic() > at;
   }
 
   /** Runs `fn` when it is its turn, and gives what that gives. */
@@ -205,13 +199,14 @@ export class Limit {
     const { reset } = this.#meters;
     if (reset === undefined) throw unsupported(`${this.#engine} resets no limits`);
     await limited(this.#env, this.#timeoutMs, `resetting ${this.name}`, () => reset.call(this.#meters, this.name));
-    this.#empty = NOTHING_KNOWN;
+    this.#refusals.forget();
   }
 
   /** `signal`: the caller's. `stop`: also when the time is up; but an answer that is on its way then is waited for, since it may have spent something. */
   async #wait(want: Want, priority: number, { signal, stop }: Ends, giveUpAt: number): Promise<void> {
     const { amount } = want;
     let leave: (() => void) | undefined;
+    let asked: Promise<Spent> | undefined;
     try {
       leave = await this.#lines.enter(this.name, stop, priority, want);
       while (!want.isPaid) {
@@ -225,7 +220,9 @@ export class Limit {
         const askedAt = this.#env.clock.monotonic();
         const mayGiveUp = signal !== undefined && isImpatient(this.#lines, this.name, askedAt);
         const ahead = giveUpAt === Number.POSITIVE_INFINITY && !mayGiveUp;
-        const { waitMs, isAhead } = await orAborted(this.#ask({ amount, priority }, ahead), signal);
+        asked = this.#ask({ amount, priority }, ahead, want);
+        const { waitMs, isAhead } = await orAborted(asked, signal);
+        asked = undefined;
         if (waitMs === 0) return;
         const turnAt = this.#env.clock.monotonic() + waitMs;
         if (turnAt > giveUpAt) throw this.#refusal(waitMs);
@@ -238,7 +235,7 @@ export class Limit {
         // What was spent ahead is a debt, which a reset forgives.
         const enough = isAhead === true ? 0 : amount;
         const isReset = await this.#isResetBefore(nextAt, enough, stop, passed);
-        if (isReset) this.#empty = NOTHING_KNOWN;
+        if (isReset) this.#refusals.forget();
         else if (isAhead === true && !this.#handOn(want, priority)) return;
       }
     } finally {
@@ -246,8 +243,16 @@ export class Limit {
         const forMs = IMPATIENT_TURNS * Math.max(1000, (this.#most / this.#rule.perSecond) * 1000);
         noteImpatience(this.#lines, this.name, this.#env.clock.monotonic(), forMs);
       }
-      leave?.();
+      if (asked !== undefined && signal?.aborted === true) void this.#bequeath(asked, amount).finally(leave);
+      else leave?.();
     }
+  }
+
+  /** Where all give up after the same time, the first in line is always about to: what he was being granted is for the next. */
+  async #bequeath(asked: Promise<Spent>, amount: number): Promise<void> {
+    const spent = await asked.catch(() => undefined);
+    const next = this.#lines.moreUrgent(this.name, Number.NEGATIVE_INFINITY);
+    if (spent?.waitMs === 0 && next !== undefined && next.amount <= amount) next.isPaid = true;
   }
 
   /** The part of `waitMs` that is not for `amount` itself to come. */
@@ -312,23 +317,24 @@ export class Limit {
     return amount;
   }
 
-  async #ask(wish: Wish, ahead: boolean): Promise<Spent> {
+  /** `want`: of one who has stood in line, and so has waited for the same silence as the one before. */
+  async #ask(wish: Wish, ahead: boolean, want?: Want): Promise<Spent> {
     try {
-      return await (ahead ? this.#request(wish.amount, true) : (this.#known(wish.amount) ?? this.#crowd.spend(wish)));
+      if (want !== undefined && want.number <= (this.#silence?.number ?? 0)) throw this.#silence!.error;
+      if (ahead) return await this.#request(wish.amount, true);
+      // Who is refused at once would stand in line before those who are still being asked for.
+      const isBehindOthers = wish.waitMaxMs !== undefined && this.#crowd.hasPatient;
+      return await ((isBehindOthers ? undefined : this.#known(wish.amount, false)) ?? this.#crowd.spend(wish));
     } catch (error) {
+      if (error instanceof EngineError && error.code === 'timed-out' && error !== this.#silence?.error)
+        this.#silence = { error, number: calls };
       if (this.#isOpen && error instanceof EngineError && error.retryable) return { waitMs: 0 };
       throw error;
     }
   }
 
-  /** What was not enough for as much is hardly enough a moment later. So a crowd that is refused costs the engine next to nothing. */
-  #known(amount: number, isSum = false): Spent | undefined {
-    const { until, isKnownUntil, from } = this.#empty;
-    const now = this.#env.clock.monotonic();
-    if (amount < from || now >= isKnownUntil) return undefined;
-    if ('perSecond' in this.#rule) return { waitMs: until - now + ((amount - from) / this.#rule.perSecond) * 1000 };
-    // When a quota has more, only the engine knows.
-    return amount === from || isSum ? { waitMs: until - now } : undefined;
+  #known(amount: number, isSum: boolean): Spent | undefined {
+    return this.#refusals.known(amount, this.#env.clock.monotonic(), isSum);
   }
 
   async #request(amount: number, ahead: boolean, isAgain = false): Promise<Spent> {
@@ -344,10 +350,7 @@ export class Limit {
     if (isAgain && (isLate || spent.waitMs > 0)) slow.add(this.#lines);
     else if (spent.waitMs === 0 && tookMs <= LATE_MS) slow.delete(this.#lines);
     if (isLate && spent.waitMs === 0 && !slow.has(this.#lines)) return this.#request(amount, ahead, true);
-    if (spent.waitMs > 0 && spent.isAhead !== true) {
-      const isKnownUntil = askedAt + Math.min(spent.waitMs, KNOWN_MAX_MS);
-      this.#empty = { until: askedAt + spent.waitMs, isKnownUntil, from: amount };
-    }
+    if (spent.waitMs > 0 && spent.isAhead !== true) this.#refusals.note(amount, askedAt, spent.waitMs);
     return spent;
   }
 }

@@ -154,3 +154,11 @@ test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClose
     await expect(shared.prepare()).rejects.toThrow('not allkeys-lru');
   },
 );
+
+test('a user who may not ask what the server deletes is warned, and served', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const client = clientOf(MEMORY);
+  vi.spyOn(client, 'evalSha').mockRejectedValue(new Error("NOPERM this user has no permissions to run 'info'"));
+  await redis(client).prepare();
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('may not ask INFO'), { code: 'QUORATE_REDIS_EVICTION' }]]);
+});

@@ -1,17 +1,16 @@
-/** A server that is short of memory may throw away what it promised to keep. It says so itself; `CONFIG` is often barred, `INFO` is not. */
+/** A server that is short of memory may throw away what it promised to keep. It says so itself; `CONFIG` is often barred, `INFO` seldom. */
 import { EngineError } from '../engine-error.ts';
 import { type Run, scriptOf } from './client.ts';
 
 /** KEYS any: in a cluster, the node that has it. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
 
-/** What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. */
+/** What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. Undefined when this user may not ask. */
 async function askEviction(
   run: Run,
   keys: readonly string[],
-): Promise<{ loses: 'nothing' | 'leases' | 'everything'; policy: string }> {
-  // This user may not ask.
-  if (keys.length === 0) return { loses: 'nothing', policy: 'unknown' };
+): Promise<{ loses: 'nothing' | 'leases' | 'everything'; policy: string } | undefined> {
+  if (keys.length === 0) return undefined;
   let memory: string;
   try {
     memory = String(await run(MEMORY, keys.slice(0, 1)));
@@ -27,6 +26,8 @@ async function askEviction(
   return { loses: isBounded && policy.startsWith('volatile-') ? 'leases' : 'nothing', policy };
 }
 
+const UNCHECKED = `Redis: this user may not ask INFO whether the server deletes keys when it is full: see that its maxmemory-policy is noeviction, and give { eviction: 'accept' }`;
+
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 
 /** Resolves when the server may be used. It is asked by the first of `keys` that this user may name. */
@@ -36,9 +37,14 @@ export async function checkEviction(
   reaction: OnEviction | undefined,
 ): Promise<void> {
   if (reaction === 'accept') return;
-  const { loses, policy } = await askEviction(run, keys);
+  const told = await askEviction(run, keys);
+  if (told === undefined) return process.emitWarning(UNCHECKED, { code: 'QUORATE_REDIS_EVICTION' });
+  const { loses, policy } = told;
   if (loses === 'nothing') return;
-  const what = loses === 'leases' ? 'a lock while it is held, so that another gets it too' : 'locks, records and logs';
+  const what =
+    loses === 'leases'
+      ? 'a lock while it is held, so that another gets it too, and values that expire, whose names stay until their end'
+      : 'locks, records and logs';
   const message = `Redis: when its memory is full, this server deletes ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
   // Who writes under a lease is safe still.
   if ((reaction ?? (loses === 'leases' ? 'warn' : 'refuse')) === 'warn')

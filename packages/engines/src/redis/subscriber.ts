@@ -68,6 +68,28 @@ function whenBack(client: Connecting): Promise<void> {
   return back;
 }
 
+/** From 5.8 to 5.11, one that gets a subscription during its handshake fails at its own `INFO`, and drops all that it was asked. */
+export function subscribeWith(subscriber: IoredisSubscriber, channel: string): Promise<unknown> {
+  const subscribe = (): Promise<unknown> => Faults.of(subscriber).during(() => subscriber.subscribe(channel));
+  const client = subscriber as unknown as EventEmitter & { readonly status?: string };
+  if (client.status !== 'connect') return subscribe();
+  const over =
+    handshakes.get(client) ??
+    new Promise<void>((resolve) => {
+      const end = (): void => {
+        for (const event of HANDSHAKE_ENDS) client.off(event, end);
+        handshakes.delete(client);
+        resolve();
+      };
+      for (const event of HANDSHAKE_ENDS) client.on(event, end);
+    });
+  handshakes.set(client, over);
+  return over.then(subscribe);
+}
+
+const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
+const handshakes = new WeakMap<object, Promise<void>>();
+
 /** Both subscribe again by themselves when they have lost their connection. */
 export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
@@ -79,6 +101,6 @@ export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subsc
   return (hear) => {
     if (!isHeard) client.on('message', (from, attempt) => from === channel && hear(attempt));
     isHeard = true;
-    return Faults.of(client).during(() => client.subscribe(channel));
+    return subscribeWith(client, channel);
   };
 }

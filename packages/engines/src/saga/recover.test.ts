@@ -1,8 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
+import type { Sagas } from './sagas.ts';
 
 test('a saga goes on once the engine takes again what it has refused while the saga was taken over', () =>
   simulated(async (dying, env, engine) => {
@@ -133,3 +135,28 @@ test.each(['began it', 'let it go on'])(
       await Promise.all([living.close(), third.close()]);
     }),
 );
+
+test('a saga whose step ends its process again and again is undone, and not those that die beside it', () =>
+  simulated(async (_shared, env, engine) => {
+    const ids = ['a', 'bad', 'c', 'd'];
+    const start = (): Sagas<never, string> => {
+      const link = new PortLink();
+      const run = async ({ input }: { readonly input: string }): Promise<void> => {
+        await pause(env, 300);
+        if (input === 'bad') link.set('hold');
+        if (input === 'bad') start();
+        await pause(env, 1200);
+      };
+      const sagas = new Coordinator(link.before<never>(engine), env).sagas<string>('s', [
+        { name: 'a', run, compensate() {} },
+      ]);
+      sagas.recover().catch(() => {});
+      return sagas;
+    };
+    const first = start();
+    for (const id of ids) first.run(id, id).catch(() => {});
+    await pause(env, 120_000);
+    const onlooker = new Coordinator(engine, env).sagas('s', [{ name: 'a', run() {} }]);
+    const ends = await Promise.all(ids.map((id) => onlooker.run(id, id)));
+    expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'compensated', 'completed', 'completed']);
+  }));

@@ -13,6 +13,7 @@ import { orAborted, rest } from '../world.ts';
 import { type Begun, type Claim, decode, readJournal } from './journal.ts';
 import { SagaPlaces } from './places.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
+import { Suspects } from './suspects.ts';
 import type { Ended, KeptEnd, SagaKeys, SagaParts } from './worker.ts';
 
 const RUN: Names<SagaRunOptions> = { signal: true };
@@ -98,7 +99,16 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const at = (what: string) => (id: string) => `saga/${name}/${what}/${id}`;
     const keys: SagaKeys = { open: at('open')(''), ended: at('ended'), stuck: at('stuck'), log: at('log') };
     const edition = { version, steps: steps.map((step) => step.name) };
-    this.#parts = { name, place, keys, edition, keepMs, pace: new Pace(), stepsOf: (number) => versions.get(number) };
+    this.#parts = {
+      name,
+      place,
+      keys,
+      edition,
+      keepMs,
+      pace: new Pace(),
+      suspects: new Suspects(),
+      stepsOf: (number) => versions.get(number),
+    };
     this.#places = new SagaPlaces(this.#parts, this.#lockOptions);
     const editions = [...versions].sort(([a], [b]) => a - b).map(([key, each]) => [key, each.map((step) => step.name)]);
     this.#election = `saga/${name}/v${fingerprintOf([editions]).slice(0, 8)}`;

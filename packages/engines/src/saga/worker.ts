@@ -9,6 +9,7 @@ import { drawId, rest } from '../world.ts';
 import { type Begun, type Claim, SagaJournal } from './journal.ts';
 import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
+import type { Suspects } from './suspects.ts';
 
 export type Ended<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
 
@@ -32,6 +33,7 @@ export interface SagaParts<Tx, I, R> {
   readonly edition: Edition;
   /** For all questions about single sagas: thousands may begin at once. */
   readonly pace: Pace;
+  readonly suspects: Suspects;
   /** Ends. */
   readonly keepMs: number;
   /** The steps of a version, if they are known. */
@@ -201,6 +203,7 @@ export class SagaWorker<Tx, I, R> {
     }
     // Whoever let it go on leaves this to its runner, so that it is done also when he dies.
     if (records.some(({ kind }) => kind === 'resumed')) await this.#journal.forget(keys.stuck(id));
+    const survived = await this.#parts.suspects.turn(place.env, records, this.#held.signal);
     let isReplaced = false;
     const notes: StepNotes = { keys: new Set() };
     let last = records.at(-1);
@@ -208,7 +211,9 @@ export class SagaWorker<Tx, I, R> {
       const record = withAskedPause(given, notes.error);
       [last, notes.error] = [record, undefined];
       try {
-        if (await this.#journal.append(log, position, record)) return true;
+        const isWritten = await this.#journal.append(log, position, record);
+        if (record.kind !== 'started') survived();
+        if (isWritten) return true;
       } catch (error) {
         await this.#journal.append(log, position, insteadOf(record, error));
         isReplaced = true;

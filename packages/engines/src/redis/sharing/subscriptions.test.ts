@@ -100,3 +100,19 @@ test('once close has resolved, nothing more is sent over the subscriber', async 
   await shared.close();
   expect(ended).toHaveLength(3);
 });
+
+test('ioredis is not asked during its handshake, and is one warning when it has given up', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const subscribe = vi.fn(async () => {});
+  const subscriber = Object.assign(new EventEmitter(), { subscribe, call: async () => {}, status: 'connect' });
+  Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn());
+  await vi.advanceTimersByTimeAsync(10);
+  expect(subscribe).not.toHaveBeenCalled();
+  subscriber.emit('ready');
+  subscriber.status = 'end';
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(subscribe).toHaveBeenCalledWith('a');
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('has given up'), { code: 'QUORATE_SUBSCRIBER' }]]);
+});

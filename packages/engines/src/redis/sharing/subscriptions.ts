@@ -2,7 +2,7 @@
 import type { EventEmitter } from 'node:events';
 import { translated } from '../client.ts';
 import { Faults } from '../faults.ts';
-import { type IoredisSubscriber, listenBy, type RedisSubscriber } from '../subscriber.ts';
+import { type IoredisSubscriber, listenBy, type RedisSubscriber, subscribeWith } from '../subscriber.ts';
 
 export type Hear = (message: string) => void;
 
@@ -30,6 +30,7 @@ export class Subscriptions {
   readonly #changed: Set<string> = new Set();
   /** Those whose end was lost with the connection: `redis` has them again on the next one. */
   readonly #unended: Map<Tell, string> = new Map();
+  #hadEnded = false;
   #settling: Promise<void> | undefined;
   /** While somebody listens. It keeps no process from ending. */
   #probing: ReturnType<typeof setInterval> | undefined;
@@ -74,6 +75,12 @@ export class Subscriptions {
   async #probe(): Promise<void> {
     const [channel] = this.#subscribed.keys();
     if (channel === undefined || this.#settling !== undefined) return;
+    const hasEnded = (this.#subscriber as { status?: unknown }).status === 'end';
+    if (hasEnded && !this.#hadEnded)
+      process.emitWarning('the subscriber has given up its connection, and nothing is heard: call its connect()', {
+        code: 'QUORATE_SUBSCRIBER',
+      });
+    this.#hadEnded = hasEnded;
     const ignore = (): void => {};
     const listening = this.listen(`${channel}:probe`, ignore, ignore);
     await this.#settling;
@@ -111,7 +118,7 @@ export class Subscriptions {
     };
     this.#subscribed.set(channel, tell);
     try {
-      if (isIoredis(subscriber)) await Faults.of(subscriber).during(() => subscriber.subscribe(channel));
+      if (isIoredis(subscriber)) await subscribeWith(subscriber, channel);
       else await listenBy(subscriber, channel, tell);
       this.#tellBegun(channel);
     } catch (error) {
