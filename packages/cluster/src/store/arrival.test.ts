@@ -128,3 +128,32 @@ test('one that is filling stays so when the others go', async () => {
   await apps.world.run({ forMs: 60_000 });
   expect(apps.node('b').isFilling).toBe(true);
 });
+
+test('one that has served alone is neither starting nor filling while it gives all to a newcomer that writes', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  const entries = Array.from({ length: 150 }, (_, at) => [`key ${at}`, 'x'.repeat(40_000)] as const);
+  await apps.within('a', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 250 });
+  await apps.add('b');
+  await apps.within('b', (node) => node.store('small').setMany(Array.from({ length: 500 }, (_, at) => [`${at}`, 1])));
+  await apps.world.run({ forMs: 1000 });
+  expect([apps.node('a').isArriving, apps.node('a').isFilling, apps.node('b').isFilling]).toEqual([false, false, true]);
+});
+
+test('two that are empty do not take each other for all there is', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 250 });
+  for (const name of 'bc') apps.world.node(name);
+  const cut = apps.world.net.partition(['a'], ['b', 'c']);
+  for (const name of 'bc') await apps.add(name);
+  cut[Symbol.dispose]();
+  const filling = () => apps.names.map((name) => apps.node(name).isFilling);
+  await apps.world.run({ until: () => apps.node('b').figures.keys > 0, forMs: 60_000 });
+  expect(filling()).toEqual([false, true, true]);
+  await apps.world.run({ forMs: 120_000 });
+  expect(filling()).toEqual([false, false, false]);
+});

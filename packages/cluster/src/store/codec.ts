@@ -29,6 +29,34 @@ export interface Difference {
   readonly answered: number;
 }
 
+/** How much a process has. It is asked by no changes and a byte behind them, and answers behind its acknowledgement: earlier builds look at neither. */
+export interface Stock {
+  readonly keys: number;
+  readonly bytes: number;
+  /** As far as it knows, nobody has much more. */
+  readonly isWhole: boolean;
+}
+
+export const STOCK_ASKED: Uint8Array = Uint8Array.of(0, 1);
+
+export function stockAnswer({ keys, bytes, isWhole }: Stock): Uint8Array {
+  const writer = new ByteWriter(24);
+  writer.raw(new Uint8Array(ACKNOWLEDGEMENT_BYTES));
+  writer.uint(keys);
+  writer.uint(bytes);
+  writer.boolean(isWhole);
+  return writer.take();
+}
+
+/** Undefined for a bare acknowledgement. */
+export function readStock(answer: Uint8Array): Stock | undefined {
+  if (answer.length <= ACKNOWLEDGEMENT_BYTES) return undefined;
+  const reader = new ByteReader(answer.subarray(ACKNOWLEDGEMENT_BYTES));
+  return { keys: reader.uint(), bytes: reader.uint(), isWhole: reader.boolean() };
+}
+
+const ACKNOWLEDGEMENT_BYTES = 2;
+
 export function writeChanges(changes: readonly Change[], writer: ByteWriter): void {
   writer.uint(changes.length);
   for (const { namespace, kind, key, state } of changes) {

@@ -122,7 +122,7 @@ export class DataNode implements AsyncDisposable {
         await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
         node.#filling.start();
         if (node.isFilling)
-          env.log.warn('this process has not got all data yet, and reads may miss keys: await ready()');
+          env.log.warn('this process has not got all data yet, and reads may miss keys until it is ready');
         return node;
       } catch (error) {
         members.close();

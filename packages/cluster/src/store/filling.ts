@@ -1,23 +1,37 @@
-/** Whether a process has had the data of the others yet; and, until then, whether what it has is merely older, or a part. */
+/**
+ * Whether what a process has is a part of the data, and not merely older. One that began without a whole disk cannot tell by itself: it may be the first, or have met others that are
+ * as empty. So it asks each whom it meets how much that one has.
+ */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
+import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { NodeTransport } from '../transport/index.ts';
+import type { Stock } from './codec.ts';
 import type { DataHost } from './data-host.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 
-/** So many changes, and bytes, may come of two that have nothing, and meet. */
-const FEW = 100;
+/** So much comes in a moment. */
+const FEW_KEYS = 100;
 const FEW_BYTES = 256 * 1024;
-/** Most have all before that, and write no note. */
-const NOTE_MS = 250;
+/** One that was being filled itself may be whole by then. */
+const AGAIN_MS = 1000;
+
+type Size = Pick<Stock, 'keys' | 'bytes'>;
+
+const NOTHING: Size = { keys: 0, bytes: 0 };
+const exceeds = (one: Size, other: Size): boolean =>
+  one.keys > other.keys + FEW_KEYS || one.bytes > other.bytes + FEW_BYTES;
 
 export class Filling implements Disposable {
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #host: Pick<DataHost, 'replicator' | 'records'>;
-  readonly #wasWhole: boolean;
+  readonly #disk: StoreDisk | undefined;
+  readonly #wasDamaged: boolean;
+  /** Those that have said so. */
+  readonly #whole: Set<NodeId> = new Set();
+  /** `unknown`: it has met nobody who has much. */
+  #state: 'unknown' | 'part' | 'whole';
   #hasArrived = false;
-  #hasWaitedInVain = false;
-  /** When it first reached somebody. */
-  #ownBytes: number | undefined;
   #timer: Disposable | undefined;
 
   constructor(
@@ -26,28 +40,21 @@ export class Filling implements Disposable {
     transport: Pick<NodeTransport, 'onReachable'>,
     disk: StoreDisk | undefined,
   ) {
-    const { replicator } = host;
+    this.#env = env;
     this.#host = host;
-    this.#wasWhole = disk?.isNew === false && disk.forgotten === undefined;
-    const look = (): void => {
-      const { heard, reachable } = replicator;
-      this.#hasArrived ||= heard.size > 0 && heard.size === reachable.size;
-      if (this.#hasArrived && disk?.isNew === true) void disk.remembered();
-    };
-    replicator.onHeard(look);
-    transport.onReachable(() => {
-      look();
-      if (this.#wasWhole || this.#ownBytes !== undefined) return;
-      host.records.measure();
-      this.#ownBytes = host.records.bytes;
-      if (disk?.isNew !== true || this.#ownBytes > FEW_BYTES) return;
-      // Else it would pass for whole at the next start.
-      this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), NOTE_MS), () => {
-        if (this.isArriving) disk.lacks('it was new, and had not got all data yet');
-      });
+    this.#disk = disk;
+    this.#wasDamaged = disk?.forgotten !== undefined;
+    this.#state = disk?.isNew === false && !this.#wasDamaged ? 'whole' : 'unknown';
+    host.replicator.stock = () => this.#stock;
+    host.replicator.onHeard(() => this.#look());
+    transport.onReachable((peer, isReachable) => {
+      this.#whole.delete(peer);
+      this.#look();
+      if (isReachable) void this.#ask(peer);
     });
   }
 
+  /** It has not had the data of all whom it reached at its start. */
   get isArriving(): boolean {
     const { heard, reachable } = this.#host.replicator;
     return !this.#hasArrived && heard.size < reachable.size;
@@ -55,25 +62,62 @@ export class Filling implements Disposable {
 
   /** Also when those have gone from whom the rest was coming. */
   get hasOnlyPart(): boolean {
-    if (this.#wasWhole || this.#hasArrived) return false;
-    if (this.#hasWaitedInVain) return true;
-    // One that began alone may be the first, and be giving all to a newcomer.
-    const { replicator, records } = this.#host;
-    const { changesReceived } = replicator.counts;
-    const hasGrown = changesReceived > 0 && records.bytes > 2 * (this.#ownBytes ?? records.bytes) + FEW_BYTES;
-    return hasGrown || changesReceived > Math.max(FEW, this.#keys / 2);
+    return this.#state === 'part';
   }
 
-  /** The process waits no longer. */
+  /** The process waits no longer. Whom it meets later does not make it one that is starting. */
   start(): void {
-    this.#hasWaitedInVain = this.isArriving;
+    this.#hasArrived = !this.isArriving;
   }
 
   [Symbol.dispose](): void {
+    this.#state = 'whole';
     this.#timer?.[Symbol.dispose]();
   }
 
-  get #keys(): number {
-    return [...this.#host.records.namespaces].reduce((sum, { size }) => sum + size, 0);
+  get #stock(): Stock {
+    const { records } = this.#host;
+    const keys = [...records.namespaces].reduce((sum, { size }) => sum + size, 0);
+    if (keys <= FEW_KEYS) records.measure();
+    const size = { keys, bytes: records.bytes };
+    return { ...size, isWhole: this.#state === 'unknown' ? exceeds(size, NOTHING) : this.#state === 'whole' };
+  }
+
+  async #ask(peer: NodeId): Promise<void> {
+    const { replicator } = this.#host;
+    if (this.#state === 'whole') return;
+    const own = this.#stock;
+    // It has got that by serving.
+    if (own.isWhole && !this.#wasDamaged) return this.#settle();
+    const told = await replicator.stockOf(peer);
+    if (!replicator.reachable.has(peer)) return;
+    // An earlier build says nothing.
+    if (told?.isWhole !== false) this.#whole.add(peer);
+    if (this.#state === 'unknown' && told !== undefined && exceeds(told, own) && !replicator.heard.has(peer)) {
+      this.#state = 'part';
+      if (this.#disk?.isNew === true) this.#disk.lacks('it was new, and had not got all data yet');
+      this.#askLater();
+    }
+    this.#look();
+  }
+
+  #askLater(): void {
+    const { clock, timers } = this.#env;
+    this.#timer = timers.at(Instant.add(clock.monotonic(), AGAIN_MS), () => {
+      this.#askLater();
+      for (const peer of this.#host.replicator.heard) void this.#ask(peer);
+    });
+  }
+
+  #look(): void {
+    const { heard, reachable } = this.#host.replicator;
+    this.#hasArrived ||= heard.size > 0 && heard.size === reachable.size;
+    if (this.#state !== 'whole' && [...this.#whole].some((peer) => heard.has(peer))) this.#settle();
+  }
+
+  #settle(): void {
+    this.#state = 'whole';
+    this.#timer?.[Symbol.dispose]();
+    if (this.#disk?.isNew === true) void this.#disk.remembered();
   }
 }

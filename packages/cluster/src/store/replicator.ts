@@ -8,7 +8,16 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { answerMerkle } from '@quorate/patterns/integrity';
 import { Channels, type PeerTransport } from '../transport/index.ts';
 import { Batch } from './batch.ts';
-import { difference, Question, readChanges, writeChanges } from './codec.ts';
+import {
+  difference,
+  Question,
+  readChanges,
+  readStock,
+  STOCK_ASKED,
+  type Stock,
+  stockAnswer,
+  writeChanges,
+} from './codec.ts';
 import { differenceFrom, settle, Taken } from './comparing.ts';
 import type { Contact } from './contact.ts';
 import type { Change, Records } from './records.ts';
@@ -64,6 +73,8 @@ export class Replicator implements Disposable {
   #closed = false;
   /** Under way, or ended well: this process is not to be counted on. */
   drains = 0;
+  /** What this process answers to `stockOf`. */
+  stock: (() => Stock) | undefined;
 
   constructor(options: ReplicatorOptions) {
     this.#options = options;
@@ -134,6 +145,13 @@ export class Replicator implements Disposable {
   compareWithEach(): Promise<boolean>[] {
     this.#send();
     return [...this.#reachable].map((peer) => this.#compareAnew(peer));
+  }
+
+  /** Undefined when it does not say. */
+  stockOf(peer: NodeId): Promise<Stock | undefined> {
+    return this.#ask(peer, Question.changes, STOCK_ASKED)
+      .then(readStock)
+      .catch(() => undefined);
   }
 
   /** Gives all that is here to those who can be reached. How many have it now, on their disks if they have one: of those who stay, and of those who drain too. */
@@ -241,8 +259,11 @@ export class Replicator implements Disposable {
     this.#guarded(`a question of node ${from} cannot be answered`, () => {
       const reader = new ByteReader(payload);
       switch (reader.u8()) {
-        case Question.changes:
-          return this.#acknowledge(this.#take(readChanges(reader)), reply);
+        case Question.changes: {
+          const taken = this.#take(readChanges(reader));
+          const stock = reader.remaining > 0 ? this.stock?.() : undefined;
+          return stock === undefined ? this.#acknowledge(taken, reply) : reply(stockAnswer(stock));
+        }
         case Question.hashes:
           return reply(answerMerkle(this.#options.records.tree, reader.rest()));
         case Question.buckets:

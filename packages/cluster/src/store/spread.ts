@@ -1,7 +1,8 @@
 /** A store whose keys are kept by some processes each. */
-import { shownValue } from '@quorate/patterns/base';
+import { Instant, shownValue } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { describeReadWrite, type ReadWriteFacts, readWriteFacts } from '@quorate/patterns/quorum';
+import { CoreError } from '../protocol/errors.ts';
 import { deltaOf, type Edit, scopeOf, sizeOf } from './edits.ts';
 import { nameOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
@@ -35,6 +36,7 @@ export interface SpreadWrite<S> extends WriteOptions {
 
 export class Spread<K extends KindName> {
   readonly #partitions: Partitions;
+  readonly #host: StoreHost;
   readonly #times: WriteTimes;
   readonly #namespace: string;
   readonly #kind: K;
@@ -43,6 +45,7 @@ export class Spread<K extends KindName> {
 
   private constructor(host: StoreHost, namespace: string, kind: K, replicas: number, options: StoreOptions) {
     this.#partitions = host.partitions;
+    this.#host = host;
     this.#times = host.times;
     this.#namespace = namespace;
     this.#kind = kind;
@@ -74,8 +77,8 @@ export class Spread<K extends KindName> {
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
     const call = { ...this.#call({ answers, timeoutMs }), sight };
     const { until } = this.#partitions.settings(call);
-    const state = await this.#partitions.order.read(this.#nameOf(key), () =>
-      this.#partitions.read(target, call, until),
+    const state = await this.#inTurn<States[K]>(key, timeoutMs, (begin) =>
+      this.#partitions.order.read(this.#nameOf(key), () => begin(() => this.#partitions.read(target, call, until))),
     );
     this.#times.saw(this.#kind, state, session);
     return state;
@@ -100,13 +103,36 @@ export class Spread<K extends KindName> {
     const call = { ...this.#call({ copies, timeoutMs: waitMs }), sight };
     const settings = this.#partitions.settings(call);
     const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
-    return this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), async () => {
+    const write = async (): Promise<boolean> => {
       // What stand-ins do not find may be there.
       const isRefuted =
         condition !== undefined && !condition(await this.#partitions.read(target, call, settings.until));
       if (isRefuted && (!call.isSloppy || this.#partitions.hasOwner(target))) return false;
       await this.#partitions.write(target, edit, settings);
       return true;
+    };
+    return this.#inTurn(key, timeoutMs, (begin) =>
+      this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), () => begin(write)),
+    );
+  }
+
+  /** Rejects at a `timeoutMs` that is over before the call has begun: an earlier one may have a longer time. When its turn comes, it finds its time gone, and does nothing. */
+  #inTurn<T>(
+    key: string,
+    timeoutMs: number | undefined,
+    queue: (begin: (work: () => Promise<T>) => Promise<T>) => Promise<T>,
+  ): Promise<T> {
+    if (timeoutMs === undefined) return queue((work) => work());
+    return new Promise((resolve, reject) => {
+      const timer = this.#host.timers.at(Instant.add(this.#host.monotonic(), timeoutMs), () =>
+        reject(new CoreError('unavailable', `"${key}": its time went by behind earlier calls`, { retryable: true })),
+      );
+      const stop = (): void => timer[Symbol.dispose]();
+      const begin = (work: () => Promise<T>): Promise<T> => {
+        stop();
+        return work();
+      };
+      queue(begin).then(resolve, reject).finally(stop);
     });
   }
 

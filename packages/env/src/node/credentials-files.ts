@@ -1,7 +1,7 @@
 /** Reading what a process shows and trusts, from texts or from files that others may be writing. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { CertificateError, faultOfTime, isFor, issuerOf, subjectOf } from './certificate-faults.ts';
 import { CERTIFICATE } from './trust-anchors.ts';
 
@@ -33,6 +33,15 @@ interface Found {
 const FILES = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
 /** A node is a client of the others, too. */
 export const USES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
+
+/** The same with whole paths: they are read again, wherever the process has gone by then. */
+export function anchored<S extends PemSources>(sources: S): S {
+  const paths = (['directory', 'cert', 'key', 'ca'] as const).flatMap((what) => {
+    const given = sources[what];
+    return typeof given === 'string' && !given.includes('-----BEGIN') ? [[what, resolve(given)]] : [];
+  });
+  return { ...sources, ...Object.fromEntries(paths) };
+}
 
 /** `anyClient`: a server need not know whom to trust. */
 export async function readMaterial(

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { certificate, pathOf } from './certificates.fixture.ts';
 import { Credentials, type TlsOptions } from './credentials.ts';
+import { anchored } from './credentials-files.ts';
 import { NodeLog } from './log.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-credentials-'));
@@ -76,4 +77,13 @@ test('files that change are read again; those that are not whole leave the forme
   writeFileSync(ca, '');
   await credentials.refresh();
   expect(lines[2]).toMatch(/ca\.crt holds no certificate/);
+});
+
+test('relative paths are read again where they were at the start', () => {
+  const ca = textOf('node.crt');
+  expect(anchored({ directory: 'tls', key: '/own.key', ca })).toEqual({
+    directory: join(process.cwd(), 'tls'),
+    key: '/own.key',
+    ca,
+  });
 });

@@ -3,6 +3,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import type { Log } from '../log.ts';
 import { CertificateError, faultOfTime, subjectOf } from './certificate-faults.ts';
 import {
+  anchored,
   checkMaterial,
   type Material,
   nameOf,
@@ -48,6 +49,7 @@ const DAY_MS = 86_400_000;
  */
 export class Credentials implements Disposable {
   readonly options: TlsOptions;
+  readonly #sources: TlsOptions;
   readonly #log: Log | undefined;
   readonly #owner: CredentialsOwner & { readonly isNode: boolean };
   readonly #listeners = new Set<(context: SecureContextOptions) => void>();
@@ -73,6 +75,7 @@ export class Credentials implements Disposable {
     owner: CredentialsOwner & { readonly isNode: boolean },
   ) {
     this.options = options;
+    this.#sources = anchored(options);
     this.#log = owner.log;
     this.#owner = owner;
     this.#material = material;
@@ -117,7 +120,7 @@ export class Credentials implements Disposable {
   /** Looks at the files now. Never rejects. */
   async refresh(): Promise<void> {
     try {
-      const material = await readMaterial(this.options);
+      const material = await readMaterial(this.#sources);
       if (!isSame(material, this.#material)) {
         const own = checkMaterial(material, Date.now(), { ...this.options, ...this.#owner });
         const objection = this.#objectionOfOthers(material);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import type { CallerIdentity, ConnectionHandler } from '../net.ts';
 import { createNodeEnv, makeSharedKey, SharedKeys } from './index.ts';
 
@@ -108,4 +108,11 @@ test('who calls with another key, or none, is told what to do', async () => {
   expect(await call([one, other], [other])).toMatchObject({ isEncrypted: true, objection: undefined });
   expect(await call([one], [other])).toMatch(/^not-trusted: .*it does not have the key that is in use here: give all/);
   expect(await call([one], [])).toMatchObject({ objection: expect.stringMatching(/give the same one/) });
+});
+
+test('a relative name means the file that it meant at the start', async () => {
+  writeFileSync(join(directory, 'relative.key'), one);
+  using _ = vi.spyOn(process, 'cwd').mockReturnValue(directory);
+  using keys = await SharedKeys.open({ file: 'relative.key' });
+  expect(keys).toBeInstanceOf(SharedKeys);
 });

@@ -6,6 +6,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import type { Log } from '../log.ts';
 import { native } from './native-timers.ts';
 
@@ -58,7 +59,9 @@ export class SharedKeys implements Disposable {
   #complaint = '';
 
   /** Rejects with `SharedKeyError`. */
-  static async open(options: SharedKeyOptions): Promise<SharedKeys> {
+  static async open(given: SharedKeyOptions): Promise<SharedKeys> {
+    // It is read again, wherever the process has gone by then.
+    const options = given.file === undefined ? given : { ...given, file: resolve(given.file) };
     const text = await textOf(options);
     return new SharedKeys(options, text, keysIn(text, options));
   }

@@ -94,10 +94,10 @@ export class RedisConnection implements Disposable {
     if (login !== undefined) await this.ask('AUTH', login.user, login.password);
     else if (words.length > 0) await this.ask('AUTH', ...words);
     if (this.database !== '0') await this.ask('SELECT', this.database);
-    // A user that may only read may not ping.
+    // A user that may only read may not ping; a node that loads is waited for when it is written to.
     else
       await this.ask('PING').catch((error: Error) =>
-        error.message.includes('NOPERM') ? undefined : Promise.reject(error),
+        /NOPERM|LOADING/.test(error.message) ? undefined : Promise.reject(error),
       );
   }
 

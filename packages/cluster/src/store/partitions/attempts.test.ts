@@ -30,7 +30,13 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
       return answer(env.clock.monotonic() - startedAt);
     };
     const line = { self: 'a', isUp: () => true, isSilent: () => isSilent, ask };
-    const options = { env, line, ring: { at: () => placement, earlier: () => [] }, gatheringUntil: startedAt };
+    const options = {
+      env,
+      line,
+      ring: { at: () => placement, earlier: () => [] },
+      gatheringUntil: startedAt,
+      isClosed: () => false,
+    };
     const reads = new Reads(options as unknown as QuorumOptions, {} as never);
     const target = { place: { replicas: 3, partition: 0 }, namespace: 'n', kind: 'set', key: 'k' } as const;
     const settings = { answers: 1, copies: 3, isSloppy: false, until: Instant.add(startedAt, 2000) };

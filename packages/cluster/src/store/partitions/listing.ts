@@ -7,7 +7,7 @@ import { pause } from '../within.ts';
 import type { EarlierOwners } from './earlier-owners.ts';
 import { Asked } from './line.ts';
 import type { Place } from './placement.ts';
-import { bodyOf, byNearness, type QuorumOptions, type ReadSettings, type Reads } from './reads.ts';
+import { bodyOf, byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
 import { PARTITIONS } from './ring.ts';
 
 /** Partitions that are asked for at once. */
@@ -68,6 +68,7 @@ export class Listing {
       }
       const isAllHeard = owed !== undefined && ring.earlier(place).every((member) => earlier.includes(member));
       if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
+      if (this.#options.isClosed()) throw stopped();
       const now = env.clock.monotonic();
       const isLasting = now >= gatheringUntil && owners.filter((owner) => line.isUp(owner)).length < settings.answers;
       if (isLasting || Instant.add(now, AGAIN_MS) >= settings.until) {

@@ -25,7 +25,7 @@ import { type Followed, News } from './news.ts';
 import { Pace } from './pace.ts';
 import { majority, sameNames } from './placement.ts';
 import { Planner } from './planner.ts';
-import { Reads } from './reads.ts';
+import { Reads, stopped } from './reads.ts';
 import { PARTITIONS, Ring } from './ring.ts';
 import { RingView } from './ring-view.ts';
 import { SharedReads } from './shared-reads.ts';
@@ -38,6 +38,7 @@ export const LOOK_MS = 100;
 export const NOBODY_MS = 15_000;
 /** Without a partition less, until that is worth a warning. */
 const STALLED_MS = 30_000;
+const WAITED_MS = 100;
 const ANSWERED_MS = 5;
 const HAND_OVER_MS = 7000;
 /** In which a process that has just started says that it takes part. */
@@ -129,7 +130,15 @@ export class Partitions implements Disposable {
     this.#pace = pace;
     const holdings = new Holdings({ ring, self, actor, shares, news, pace, warn, types: new StoreTypes(host) });
     this.#gatheringUntil = Instant.add(env.clock.monotonic(), GATHERING_MS);
-    const quorum = { env, ring, line, holdings, news, gatheringUntil: this.#gatheringUntil };
+    const quorum = {
+      env,
+      ring,
+      line,
+      holdings,
+      news,
+      gatheringUntil: this.#gatheringUntil,
+      isClosed: () => this.#isClosed,
+    };
     this.view = new RingView(ring, holdings);
     this.#earlier = new EarlierOwners(quorum);
     this.#reads = new Reads(quorum, this.#earlier);
@@ -182,6 +191,9 @@ export class Partitions implements Disposable {
     const { answers, isSloppy, timeoutMs, sight } = call;
     const read = (): Promise<States[K]> =>
       this.#inTouch(this.settings(call), (settings) => this.#reads.read(target, settings));
+    // Who has used up a part of his time cannot read for others.
+    if (until !== undefined && timeoutMs !== undefined && until < this.settings(call).until - WAITED_MS)
+      return this.#inTouch({ ...this.settings(call), until }, (settings) => this.#reads.read(target, settings));
     if (sight !== undefined) return read();
     const name = JSON.stringify([target, answers, isSloppy, timeoutMs]);
     return this.#shared.read(name, read);
@@ -203,7 +215,7 @@ export class Partitions implements Disposable {
   }
 
   #inTouch<T>(settings: WriteSettings, call: (settings: WriteSettings) => Promise<T>): Promise<T> {
-    if (this.#isClosed) return Promise.reject(new CoreError('stopped', 'this node was stopped'));
+    if (this.#isClosed) return Promise.reject(stopped());
     const over = this.#host.standstill.over();
     if (over === undefined) return call(settings);
     return within(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
@@ -370,7 +382,6 @@ export class Partitions implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
-    this.#writes.close();
     this.#exchange[Symbol.dispose]();
     this.#earlier[Symbol.dispose]();
     this.#sweep[Symbol.dispose]();

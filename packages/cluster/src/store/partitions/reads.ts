@@ -40,6 +40,9 @@ export interface ReadSettings {
   readonly sight?: Sight | undefined;
 }
 
+/** A read that waits notices so soon that its process has stopped. */
+const STOPPED_MS = 500;
+
 export interface QuorumOptions {
   readonly env: Env;
   readonly ring: Ring;
@@ -48,7 +51,11 @@ export interface QuorumOptions {
   readonly news: News;
   /** Until then others may be on their way to this process, which has just started: whoever is missing is waited for. */
   readonly gatheringUntil: Instant;
+  /** The process has stopped. */
+  isClosed(): boolean;
 }
+
+export const stopped = (): CoreError => new CoreError('stopped', 'this node was stopped');
 
 type Read<S> =
   | { readonly state: S }
@@ -86,6 +93,7 @@ export class Reads {
       const isOutdated = ring.earlier(target.place).some((member) => !earlier.includes(member));
       if (isOutdated) read = { why: CONTESTED, isLasting: false };
       if ('state' in read) return read.state;
+      if (this.#options.isClosed()) throw stopped();
       if (read.writers !== undefined && env.clock.monotonic() < settings.until) {
         target = { ...target, besides: [...(target.besides ?? []), ...read.writers] };
         continue;
@@ -181,9 +189,11 @@ export class Reads {
           reject(error);
         });
       const lookAt = (at: number): void => {
-        timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? env.clock.monotonic() + HEDGE_MS : end)), due);
+        const lookMs = isSloppy ? HEDGE_MS : STOPPED_MS;
+        timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? at : end, env.clock.monotonic() + lookMs)), due);
       };
       const due = (): void => {
+        if (this.#options.isClosed()) return resolve({ why: 'this node was stopped', isLasting: true });
         const now = env.clock.monotonic();
         if (isSloppy && now < end && this.#hasOthers(target.place, answers, nodes))
           return resolve({ why: 'those who keep it do not answer', isLasting: false });

@@ -93,3 +93,58 @@ test('a sloppy write waits for an owner that is slow, when nobody could stand in
   cut[Symbol.dispose]();
   await expect(apps.world.settle(written)).resolves.toBeUndefined();
 });
+
+async function cutOff(forMs: number): Promise<SimApps> {
+  const apps = new SimApps('abc', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void visits(node));
+  await apps.world.run({ forMs });
+  await apps.within('a', (node) => visits(node).add('home'));
+  apps.world.net.partition(['a'], ['b', 'c']);
+  return apps;
+}
+
+test('a call ends with its own time behind a write that has a longer one', async () => {
+  const apps = await cutOff(15_000);
+  const since = apps.world.nowMs;
+  const ends = await apps.within('a', (node) => {
+    visits(node)
+      .add('home', 1, { timeoutMs: 8000 })
+      .catch(() => {});
+    return Promise.allSettled([
+      visits(node).get('home', { timeoutMs: 200 }),
+      visits(node).add('home', 1, { timeoutMs: 200 }),
+    ]);
+  });
+  expect(ends).toMatchObject(Array(2).fill({ reason: { outcome: 'not-applied' } }));
+  expect(apps.world.nowMs - since).toBeLessThan(300);
+});
+
+test('a read whose turn comes late has only the rest of its time', async () => {
+  const apps = await cutOff(15_000);
+  const since = apps.world.nowMs;
+  await apps.within('a', (node) =>
+    Promise.allSettled([
+      visits(node).add('home', 1, { timeoutMs: 900 }),
+      visits(node).get('home', { timeoutMs: 1000 }),
+    ]),
+  );
+  expect(apps.world.nowMs - since).toBeLessThan(1100);
+});
+
+test.each([1000, 15_000])('reads, writes and lists end with a stop, %i ms after the start', async (forMs) => {
+  const apps = await cutOff(forMs);
+  const afterMs = await apps.within('a', async (node) => {
+    const patient = { timeoutMs: 20_000 };
+    const calls = Promise.allSettled([
+      visits(node).get('a', patient),
+      visits(node).add('b', 1, patient),
+      visits(node).keys('', patient),
+    ]);
+    await node.stop();
+    const since = apps.world.nowMs;
+    await calls;
+    return apps.world.nowMs - since;
+  });
+  expect(afterMs).toBeLessThan(1100);
+});

@@ -20,7 +20,7 @@ import { carryingMs } from '../store-options.ts';
 import { pause, within } from '../within.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
-import { byNearness, type QuorumOptions, type ReadSettings, type Reads, unplaced } from './reads.ts';
+import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
 import { sloppily, standingIn } from './standing-in.ts';
 
 const WAIT_MS = 10;
@@ -39,7 +39,6 @@ export class Writes {
   readonly #members: Pick<Members, 'isThere'>;
   /** Writes that others have asked for, and that are not answered yet. */
   owed = 0;
-  #isClosed = false;
 
   constructor(
     options: QuorumOptions,
@@ -63,6 +62,7 @@ export class Writes {
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const failure = await this.#attempt(target, edit, settings);
       if (failure === undefined) return;
+      if (this.#options.isClosed()) throw stopped();
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
       // All are only starting, or nobody was asked.
       const isFree = env.clock.monotonic() < gatheringUntil || !this.canBeAsked(target);
@@ -95,11 +95,6 @@ export class Writes {
     } finally {
       this.owed -= 1;
     }
-  }
-
-  /** The disk takes nothing from now on, and a write that is in memory alone must not be acknowledged. */
-  close(): void {
-    this.#isClosed = true;
   }
 
   canBeAsked({ place }: Target): boolean {
@@ -178,7 +173,8 @@ export class Writes {
     if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
     const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
     if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
-    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
+    // Its disk takes nothing then, and what is in memory alone must not be acknowledged.
+    if (this.#options.isClosed()) throw stopped();
     const placement = ring.at(place)!;
     const { copies, isSloppy } = settings;
     const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));

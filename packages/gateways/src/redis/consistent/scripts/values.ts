@@ -94,6 +94,9 @@ export function toReply(value: ScriptValue, depth: number = 0): Reply {
   const [fault, status] = [value.get('err'), value.get('ok')];
   if (typeof fault === 'string') return new Refusal(fault);
   if (typeof status === 'string') return new Status(status);
+  const typed = ['double', 'map', 'set'].find((kind) => value.get(kind) !== undefined);
+  if (typed !== undefined)
+    throw new Refusal(`ERR a script cannot answer with {${typed}=...} here: give a text or a list`);
   if (depth === DEPTH_MAX) throw new Refusal('ERR the script answers with lists in lists in lists, too many');
   return value.items.map((item) => toReply(item, depth + 1));
 }
