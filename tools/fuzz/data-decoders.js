@@ -80,6 +80,11 @@ export const DATA = {
     decode: codec.readDifference,
     encode: codec.difference,
   },
+  'how much a process has': {
+    errors: ['BytesError'],
+    samples: [codec.stockAnswer({ keys: 300, bytes: 70_000, isWhole: true })],
+    decode: codec.readStock,
+  },
   "Redis's commands": {
     errors: ['ProtocolError'],
     samples: ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2\r\n\r\n\r\n', 'GET "a b"\r\n*1\r\n$4\r\nPING\r\n'],

@@ -104,14 +104,13 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         });
       };
     });
-    // With what is shared it ends too: its timers would keep a script that has no `io.close()` from ending.
-    void this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage)).then(() => this.close());
-    void this.#follow(this.#answersTo(this.uid), (text) =>
+    const messages = this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage));
+    const answers = this.#follow(this.#answersTo(this.uid), (text) =>
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
     );
     let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
-    void this.#follow(
+    const servers = this.#follow(
       this.#present,
       ({ joined, left }) => {
         // A loop begins with all who are there.
@@ -126,6 +125,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         return this.#present.join(this.uid);
       },
     );
+    // With what is shared it ends too: its timers would keep a script that has no `io.close()` from ending.
+    void Promise.all([messages, answers, servers]).then(() => this.close());
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {

@@ -1,6 +1,6 @@
 /** Callers who do not stand still while they wait. */
 import { PassThrough } from 'node:stream';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import { limitDispatch } from './limit-dispatch.ts';
@@ -263,4 +263,14 @@ test('who does not wait is answered soon behind thousands who are granted of wha
     await limit.tryTake();
     expect(passed).toBeLessThan(3000);
     await backlog;
+  }));
+
+test('a silence that is over before their turn fails none who stand in line', () =>
+  simulated(async (shared, env, { meters }) => {
+    const limit = shared.limit('mail', { max: 1, windowMs: 60_000 });
+    const calls = Promise.all([limit.take(), limit.take(), limit.take()]);
+    await pause(env, 2000);
+    vi.spyOn(meters, 'spendWithin').mockReturnValueOnce(new Promise(() => {}));
+    await expect(limit.tryTake()).rejects.toMatchObject({ code: 'timed-out' });
+    await expect(calls).resolves.toHaveLength(3);
   }));

@@ -94,7 +94,7 @@ export class Limit {
   readonly #isWhole: boolean;
   readonly #crowd: Crowd;
   readonly #refusals: Refusals;
-  /** Of the last question that timed out, and the last call that had been made by then. */
+  /** Until the next answer: how the first in line has timed out, and the last call that had been made by then. */
   #silence: { readonly error: EngineError; readonly number: number } | undefined;
 
   /** `lines`: those of limits alone. */
@@ -326,8 +326,8 @@ export class Limit {
       const isBehindOthers = wish.waitMaxMs !== undefined && this.#crowd.hasPatient;
       return await ((isBehindOthers ? undefined : this.#known(wish.amount, false)) ?? this.#crowd.spend(wish));
     } catch (error) {
-      if (error instanceof EngineError && error.code === 'timed-out' && error !== this.#silence?.error)
-        this.#silence = { error, number: calls };
+      const isSilence = error instanceof EngineError && error.code === 'timed-out';
+      if (isSilence && want !== undefined && error !== this.#silence?.error) this.#silence = { error, number: calls };
       if (this.#isOpen && error instanceof EngineError && error.retryable) return { waitMs: 0 };
       throw error;
     }
@@ -344,6 +344,7 @@ export class Limit {
     };
     const spend = (): Promise<Spent> => this.#spend(amount, ahead, again);
     const spent = await limited(this.#env, this.#timeoutMs, `asking for ${this.name}`, spend);
+    this.#silence = undefined;
     const tookMs = this.#env.clock.monotonic() - askedAt;
     const isLate = 'windowMs' in this.#rule && tookMs > Math.max(LATE_MS, LATE_PART * this.#rule.windowMs);
     // A refusal writes nothing, and may be quick where counting is not.
