@@ -8,6 +8,8 @@ import { type JobStatus, listJobs } from './jobs/history.ts';
 import { Job, type JobOptions, type JobWork } from './jobs/job.ts';
 import { Running } from './jobs/running.ts';
 import { Limit, type LimitOptions } from './limit/limit.ts';
+import type { LimitLine } from './limit/limit-line.ts';
+import { Limits } from './limit/limits.ts';
 import { Semaphore, type SemaphoreOptions } from './limit/semaphore.ts';
 import { type HeldLock, heldLocks } from './lists/locks.ts';
 import { listOutboxes } from './lists/outboxes.ts';
@@ -50,7 +52,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #followed: Engine<Tx>;
   readonly #env: EngineEnv;
   readonly #lines: Lines;
-  readonly #limitLines: Lines;
+  readonly #limits: Limits<LimitLine>;
   readonly #running = new Running();
   readonly #holdings: Holdings<Held<Tx>>;
   readonly #own: Disposable | undefined;
@@ -62,7 +64,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#env = env;
     this.#own = own;
     this.#lines = new Lines(brakeIn(env));
-    this.#limitLines = new Lines(brakeIn(env));
+    this.#limits = new Limits(this.#lines);
     // What is in memory ends with the process, and keeps nobody waiting.
     this.#holdings = engine.name === 'memory' ? new Holdings() : holdingsIn(env, () => this.#stop());
   }
@@ -124,7 +126,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** What all instances together may do in a time: `{ perSecond, burst }`, or strictly, `{ max, windowMs }`. */
   limit(name: string, options: LimitOptions): Limit {
     checkOptions('limit', options);
-    return new Limit(this.#followed, this.#env, this.#limitLines, checkName(name), options);
+    return new Limit(this.#followed, this.#env, this.#limits, checkName(name), options);
   }
 
   /**
@@ -236,7 +238,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   #stop(): void {
     const reason = new EngineError('closed', 'everything that is shared is being closed');
-    for (const lines of [this.#lines, this.#limitLines]) lines.close(reason);
+    this.#lines.close(reason);
     for (const held of this.#holdings) held.interrupt(reason);
   }
 

@@ -1,0 +1,41 @@
+import { onAbort } from '@quorate/patterns/base';
+import type { Lines } from '../lock/line.ts';
+
+export type Closing = Pick<Lines, 'closing' | 'refuse'>;
+
+/** What the limits of one coordinator know together. Not in a `Limit`, of which a program may make one for each call or customer. */
+export class Limits<Line extends { close(reason: unknown): void }> {
+  readonly end: Closing;
+  /** Those that have callers, by the key of their meter. */
+  readonly lines: Map<string, Line> = new Map();
+  /**
+   * Asking the engine again was late as well, or in vain, and nothing was granted in time since. One that is always so delays all windows alike, and would otherwise let
+   * nothing pass.
+   */
+  isSlow = false;
+  /** Until when, by name; the oldest first. */
+  readonly #impatient = new Map<string, number>();
+
+  constructor(end: Closing) {
+    this.end = end;
+    onAbort(end.closing, {
+      handleEvent: () => {
+        for (const line of this.lines.values()) line.close(end.closing.reason);
+      },
+    });
+  }
+
+  /** Whether somebody has lately given up waiting for that limit: under overload each does so soon after he is first. */
+  isImpatient(name: string, now: number): boolean {
+    return now < (this.#impatient.get(name) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  noteImpatience(name: string, now: number, forMs: number): void {
+    this.#impatient.delete(name);
+    for (const [old, until] of this.#impatient) {
+      if (until > now) break;
+      this.#impatient.delete(old);
+    }
+    this.#impatient.set(name, now + forMs);
+  }
+}

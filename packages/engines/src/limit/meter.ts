@@ -1,0 +1,125 @@
+/** One limit in its engine: a smooth rate or a strict quota, and the questions about it. */
+import { checkAbove } from '../arguments.ts';
+import { EngineError, invalid, shown } from '../engine-error.ts';
+import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import { type EngineEnv, limited, rest } from '../world.ts';
+import { KNOWN_MAX_MS } from './refusals.ts';
+
+export type MeterOptions = { readonly [Name in keyof (MeterLimit & Quota)]?: number | undefined };
+
+export interface Answer extends Spent {
+  readonly askedAt: number;
+}
+
+/** As many times have to be kept for a quota. */
+const MAX = 10_000;
+/** A call that a quota has counted longer ago would go out too close to those of the next window: it is counted anew. */
+const LATE_MS = 1000;
+/** Or that part of the window: of a long one, a second count takes much and makes up for little. */
+const LATE_PART = 0.01;
+
+export class Meter {
+  readonly name: string;
+  /** The same for all of one name and rule. */
+  readonly key: string;
+  /** That can be had at once. */
+  readonly most: number;
+  /** Undefined for a quota. */
+  readonly perSecond: number | undefined;
+  readonly #engine: string;
+  readonly #env: EngineEnv;
+  readonly #meters: Meters;
+  readonly #rule: MeterLimit | Quota;
+  readonly #pace: { isSlow: boolean };
+
+  constructor(engine: Engine<never>, env: EngineEnv, pace: { isSlow: boolean }, name: string, options: MeterOptions) {
+    const rule = ruleOf(engine, options);
+    this.name = name;
+    this.most = 'max' in rule ? rule.max : rule.burst;
+    this.perSecond = options.perSecond;
+    this.key = `${this.most} ${options.perSecond} ${options.windowMs} ${name}`;
+    this.#engine = engine.name;
+    this.#env = env;
+    this.#meters = engine.meters!;
+    this.#rule = rule;
+    this.#pace = pace;
+  }
+
+  /** That it takes at least until so much more has come. */
+  timeFor(amount: number): number {
+    const rule = this.#rule;
+    return 'max' in rule ? Math.floor(amount / rule.max) * rule.windowMs : (amount / rule.perSecond) * 1000;
+  }
+
+  /** What `question` gives, or `timed-out`. */
+  within<T>(timeoutMs: number, question: () => Promise<T>): Promise<T> {
+    return limited(this.#env, timeoutMs, `asking for ${this.name}`, question);
+  }
+
+  /** `ahead`: see `Meters`. */
+  async spend(amount: number, ahead: boolean, timeoutMs: number): Promise<Answer> {
+    const rule = this.#rule;
+    if ('max' in rule) return this.#count(amount, rule, timeoutMs);
+    const askedAt = this.#env.clock.monotonic();
+    return { askedAt, ...(await this.within(timeoutMs, () => this.#meters.spend(this.name, amount, rule, ahead))) };
+  }
+
+  async left(timeoutMs: number): Promise<number> {
+    if (this.#meters.left === undefined) throw unsupported(`${this.#engine} does not tell what is left`);
+    return this.within(timeoutMs, () => this.#meters.left!(this.name, this.#rule));
+  }
+
+  async reset(timeoutMs: number): Promise<void> {
+    if (this.#meters.reset === undefined) throw unsupported(`${this.#engine} resets no limits`);
+    await limited(this.#env, timeoutMs, `resetting ${this.name}`, () => this.#meters.reset!(this.name));
+  }
+
+  /** Waits until `at`, unless `enough` is left before, or `stop` aborts. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */
+  async isResetBefore(at: number, enough: number, stop: AbortSignal): Promise<boolean> {
+    const { clock } = this.#env;
+    // There is the time for a pause and a look: an engine that is silent or away makes nobody late, and fails nobody.
+    while (this.#meters.left !== undefined && at - clock.monotonic() > 2 * KNOWN_MAX_MS) {
+      await rest(this.#env, KNOWN_MAX_MS, stop);
+      if (stop.aborted) return false;
+      if ((await this.left(KNOWN_MAX_MS).catch(() => Number.NEGATIVE_INFINITY)) >= enough) return true;
+    }
+    await rest(this.#env, Math.max(0, at - clock.monotonic()), stop);
+    return false;
+  }
+
+  async #count(amount: number, quota: Quota, timeoutMs: number): Promise<Answer> {
+    const { clock } = this.#env;
+    for (let isAgain = false; ; isAgain = true) {
+      let askedAt = clock.monotonic();
+      const again = (): void => {
+        askedAt = clock.monotonic();
+      };
+      const { waitMs } = await this.within(timeoutMs, () => this.#meters.spendWithin!(this.name, amount, quota, again));
+      const tookMs = clock.monotonic() - askedAt;
+      const isLate = tookMs > Math.max(LATE_MS, LATE_PART * quota.windowMs);
+      // A refusal writes nothing, and may be quick where counting is not.
+      if (isAgain && (isLate || waitMs > 0)) this.#pace.isSlow = true;
+      else if (waitMs === 0 && tookMs <= LATE_MS) this.#pace.isSlow = false;
+      if (!isLate || waitMs > 0 || this.#pace.isSlow) return { askedAt, waitMs };
+    }
+  }
+}
+
+function ruleOf(engine: Engine<never>, options: MeterOptions): MeterLimit | Quota {
+  const { meters } = engine;
+  const { perSecond, burst, max, windowMs } = options ?? {};
+  if ((perSecond === undefined) === (max === undefined) || (max === undefined) !== (windowMs === undefined))
+    throw invalid('a limit needs either perSecond, or both max and windowMs');
+  if (meters === undefined) throw unsupported(`${engine.name} is too slow for a write per call`);
+  if (perSecond !== undefined) {
+    checkAbove('perSecond', perSecond, 0);
+    return { perSecond, burst: checkAbove('burst', burst ?? Math.max(1, Math.floor(perSecond)), 0) };
+  }
+  if (burst !== undefined) throw invalid('burst belongs to perSecond: with max, all may come at once');
+  if (!Number.isInteger(max) || max! < 1 || max! > MAX)
+    throw invalid(`max must be a whole number from 1 to ${MAX}, not ${shown(max)}: for more, give perSecond`);
+  if (meters.spendWithin === undefined) throw unsupported(`${engine.name} has no quotas, only limits with perSecond`);
+  return { max: max!, windowMs: checkAbove('windowMs', windowMs!, 0) };
+}
+
+const unsupported = (why: string): EngineError => new EngineError('unsupported', `${why}: keep this in another engine`);
