@@ -57,3 +57,26 @@ test('an address with a path is a warning, unless that is where requests go anyw
   for (const address of ['a:1', 'a:1/', 'a:1/v3', 'http://b:2/staging']) new Endpoints('it', [address], 'example');
   expect(warn.mock.calls).toEqual([[expect.stringContaining('path /staging'), { code: 'QUORATE_PATH_NOT_USED' }]]);
 });
+
+test('a renewal waits behind no burst of other questions', async () => {
+  const seen: unknown[] = [];
+  await using server = createServer(({ url }, response) => response.end(String(seen.push(url))));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], '', undefined, 1);
+  const burst = Array.from({ length: 20 }, () => endpoints.ask({ method: 'GET', path: '/' }));
+  const renewals = [1, 2].map(() => endpoints.ask({ method: 'GET', path: '/renew', patienceMs: 5000 }));
+  await Promise.all([...burst, ...renewals]);
+  expect(seen.slice(0, 4)).toEqual(['/', '/renew', '/', '/renew']);
+});
+
+test('a token of Consul may end with a new line', async () => {
+  const seen: unknown[] = [];
+  await using server = createServer(({ headers }, response) => {
+    seen.push(headers['x-consul-token']);
+    response.end('{"Results":[]}');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
+  await new ConsulClient({ endpoints, token: 'made-up\n' }).readAll('a');
+  expect(seen).toEqual(['made-up']);
+});

@@ -9,6 +9,7 @@ import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { ConnectionOptions } from 'node:tls';
 import { sharedLookup as lookup } from '@quorate/env/node';
 import { certificateFault } from './certificates.ts';
+import { ConnectionQueue } from './connection-queue.ts';
 import { EngineError, invalid, messageOf, shownAddress } from './engine-error.ts';
 
 export interface Question {
@@ -18,8 +19,8 @@ export interface Question {
   readonly headers?: Readonly<Record<string, string>>;
   /** Asked twice it does no harm: what one address does not answer is asked of the next. */
   readonly isRepeatable?: boolean;
-  /** How long the answer may take, if that is less than usual. */
-  readonly patienceMs?: number;
+  /** How long the answer may take, if that is less than usual. Such a question, as for a renewal, does not wait behind all others. */
+  readonly patienceMs?: number | undefined;
   /** For an answer that comes when there is something to say: it has a connection of its own, and `patienceMs` is all of its time. */
   readonly signal?: AbortSignal;
 }
@@ -28,13 +29,6 @@ export interface Answer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
-}
-
-/** What waits for a connection to one address. */
-interface Queue {
-  /** Each gives up one question. */
-  readonly waiting: Set<(reason: Error) => void>;
-  answers: number;
 }
 
 /** A thousand names at once are no reason for a thousand connections. */
@@ -48,7 +42,7 @@ export class Endpoints {
   readonly #urls: readonly URL[];
   readonly #tls: ConnectionOptions | undefined;
   readonly #agents: { readonly 'http:': PlainAgent; readonly 'https:': TlsAgent };
-  readonly #queues = new Map<URL, Queue>();
+  readonly #queues = new Map<URL, ConnectionQueue>();
   /** The one that answered last. */
   #at = 0;
 
@@ -66,6 +60,7 @@ export class Endpoints {
     if (!isList)
       throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shownAddress(endpoints)}`);
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
+    for (const url of this.#urls) this.#queues.set(url, new ConnectionQueue(socketsMax));
     const plain = this.#urls.find(({ protocol }) => protocol === 'http:');
     if (tls !== undefined && plain !== undefined) {
       const warning = `${service}: ${plain.host} is spoken to without TLS, although tls is given: say https://${plain.host}`;
@@ -88,7 +83,7 @@ export class Endpoints {
     for (let i = 0; i < this.#urls.length; i++) {
       const at = (first + i) % this.#urls.length;
       try {
-        answer = await this.#send(this.#urls[at]!, question);
+        answer = await this.#inTurn(this.#urls[at]!, question);
         // Alive, but perhaps without the rest of its cluster.
         if (answer.status < 500 && isOwn(answer)) {
           this.#at = at;
@@ -136,29 +131,30 @@ export class Endpoints {
     }
   }
 
+  async #inTurn(url: URL, question: Question): Promise<Answer> {
+    if (question.signal !== undefined) return this.#send(url, question);
+    const queue = this.#queues.get(url)!;
+    await queue.enter(question.patienceMs === undefined ? 'other' : 'urgent');
+    return this.#send(url, question).finally(() => queue.leave());
+  }
+
+  #failure(url: URL, cause: Error, outcome: 'unknown' | 'not-applied'): EngineError {
+    const fault = url.protocol === 'https:' ? certificateFault(this.#service, url.host, cause) : undefined;
+    const message = `${this.#service}: ${url.host}: ${messageOf(cause)}`;
+    return fault ?? new EngineError('unavailable', message, { outcome, cause });
+  }
+
   #send(url: URL, { method, path, body, headers, isRepeatable, patienceMs, signal }: Question): Promise<Answer> {
     const isSecure = url.protocol === 'https:';
     const usual = isRepeatable === true && this.#urls.length > 1 ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
     const connection =
       signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, lookup, ...this.#tls };
-    const queue = this.#queues.get(url) ?? { waiting: new Set(), answers: 0 };
-    this.#queues.set(url, queue);
+    const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
-      let answersBefore = queue.answers;
+      const answersBefore = queue.answers;
       let isSent = false;
-      const fail = (error: Error): void => {
-        queue.waiting.delete(giveUp);
-        const outcome = isSent ? 'unknown' : 'not-applied';
-        const fault = isSecure ? certificateFault(this.#service, url.host, error) : undefined;
-        if (fault !== undefined) return reject(fault);
-        reject(
-          new EngineError('unavailable', `${this.#service}: ${url.host}: ${messageOf(error)}`, {
-            outcome,
-            cause: error,
-          }),
-        );
-      };
+      const fail = (error: Error): void => reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
       const options = { method, headers: { ...headers }, timeout, ...connection };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
@@ -170,14 +166,7 @@ export class Endpoints {
           resolve({ status, headers, text: Buffer.concat(chunks).toString('utf8') });
         });
       });
-      const giveUp = (reason: Error): void => {
-        fail(reason);
-        request.destroy();
-      };
-      queue.waiting.add(giveUp);
       request.on('socket', (socket) => {
-        queue.waiting.delete(giveUp);
-        answersBefore = queue.answers;
         const connected = (): void => {
           isSent = true;
         };
@@ -187,7 +176,8 @@ export class Endpoints {
       request.on('timeout', () => {
         const silence = new Error(`no answer within ${timeout} ms`);
         // Nor to any other: those behind it would each wait as long, some at a time.
-        if (timeout === usual && queue.answers === answersBefore) for (const each of [...queue.waiting]) each(silence);
+        if (timeout === usual && queue.answers === answersBefore)
+          queue.giveUp(this.#failure(url, silence, 'not-applied'));
         request.destroy(silence);
       });
       request.on('error', fail);

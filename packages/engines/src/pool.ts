@@ -24,6 +24,12 @@ function connectionsMax(client: unknown): number | undefined {
   return (pool?.config ?? config)?.connectionLimit || options?.max;
 }
 
+/** Enough to keep all its connections busy. */
+export const takesMaxOn = (client: unknown): number => 4 * Math.max(4, connectionsMax(client ?? {}) ?? 10);
+
+/** Whether it has one connection only, on which the application may have begun a transaction. */
+export const hasOnlyOne = (client: unknown): boolean => connectionsMax(client) === 1;
+
 /** Why nothing can be asked over that client at this moment, as far as it says. */
 export function obstacleOf(client: unknown): string | undefined {
   const { pool, idleCount, waitingCount } = client as Pool;
@@ -36,7 +42,7 @@ const warned = new WeakSet<object>();
 
 /** Of a transaction on the only connection there is: a short one does no harm, and a long one costs the locks of this process. */
 export function warnOfOnly(client: object, holdings: ReadonlySet<Held<never>>): void {
-  if (holdings.size === 0 || connectionsMax(client) !== 1 || warned.has(client)) return;
+  if (holdings.size === 0 || !hasOnlyOne(client) || warned.has(client)) return;
   warned.add(client);
   const [{ name }] = [...holdings] as [Held<never>];
   const message = `once() has the only connection of the pool while this process holds ${name}, which cannot be renewed meanwhile, and is lost if that takes longer than its ttlMs: let the pool have two connections or more, or begin with held.guard(tx)`;

@@ -55,6 +55,8 @@ export interface Leases {
   readonly obstacle?: string | undefined;
   /** A lease has the time that it was given with: renewing makes it neither longer nor shorter. */
   readonly isTimeFixed?: boolean;
+  /** Where questions wait for a few connections: so many new attempts ask at a time. */
+  readonly takesMax?: number;
   /** Asked again by the attempt that has the lease, it gives the same token and the full time once more: so a lost answer costs nothing. */
   take(request: TakeRequest): Promise<Taken>;
   /** False when the lease is over; it never comes back. */
@@ -70,6 +72,8 @@ export interface Leases {
   awaited?(name: string): boolean;
   /** What is held now under names that begin so, by their names. For people who look; changes nothing. */
   held?(prefix: string): Promise<readonly HeldLease[]>;
+  /** The token under which that name is held now, where `held` would look at many others. */
+  holder?(name: string): Promise<bigint | undefined>;
   /**
    * Yields when the name may be free, and it is the turn of `attempt`, where the engine tells one after another. Only a hint: it may come late, never or too often. Without
    * it, waiters ask now and then.

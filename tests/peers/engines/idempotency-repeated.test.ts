@@ -186,3 +186,27 @@ test('in Hono, a form that earlier middleware has read is compared', async () =>
   };
   expect([await ask('20'), await ask('20'), await ask('99')]).toEqual([200, 200, 422]);
 });
+
+test.each(['buffer', 'string'] as const)(
+  'a form that is read as a %s is the same under another boundary',
+  async (as) => {
+    const raw = express().use(
+      express[as === 'buffer' ? 'raw' : 'text']({ type: 'multipart/*' }),
+      idempotency(memory()),
+    );
+    await using server = raw.post('/', (_request, response) => void response.end()).listen(0, '127.0.0.1');
+    await new Promise((resolve) => server.once('listening', resolve));
+    await using app = fastify();
+    app.addContentTypeParser('multipart/form-data', { parseAs: as }, (_request, body, done) => done(null, body));
+    await app.register(idempotency(memory()));
+    await app.post('/', async () => '').listen({ port: 0, host: '127.0.0.1' });
+    for (const { port } of [server.address(), app.server.address()] as AddressInfo[]) {
+      const post = async (amount: string): Promise<number> => {
+        const body = new FormData();
+        body.set('amount', amount);
+        return (await fetch(`http://127.0.0.1:${port}`, { ...POST, body })).status;
+      };
+      expect([await post('20'), await post('20'), await post('21')]).toEqual([200, 200, 422]);
+    }
+  },
+);

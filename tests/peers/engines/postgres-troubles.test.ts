@@ -40,6 +40,63 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await relaying;
   });
 
+  test('on a single connection, a transaction of the application still waits for the disk, and a lock within it warns', async () => {
+    const client = await open().connect();
+    const shared = postgres(client);
+    const warned = once(process, 'warning');
+    await client.query('begin');
+    await shared.limit('within', { perSecond: 10 }).take();
+    await shared.lock('within').run(() => {});
+    const { rows } = await client.query('show synchronous_commit');
+    client.release(true);
+    expect([rows, await warned]).toMatchObject([[{ synchronous_commit: 'on' }], [{ code: 'QUORATE_POOL' }]]);
+  });
+
+  test('a new answer and a list read few rows, however many answers are kept, also by plans that are kept', async () => {
+    await open().query('create database kept');
+    const pool = open({ database: 'kept' });
+    await postgres(pool).prepare();
+    await pool.query(`insert into quorate_record select 'once/' || i, '', 1 from generate_series(1, 20000) i;
+      insert into quorate_expiry select key, now() + random() * interval '1 day' + '1 hour' from quorate_record; analyze`);
+    const client = await open({ database: 'kept', options: '-c plan_cache_mode=force_generic_plan' }).connect();
+    const { records } = new PostgresEngine(client, { prepares: true });
+    await client.query('begin');
+    await records.expire!('once/new', 1000);
+    expect([await records.list('cache/ü'), (await records.list('once/1999')).length]).toEqual([[], 11]);
+    const { rows } = await client.query('select sum(seq_tup_read + idx_tup_fetch)::int from pg_stat_xact_user_tables');
+    client.release(true);
+    expect(rows[0].sum).toBeLessThan(100);
+  });
+
+  test('who owns a schema, and may create none, can prepare it', async () => {
+    await open().query(`create user owner; create schema "it's" authorization owner`);
+    const shared = postgres(open({ user: 'owner', database: 'postgres' }), { schema: "it's" });
+    await shared.prepare();
+    expect(await shared.once('x', () => 1)).toBe(1);
+  });
+
+  test('a conflict among rows of the application is no lost lease', async () => {
+    const pool = open();
+    await pool.query('create table seats (i int)');
+    await using held = await postgres(pool).lock('seats').take();
+    const [mine, other] = [await pool.connect(), await pool.connect()];
+    for (const tx of [mine, other])
+      await tx.query('begin isolation level serializable; insert into seats select count(*) from seats');
+    await other.query('commit');
+    const error = await held.guard(mine).catch((thrown: unknown) => thrown);
+    for (const tx of [mine, other]) tx.release(true);
+    expect(error).toMatchObject({ code: 'unavailable', retryable: true });
+  });
+
+  test('of a session that is ended while it commits, the outcome is unknown', async () => {
+    const pool = open();
+    await pool.query(`create table ending (i int);
+      create function ends() returns trigger language plpgsql as 'begin perform pg_terminate_backend(pg_backend_pid()); return null; end';
+      create constraint trigger ends after insert on ending initially deferred for each row execute function ends()`);
+    const paid = postgres(pool).once('ending', async (tx) => void (await tx.query('insert into ending values (1)')));
+    await expect(paid).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  });
+
   test('a relay reads no further than it asks, also while the server believes that nothing waits', async () => {
     await open().query('create database backlog');
     const pool = open({ database: 'backlog' });

@@ -226,6 +226,27 @@ function testServer(program: string): void {
     await small.stop();
   });
 
+  test('a server that is full of answers whose time is over serves again, and a token is checked without a scan', async () => {
+    const small = await RedisServer.start(program);
+    const client = new Redis(small.port, '127.0.0.1');
+    try {
+      const shared = redis(client);
+      for (let i = 0; i < 10; i++) await shared.once(`k${i}`, () => 'x'.repeat(1_000_000), { keepMs: 600_000 });
+      for (let i = 0; i < 10; i++) await client.zadd('{quorate}:expiry', 'XX', 1, `once/k${i}`);
+      await client.config('SET', 'maxmemory', '8mb');
+      await using held = await shared.lock('x').take();
+      expect(
+        await redis(client)
+          .lock('x')
+          .run(() => 'entered', { token: held.token }),
+      ).toBe('entered');
+      expect(await client.info('commandstats')).not.toContain('cmdstat_scan');
+    } finally {
+      client.disconnect();
+      await small.stop();
+    }
+  });
+
   test('a server that may delete any key is refused to a user who has the keys of stores alone, too', async () => {
     const user = ['--user', 'default', 'on', 'nopass', '~{quorate/*', '+@all'];
     const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru', ...user);

@@ -206,6 +206,7 @@ export class Cache<V> {
     let failedBefore: string | undefined;
     /** Whose lease this one has ended. */
     let ended: string | undefined;
+    let firstRevision: bigint | undefined;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       // A cache must not be what a program fails for.
       const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
@@ -247,8 +248,10 @@ export class Cache<V> {
         failedBefore ??= lookMs === LOOK_MIN_MS ? present.attempt : '';
         if (present.attempt !== failedBefore) throw failureOf(present.failure);
       }
-      // It is forgotten faster than it can be fetched: each would wait for all before him.
-      if (present?.isForgotten === true && present.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
+      firstRevision ??= stored?.revision ?? 0n;
+      // It is forgotten, or grows old, faster than it can be fetched and seen: each would wait for all before him.
+      const isMissed = present?.isForgotten === true || (stored !== undefined && stored.revision !== firstRevision);
+      if (isMissed && present?.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
         return { value: await this.#ask(key), ageMs: freshMs, revision: 0n };
       // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
@@ -256,7 +259,11 @@ export class Cache<V> {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         throw new EngineError('timed-out', message, { outcome: 'not-applied' });
       }
-      await rest(env, Math.min(lookMs, Math.max(taken.retryAfterMs, LOOK_MIN_MS)), undefined);
+      await rest(
+        env,
+        Math.min(lookMs, Math.max(Math.min(taken.retryAfterMs, (freshMs + staleMs) / 2), LOOK_MIN_MS)),
+        undefined,
+      );
     }
   }
 

@@ -61,19 +61,24 @@ export class ConsulClient {
 
   constructor({ endpoints, token, tls }: ConsulAccess) {
     this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls, SOCKETS_MAX);
-    this.#headers = token === undefined ? {} : { 'x-consul-token': token };
+    // One that was read from a file ends with a new line.
+    this.#headers = token === undefined ? {} : { 'x-consul-token': String(token).trim() };
   }
 
   disconnect(): void {
     this.#endpoints.disconnect();
   }
 
-  async transact(...operations: readonly Operation[]): Promise<Outcome> {
+  transact(...operations: readonly Operation[]): Promise<Outcome> {
+    return this.#transact(operations);
+  }
+
+  async #transact(operations: readonly Operation[], patienceMs?: number): Promise<Outcome> {
     const isRead = operations.every(({ Verb }) => Verb.startsWith('get'));
     const body = JSON.stringify(operations.map((KV) => ({ KV })));
     // Without `consistent` a leader that has been replaced may answer, and does not know it.
     const path = isRead ? '/v1/txn?consistent' : '/v1/txn';
-    const answer = await this.#ask({ method: 'PUT', path, body, isRepeatable: isRead }, OF_TRANSACTION);
+    const answer = await this.#ask({ method: 'PUT', path, body, isRepeatable: isRead, patienceMs }, OF_TRANSACTION);
     const { Results, Errors } = JSON.parse(answer.text) as {
       Results: { KV: ConsulKey }[] | null;
       Errors: { OpIndex: number; What: string }[] | null;
@@ -86,8 +91,9 @@ export class ConsulClient {
       : { failed: error.OpIndex, why: error.What };
   }
 
-  async read(key: string): Promise<ConsulKey | undefined> {
-    const outcome = await this.transact({ Verb: 'get', Key: key });
+  /** `patienceMs`: what comes later is of no use. */
+  async read(key: string, patienceMs?: number): Promise<ConsulKey | undefined> {
+    const outcome = await this.#transact([{ Verb: 'get', Key: key }], patienceMs);
     return 'keys' in outcome ? outcome.keys[0] : undefined;
   }
 

@@ -14,6 +14,7 @@ const LISTENING_MAX = 4;
 
 export class ConsulLeases implements Leases {
   readonly isTimeFixed = true;
+  readonly takesMax = 24;
   readonly #client: ConsulClient;
   readonly #prefix: string;
   #listening = 0;
@@ -41,7 +42,7 @@ export class ConsulLeases implements Leases {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const present = await this.#client.read(this.keyOf(name));
+    const present = await this.#client.read(this.keyOf(name), ttlMs / RENEW_PART);
     if (present?.Session === undefined || BigInt(present.ModifyIndex) !== token) return false;
     return this.#renew(present.Session, ttlMs);
   }
@@ -67,6 +68,11 @@ export class ConsulLeases implements Leases {
     } finally {
       this.#listening -= 1;
     }
+  }
+
+  async holder(name: string): Promise<bigint | undefined> {
+    const present = await this.#client.read(this.keyOf(name));
+    return present?.Session === undefined ? undefined : BigInt(present.ModifyIndex);
   }
 
   async held(prefix: string): Promise<readonly HeldLease[]> {

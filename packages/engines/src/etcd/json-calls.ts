@@ -11,7 +11,7 @@ export interface EtcdCredentials {
 export interface Asking {
   /** Default: asked twice it does no harm. */
   readonly isRepeatable?: boolean;
-  readonly patienceMs?: number;
+  readonly patienceMs?: number | undefined;
 }
 
 /** The codes of gRPC that mean something here. */
@@ -82,7 +82,7 @@ export class JsonCalls {
         body,
         headers,
         isRepeatable,
-        ...(patienceMs && { patienceMs }),
+        patienceMs,
       } as const;
       try {
         return await this.#answerTo(question);

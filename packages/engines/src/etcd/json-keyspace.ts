@@ -53,6 +53,7 @@ export class JsonKeyspace implements Keyspace {
     conditions: readonly Condition[],
     then: readonly Step[],
     otherwise: readonly Step[] = [],
+    patienceMs?: number,
   ): Promise<TxnAnswer> {
     const isRead = [...then, ...otherwise].every(({ kind }) => kind === 'range');
     const request = {
@@ -60,7 +61,7 @@ export class JsonKeyspace implements Keyspace {
       success: then.map(encoded),
       failure: otherwise.map(encoded),
     };
-    const answer = (await this.#calls.ask('/v3/kv/txn', request, { isRepeatable: isRead })) as WireTxn;
+    const answer = (await this.#calls.ask('/v3/kv/txn', request, { isRepeatable: isRead, patienceMs })) as WireTxn;
     const ranges = (answer.responses ?? []).flatMap(({ response_range }) => (response_range ? [response_range] : []));
     return {
       succeeded: answer.succeeded === true,

@@ -5,7 +5,7 @@ import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, isTooLate, send } from './responses.ts';
-import { Upload } from './uploads.ts';
+import { Upload, withoutBoundary } from './uploads.ts';
 
 export type ExpressRequest = IncomingMessage & {
   readonly body?: unknown;
@@ -30,11 +30,13 @@ export async function answerExpress<Tx>(
       throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
-    const parsed = key === undefined ? undefined : await withFiles(body, request.file ?? request.files);
+    const type = headers['content-type'];
+    const parsed =
+      key === undefined ? undefined : await withFiles(withoutBoundary(body, type), request.file ?? request.files);
     const asked = { method, url: originalUrl ?? url, key, accepted, body: parsed, preset, exchange: response, request };
     // Express 4 makes `{}` of what no parser has read: the route may do that.
     const isUnread = parsed === '{}' && hasBody(request) && !request.readableDidRead;
-    const upload = isUnread ? new Upload(request, headers['content-type']) : undefined;
+    const upload = isUnread ? new Upload(request, type) : undefined;
     const verdict = await judge(shared, { ...asked, upload }, options);
     if (verdict !== undefined && (await isTooLate(response, verdict))) return;
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);

@@ -5,7 +5,7 @@ import { invalid } from '../engine-error.ts';
 import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, isTooLate, send, timedOut } from './responses.ts';
-import { Upload } from './uploads.ts';
+import { Upload, withoutBoundary } from './uploads.ts';
 
 interface Request {
   readonly raw: IncomingMessage;
@@ -104,9 +104,10 @@ async function bodyOf({
   files,
 }: Request): Promise<{ readonly body: unknown; readonly upload?: Upload }> {
   const stream = (body === undefined ? raw : body) as Readable | null;
-  if (typeof stream?.pipe !== 'function') return { body: await withFiles(body, file ?? files) };
+  const type = headers['content-type'] as string | undefined;
+  if (typeof stream?.pipe !== 'function') return { body: await withFiles(withoutBoundary(body, type), file ?? files) };
   if (stream.readableDidRead) return { body: undefined };
-  return { body: undefined, upload: new Upload(stream, headers['content-type'] as string | undefined) };
+  return { body: undefined, upload: new Upload(stream, type) };
 }
 
 /** By itself, or as the body of a `Response`. */

@@ -4,7 +4,7 @@ import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Client, FollowedResponse } from './followed-response.ts';
 import { noteReads } from './leaving.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
-import { boundaryOf } from './uploads.ts';
+import { withoutBoundary } from './uploads.ts';
 
 /** So many times `ttlMs` an answer may go on without its client, who may come again for it. */
 const ALONE_TTLS = 6;
@@ -86,10 +86,7 @@ async function bodyOf(req: HonoContext['req']): Promise<Uint8Array | string> {
   if (Object.keys(req.bodyCache ?? {})[0] === 'formData') return fingerprintOfForm(await req.formData());
   // Whoever read it before has left it with the context.
   const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : req.raw.clone().arrayBuffer()));
-  const boundary = boundaryOf(req.header('content-type'));
-  return boundary === undefined
-    ? bytes
-    : Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll(boundary, ''), 'latin1');
+  return withoutBoundary(bytes, req.header('content-type'));
 }
 
 async function fingerprintOfForm(form: FormData): Promise<string> {

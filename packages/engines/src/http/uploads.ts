@@ -1,6 +1,7 @@
 /** Bodies that reach their handler as a stream: they are known only afterwards, so a digest of what was read is kept with the answer. */
 import type { Hash } from 'node:crypto';
 import type { Readable } from 'node:stream';
+import { isBytes } from '@quorate/patterns/base';
 
 /** As much of a body as its handler had read when it answered. */
 export interface UploadRead {
@@ -10,9 +11,17 @@ export interface UploadRead {
 }
 
 /** Senders draw a new one each time, for the same form. */
-export function boundaryOf(contentType: string = ''): string | undefined {
+function boundaryOf(contentType: string = ''): string | undefined {
   const [, quoted, plain] = /^multipart\/.*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(contentType) ?? [];
   return quoted ?? plain;
+}
+
+/** A form that was read whole, as bytes or text. Any other body stays as it is. */
+export function withoutBoundary<Body>(body: Body, contentType: string | undefined): Body | Buffer | string {
+  const boundary = boundaryOf(contentType);
+  if (boundary === undefined) return body;
+  if (typeof body === 'string') return body.replaceAll(boundary, '');
+  return isBytes(body) ? Buffer.from(Buffer.from(body).toString('latin1').replaceAll(boundary, ''), 'latin1') : body;
 }
 
 /** Of the first `bytesMax` bytes of a body, without the boundaries of a form. */

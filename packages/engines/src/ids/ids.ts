@@ -6,10 +6,11 @@ import {
   type WorkerIdLeaseEffect,
   type WorkerIdLeaseInput,
 } from '@quorate/patterns/ids';
-import { checkAbove, checkName } from '../arguments.ts';
+import { checkAbove, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
 import type { Place } from '../lock/lock.ts';
-import { type EngineEnv, orAborted } from '../world.ts';
+import type { TakeOptions } from '../lock/patience.ts';
+import { type EngineEnv, rest } from '../world.ts';
 import { Numbers } from './numbers.ts';
 
 export interface IdsOptions {
@@ -18,6 +19,8 @@ export interface IdsOptions {
   /** How long the number of a process that has vanished is kept from others. Ids can be made for half of it without the engine. Default 30,000. */
   readonly ttlMs?: number;
 }
+
+const READY: Names<TakeOptions> = { signal: true };
 
 const PROCESSES_MAX = 2 ** TWITTER_LAYOUT.workerBits;
 /** A clock that shows another time than ids can hold is wrong, and would spoil the number for whoever has it next. */
@@ -44,8 +47,9 @@ export class Ids implements AsyncDisposable {
   readonly #releases = new Set<Promise<void>>();
   /** While everything is being closed, the number is kept to its end by those who finish their work, and not asked for again. */
   readonly #stopAsking = { handleEvent: (): void => this.#timer?.[Symbol.dispose]() };
-  /** Whoever waits for a number. */
-  #changed: () => void = () => {};
+  /** Aborts for whoever waits for a number. */
+  #change = new AbortController();
+  #hasWarned = false;
 
   /** Resolves when there is a number. Goes on trying while the engine is away, or all numbers are taken. */
   static async open<Tx>(place: Place<Tx>, name: string, options: IdsOptions = {}): Promise<Ids> {
@@ -97,7 +101,7 @@ export class Ids implements AsyncDisposable {
     if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
     const { clock } = this.#env;
     const generator = this.#generator;
-    if (this.#lease.grant(clock.monotonic())?.fencingToken !== generator?.token || generator === undefined) {
+    if (generator === undefined || !this.#hasNumber) {
       const cause = this.#problem;
       const why = cause === undefined ? 'it was not renewed in time, or the engine has forgotten it' : messageOf(cause);
       const message = `${this.name}: this process has lost its number, and has no other yet: ${why}`;
@@ -109,6 +113,24 @@ export class Ids implements AsyncDisposable {
     if (id.kind === 'id') return id.toString();
     const message = `${this.name}: all ids are used up that were set aside until the engine is asked again: more than four million a second`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied', retryAfterMs: id.ms });
+  }
+
+  /**
+   * Resolves when `next()` can make an id: at once as a rule, and after the process has stood still, or the engine was away, when it has a number again. Rejects with errors
+   * that will not pass.
+   */
+  async ready(options: TakeOptions = {}): Promise<void> {
+    checkKnown('ids.ready', options, READY);
+    for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
+      if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
+      for (const signal of [options.signal, this.#closing]) signal?.throwIfAborted();
+      const problem = this.#problem;
+      // What was lost while this process stood still is asked for again.
+      const mayPass = problem instanceof EngineError && (problem.retryable || problem.code === 'lease-lost');
+      if (problem !== undefined && problem !== before && !mayPass) throw problem;
+      before = problem;
+      await rest(this.#env, AGAIN_MS, options.signal, this.#closing, this.#change.signal);
+    }
   }
 
   /** By the clock, unless ids are ahead of it: those of this process, as it was set back, or those of whoever had the number before. Nobody waits for a clock. */
@@ -125,6 +147,7 @@ export class Ids implements AsyncDisposable {
   async end(): Promise<void> {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
+      this.#changed();
       offAbort(this.#closing, this.#stopAsking);
       this.#timer?.[Symbol.dispose]();
       this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
@@ -140,15 +163,17 @@ export class Ids implements AsyncDisposable {
     this.#closing.throwIfAborted();
     onAbort(this.#closing, this.#stopAsking);
     this.#step({ kind: 'start', wall: this.#time });
-    while (this.#generator === undefined) {
-      const change = new Promise<void>((resolve) => {
-        this.#changed = resolve;
-      });
-      await orAborted(change, this.#closing);
-      const problem = this.#problem;
-      // What was lost while this process stood still is asked for again.
-      if (problem instanceof EngineError && !problem.retryable && problem.code !== 'lease-lost') throw problem;
-    }
+    await this.ready();
+  }
+
+  get #hasNumber(): boolean {
+    const token = this.#lease.grant(this.#env.clock.monotonic())?.fencingToken;
+    return token !== undefined && token === this.#generator?.token;
+  }
+
+  #changed(): void {
+    this.#change.abort();
+    this.#change = new AbortController();
   }
 
   #step(input: WorkerIdLeaseInput): void {
@@ -225,6 +250,11 @@ export class Ids implements AsyncDisposable {
         return this.#numbers.forget(effect.worker);
       case 'exhausted':
         this.#problem = new EngineError('unavailable', `${this.name}: all ${this.#processesMax} numbers are taken`);
+        if (!this.#hasWarned)
+          globalThis.process?.emitWarning?.(`${messageOf(this.#problem)}, and this process waits for one`, {
+            code: 'QUORATE_IDS',
+          });
+        this.#hasWarned = true;
     }
   }
 

@@ -19,6 +19,7 @@ interface Line {
 
 export class KeyspaceLeases implements Leases {
   readonly isTimeFixed = true;
+  readonly takesMax = 64;
   readonly #keyspace: Keyspace;
   readonly #prefix: string;
   /** Those who wait, or did. */
@@ -62,8 +63,8 @@ export class KeyspaceLeases implements Leases {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const held = await this.find({ name, token });
-    return held !== undefined && this.#keepAlive(held.lease, ttlMs);
+    const held = await this.#first(name, ttlMs / RENEW_PART);
+    return held?.createRevision === token && this.#keepAlive(held.lease, ttlMs);
   }
 
   release(name: string, attempt: string): Promise<boolean> {
@@ -86,6 +87,10 @@ export class KeyspaceLeases implements Leases {
       if (batch?.changes.some((change) => change.revision === undefined) !== false) yield;
   }
 
+  async holder(name: string): Promise<bigint | undefined> {
+    return (await this.#first(name))?.createRevision;
+  }
+
   async held(prefix: string): Promise<readonly HeldLease[]> {
     const start = `${this.#prefix}/lock/`;
     const range = { kind: 'range', from: start, within: start, sortBy: 'create', keysOnly: true } as const;
@@ -101,8 +106,12 @@ export class KeyspaceLeases implements Leases {
 
   /** The key that must exist for as long as the lease is held. */
   async find({ name, token }: Fence): Promise<KeyValue | undefined> {
-    const first = (await this.#keyspace.txn([], [oldestOf(this.#line(name))])).found[0]?.[0];
+    const first = await this.#first(name);
     return first?.createRevision === token ? first : undefined;
+  }
+
+  async #first(name: string, patienceMs?: number): Promise<KeyValue | undefined> {
+    return (await this.#keyspace.txn([], [oldestOf(this.#line(name))], [], patienceMs)).found[0]?.[0];
   }
 
   async #keepAlive(lease: bigint, ttlMs: number): Promise<boolean> {

@@ -59,7 +59,12 @@ export interface Change {
 
 export interface Keyspace {
   /** `then` if all conditions hold, otherwise `otherwise`, in one step. Rejects with `unavailable` when the lease of a put has ended. */
-  txn(conditions: readonly Condition[], then: readonly Step[], otherwise?: readonly Step[]): Promise<TxnAnswer>;
+  txn(
+    conditions: readonly Condition[],
+    then: readonly Step[],
+    otherwise?: readonly Step[],
+    patienceMs?: number,
+  ): Promise<TxnAnswer>;
   /** `id`: below 2^53. False, and nothing is done, when there is one of that id. */
   grant(id: bigint, ttlSeconds: number): Promise<boolean>;
   /** Gives the time for which the lease was granted, and now is again; 0 when there is none. `patienceMs`: what comes later is of no use. */

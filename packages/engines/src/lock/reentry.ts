@@ -4,6 +4,7 @@ import { EngineError, invalid, leaseLost, shown } from '../engine-error.ts';
 import type { Fence } from '../ports.ts';
 import { limited, orAborted, rest } from '../world.ts';
 import { Held } from './held.ts';
+import { holderOf } from './holder.ts';
 import type { Place } from './place.ts';
 
 export interface Reentry extends Fence {
@@ -75,9 +76,8 @@ async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: Held<Tx>, lef
 
 /** By looking, not by renewing: that would keep the lease of a holder that has died, or cut one short. */
 async function isHolder<Tx>({ engine, env }: Place<Tx>, { name, token, timeoutMs }: Reentry): Promise<boolean> {
-  const { leases } = engine;
-  if (leases.held === undefined)
+  const holder = await limited(env, timeoutMs, `looking who has ${name}`, () => holderOf(engine.leases, name));
+  if (holder === 'unknown')
     throw new EngineError('unsupported', `${engine.name} cannot say who has ${name}: enter it in its holder's process`);
-  const all = await limited(env, timeoutMs, `looking who has ${name}`, () => leases.held!(name));
-  return all.some((each) => each.name === name && each.token === token);
+  return holder === token;
 }

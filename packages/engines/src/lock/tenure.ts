@@ -7,6 +7,7 @@ import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from
 import { EngineError } from '../engine-error.ts';
 import type { Leases, Taken } from '../ports.ts';
 import { drawId, type EngineEnv, limited } from '../world.ts';
+import { Admission, type Ticket } from './admission.ts';
 import { type Owed, owe, releaseOrOwe, releaseOwed } from './owed.ts';
 
 export interface TenureOptions {
@@ -46,7 +47,12 @@ export class Tenure {
   readonly #options: TenureOptions;
   readonly #events: TenureEvents;
   readonly #kernel: LeaseElection;
-  readonly #startedAt: number;
+  readonly #admission: Admission;
+  /** Until the first question has ended. */
+  #ticket: Ticket | undefined;
+  /** Of a silence that began while it waited for its turn to ask. */
+  #silentMs = 0;
+  #startedAt = 0;
   /** Only who waits listens. */
   #hints: AbortController | undefined;
   readonly #attempt: string;
@@ -78,7 +84,7 @@ export class Tenure {
     this.#events = events;
     this.#attempt = drawId(env);
     this.#yields = options.yields ?? false;
-    this.#startedAt = env.clock.monotonic();
+    this.#admission = Admission.to(leases, env);
     this.#kernel = new LeaseElection({
       self: this.#attempt,
       ttlMs,
@@ -91,7 +97,22 @@ export class Tenure {
   }
 
   start(): void {
-    this.#step({ kind: 'stand' });
+    this.#ticket = this.#admission.enter(this.#options.timeoutMs);
+    if (this.#ticket.turn === undefined) this.#stand(0);
+    else void this.#ticket.turn.then((silentMs) => this.#stand(Math.floor(silentMs)));
+  }
+
+  #stand(silentMs: number): void {
+    if (this.#isOver) return;
+    const { name, timeoutMs } = this.#options;
+    this.#silentMs = silentMs;
+    this.#startedAt = this.#env.clock.monotonic() - silentMs;
+    // With hardly any time left it would only stand in the way of those who come later.
+    if (silentMs < timeoutMs * (1 - MARGIN)) return this.#step({ kind: 'stand' });
+    this.#finish();
+    const why = this.#leases.obstacle ?? 'the server is silent';
+    const message = `taking ${name}: none of those before it has had an answer for ${silentMs} ms: ${why}`;
+    this.#events.failed(new EngineError('timed-out', message, { outcome: 'not-applied' }));
   }
 
   get isHeld(): boolean {
@@ -148,6 +169,8 @@ export class Tenure {
 
   #finish(): void {
     this.#isOver = true;
+    // Else its question, which is under way, takes up the place.
+    if (!this.#owes) this.#ticket?.leave();
     this.#timer?.[Symbol.dispose]();
     this.#hints?.abort();
   }
@@ -190,6 +213,7 @@ export class Tenure {
     const { name, ttlMs, timeoutMs, waits } = this.#options;
     if (this.#yields) {
       this.#yields = false;
+      this.#ticket?.leave();
       this.#events.waiting();
       return this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(PAUSE_MIN_MS) });
     }
@@ -200,19 +224,23 @@ export class Tenure {
       try {
         const { mayOverlap = false } = this.#options;
         taken = await this.#leases.take({ name, attempt: this.#attempt, ttlMs, waits, mayOverlap });
+        // Also when it is too late: the engine is slow, and not silent.
+        this.#admission.answered();
         return taken;
       } finally {
         // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end. Also when the answer was lost.
         if (this.#isOver && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, this.#owed);
       }
     };
-    this.#taking = limited(this.#env, timeoutMs, `taking ${name}`, take).then(
+    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}`, take).then(
       (taken) => this.#answered(id, sentAt, taken),
       (error: unknown) => this.#failed(id, error),
     );
+    this.#silentMs = 0;
   }
 
   #answered(id: number, sentAt: Instant, taken: Taken): void {
+    this.#ticket?.leave();
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') return this.#busy(id, taken);
     const { name, ttlMs } = this.#options;
@@ -277,6 +305,8 @@ export class Tenure {
   }
 
   #failed(id: number, error: unknown): void {
+    if (error instanceof EngineError && error.code === 'timed-out') this.#admission.timedOut();
+    this.#ticket?.leave();
     if (this.#isOver) return;
     const { timeoutMs } = this.#options;
     // One that has timed out is given back when it ends.

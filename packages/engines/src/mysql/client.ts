@@ -116,13 +116,13 @@ export async function asked<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Too many connections, shutting down, out of memory or disk, locked for too long, a statement that took too long or was interrupted, and a connection that the
- * server has ended.
+ * Too many connections, out of memory or disk, locked for too long, a statement that took too long or was interrupted, and a connection that the
+ * server has ended while it was idle.
  */
 const PASSING = new Set<unknown>([
   ...UNDONE,
-  ...[1021, 1037, 1040, 1041, 1053, 1114, 1135, 1203, 1205, 1206, 1226, 1637],
-  ...[1317, 1874, 1927, 1969, 3024, 3032, 4031],
+  ...[1021, 1037, 1040, 1041, 1114, 1135, 1203, 1205, 1206, 1226, 1637],
+  ...[1317, 1874, 1969, 3024, 3032, 4031],
   // A table was rebuilt meanwhile, as by `optimize table`.
   ...[159, 1412],
   // A member that has lost its cluster or is about to join it, in Galera and in group replication.
@@ -134,8 +134,8 @@ const PASSING = new Set<unknown>([
 const ONLY_READS = new Set<unknown>([1036, 1290, 1792, 1836, 3989]);
 const READ_ONLY =
   'if the primary is elsewhere, the client must connect anew: end its connections on this server, or make a new pool';
-/** A network that fails, as the server sees it; a commit that was cut off; and a server that went away from a proxy in the middle of a statement. */
-const CUT_OFF = new Set<unknown>([1043, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 2006, 2013]);
+/** A network that fails, as the server sees it; a commit that was cut off; a shutdown or a `kill`, which may come after one; and a server that went away from a proxy in the middle of a statement. */
+const CUT_OFF = new Set<unknown>([1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013]);
 /** To a database, to do something there, to a table or to a column of it. */
 const DENIED = new Set([1044, 1142, 1143, 1227]);
 const SYNTAX = 1064;

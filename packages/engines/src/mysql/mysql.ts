@@ -11,7 +11,7 @@ import { EngineError, invalid, leaseLost } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
-import { obstacleOf } from '../pool.ts';
+import { obstacleOf, takesMaxOn } from '../pool.ts';
 import type {
   Fence,
   Guarantees,
@@ -91,6 +91,7 @@ function statementsOf(database: string | undefined, tables: Tables): string[] {
 const FLOOR = Buffer.of(0xff);
 
 class MysqlLeases implements Leases {
+  readonly takesMax: number;
   readonly #query: Query;
   readonly #tables: Tables;
   readonly #unused = new UnusedNames((after) => this.#removeUnused(after));
@@ -99,6 +100,7 @@ class MysqlLeases implements Leases {
   constructor(query: Query, tables: Tables, client: MysqlClient) {
     this.#query = query;
     this.#tables = tables;
+    this.takesMax = takesMaxOn(client);
     this.#client = client;
   }
 

@@ -3,6 +3,7 @@ import { sameBytes } from '@quorate/patterns/integrity';
 import { checkAbove } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
+import { holderOf } from '../lock/holder.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import type { Engine, Records, Stored } from '../ports.ts';
 import { limited, pause } from '../world.ts';
@@ -155,7 +156,7 @@ async function keep<Tx>(
     const { stored } = await engine.records.put(held.name, answer, 0n, held).catch(async (error: unknown) => {
       if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
       // Unless another is at the work by now, the next one shall hear that it is done.
-      const isFree = (await engine.leases.held?.(held.name))?.every(({ name }) => name !== held.name) === true;
+      const isFree = (await holderOf(engine.leases, held.name)) === 'nobody';
       if (!isFree) throw error;
       return engine.records.put(held.name, answer, 0n);
     });

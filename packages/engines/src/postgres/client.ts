@@ -73,7 +73,7 @@ const unconnected = (): EngineError =>
   });
 
 /** Pools, and postgres.js itself, take another connection for each statement, which is a transaction of its own there. */
-const isShared = (client: PostgresClient): boolean =>
+export const isShared = (client: PostgresClient): boolean =>
   'unsafe' in client ? !('savepoint' in client || 'release' in client) : 'totalCount' in client;
 
 const asking = (client: PostgresClient, ask: Query): Query =>
@@ -131,8 +131,9 @@ export function queryWithin(tx: PostgresClient): Query {
 }
 
 /** As the server said with its last answer. Older versions of pg do not tell, nor does postgres.js. */
-const isOutside = (tx: PostgresClient): boolean =>
-  (tx as { getTransactionStatus?: () => string | null }).getTransactionStatus?.() === 'I';
+const statusOf = (tx: PostgresClient): unknown => (tx as { getTransactionStatus?(): unknown }).getTransactionStatus?.();
+const isOutside = (tx: PostgresClient): boolean => statusOf(tx) === 'I';
+export const isInTransaction = (client: PostgresClient): boolean => statusOf(client) === 'T';
 
 /** postgres.js may be told to rename columns, as `postgres.camel` does with `left_ms`. */
 function namedAsAsked(rows: readonly Row[]): readonly Row[] {
@@ -262,8 +263,9 @@ function translated(error: unknown): EngineError {
     });
   // What is no answer of the server is a connection that broke, or was never made. `pg` gives these no code.
   if (state === undefined || isPassing(state, error)) {
-    // A pooler may have lost the server in the middle of a statement.
-    const outcome = state === undefined || /^(?:08|XX|58)/.test(state) ? 'unknown' : 'not-applied';
+    // A pooler may have lost the server in the middle of a statement; and a session that is ended while it commits says so afterwards.
+    const isCutOff = /^(?:08|XX|58|57P0[12]|25P04)/.test(state ?? '') || Object(error).severity === 'PANIC';
+    const outcome = state === undefined || isCutOff ? 'unknown' : 'not-applied';
     const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : '';
     return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome });
   }

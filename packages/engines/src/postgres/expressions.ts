@@ -7,8 +7,21 @@ export const GROWN = (column: string): string =>
 /** When so many milliseconds are over. `now()` would stand still within a transaction. */
 export const END = (ms: string): string => `clock_timestamp() + ${ms}::float8 * interval '1 millisecond'`;
 
-/** Nobody waits for the disk: a server that crashes forgets what was done in the last moment. For `returning`. */
+/**
+ * Nobody waits for the disk: a server that crashes forgets what was done in the last moment. For `returning`. It counts for all of a transaction, so it must never come into one of
+ * the application.
+ */
 export const FORGETFUL = `set_config('synchronous_commit', 'off', true)`;
+/** In its place there. */
+export const DURABLE = `'on'::text`;
+
+/** A condition and its parameters. Before version 15, and in plans that are kept, `starts_with` ends no scan of an index. Only ASCII has the same order in all encodings. */
+export function beginning(column: string, prefix: string): [string, string[]] {
+  const condition = `${column} >= $1 and starts_with(${column}, $1)`;
+  const [, before, last] = /^(.*)([ -}])/s.exec(prefix) ?? [];
+  if (last === undefined) return [condition, [prefix]];
+  return [`${condition} and ${column} < $2`, [prefix, before + String.fromCharCode(last.charCodeAt(0) + 1)]];
+}
 
 /** Milliseconds. A time that has always been over is -infinity, from which one cannot subtract. */
 export const LEFT = (time: string): string =>

@@ -7,12 +7,12 @@
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import { type EngineError, leaseLost } from '../engine-error.ts';
-import { obstacleOf } from '../pool.ts';
+import { obstacleOf, takesMaxOn } from '../pool.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { TURN_MISSED_MS } from '../turns.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
-import { type PostgresClient, type Query, queryWithin } from './client.ts';
-import { END, FORGETFUL, GROWN, LEFT } from './expressions.ts';
+import { isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
+import { beginning, END, GROWN, LEFT } from './expressions.ts';
 import { type PostgresLine, standing } from './postgres-line.ts';
 import type { Tables } from './schema.ts';
 
@@ -23,6 +23,7 @@ const FLOOR = `repeat('floor ', 101)`;
 const KNOWN_MAX = 10_000;
 
 export class PostgresLeases implements Leases {
+  readonly takesMax: number;
   readonly #query: Query;
   /** Names that this process had last, as far as it knows: they have a row, and most often nobody else wants them. */
   readonly #known = new LruMap<true>(KNOWN_MAX);
@@ -36,13 +37,15 @@ export class PostgresLeases implements Leases {
   readonly #unused: UnusedNames;
   readonly #line: PostgresLine | undefined;
   readonly #client: PostgresClient | undefined;
+  #hasWarned = false;
   readonly released?: NonNullable<Leases['released']>;
   readonly awaited?: NonNullable<Leases['awaited']>;
 
   constructor(query: Query, tables: Tables, line?: PostgresLine, client?: PostgresClient) {
-    const { lease: table } = tables;
+    const { lease: table, forgetful } = tables;
     this.#query = query;
     this.#client = client;
+    this.takesMax = takesMaxOn(client);
     this.#line = line;
     if (line !== undefined) {
       this.released = (_name, signal, attempt) => line.released(attempt!, signal);
@@ -75,18 +78,18 @@ where name = (select name from ${table} where name = $1 and until < clock_timest
 where name = $1 and token = $2::bigint and owner is not null and until > clock_timestamp() returning 1 as done`;
     // Nobody has to wait for the disk: whoever takes it next does, and should the server forget this before, the lease ends by itself.
     this.#release = `update ${table} set until = '-infinity', owner = null where name = $1 and owner = $2
-returning ${FORGETFUL} as done`;
+returning ${forgetful} as done`;
     // A token is the time at which it was given.
     this.#held = `select name, token::text as token, token / 1000.0 as since,
   extract(epoch from until - clock_timestamp())::float8 * 1000 as left_ms
-from ${table} where name >= $1 and starts_with(name, $1) and owner is not null and until > clock_timestamp() order by name`;
+from ${table} where owner is not null and until > clock_timestamp()`;
     // All in one step: who does not find a name any more finds the floor raised.
     const tokenAt = `(extract(epoch from ${END('-$3')}) * 1e6)::bigint`;
     const remove = `with looked as materialized (
   select name from ${table} where name > $1 order by name limit $2::int
 ), floor as (
   insert into ${table} as l (name, token) values (${FLOOR}, ${tokenAt}) on conflict (name) do update set token = greatest(l.token, excluded.token)
-  returning ${FORGETFUL}
+  returning ${forgetful}
 ), due as (
   select name from ${table} where name in (select name from looked) and name <> ${FLOOR} and token < ${tokenAt}
     and until < ${END('-$3')} for update skip locked
@@ -121,7 +124,16 @@ select max(name) as last from looked having count(*) = $2::int`;
     }
     if (row?.['is_new'] === true) this.#unused.added(name);
     this.#known.set(name, true);
+    this.#warnWithinTransaction(name);
     return { kind: 'taken', token: BigInt(token) };
+  }
+
+  /** Not refused: tests run so, in a transaction that is rolled back. */
+  #warnWithinTransaction(name: string): void {
+    if (this.#hasWarned || this.#client === undefined || !isInTransaction(this.#client)) return;
+    this.#hasWarned = true;
+    const message = `${name} was taken within a transaction of the application, on the only connection that postgres() has: a rollback frees it, and its holder is not told. Give postgres() a pool, or a connection of its own`;
+    process.emitWarning(message, { code: 'QUORATE_POOL' });
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
@@ -137,8 +149,14 @@ select max(name) as last from looked having count(*) = $2::int`;
     return isDone;
   }
 
+  async holder(name: string): Promise<bigint | undefined> {
+    const [row] = await this.#query(`${this.#held} and name = $1`, [name]);
+    return row && BigInt(row['token'] as string);
+  }
+
   async held(prefix: string): Promise<readonly HeldLease[]> {
-    const rows = await this.#query(this.#held, [prefix]);
+    const [begins, bounds] = beginning('name', prefix);
+    const rows = await this.#query(`${this.#held} and ${begins} order by name`, bounds);
     return rows.map((row) => ({
       name: row['name'] as string,
       token: BigInt(row['token'] as string),
@@ -159,9 +177,9 @@ select max(name) as last from looked having count(*) = $2::int`;
     try {
       rows = await queryWithin(tx)(this.#guard, [fence.name, String(fence.token)]);
     } catch (error) {
-      const cause = (error as Error).cause as { code?: unknown } | undefined;
-      // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot.
-      throw cause?.code === '40001' ? lost(error) : error;
+      const cause = (error as Error).cause as { code?: unknown; file?: unknown } | undefined;
+      // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot. Not so when `serializable` finds a conflict among other rows.
+      throw cause?.code === '40001' && cause.file !== 'predicate.c' ? lost(error) : error;
     }
     if (rows.length === 0) throw lost();
   }

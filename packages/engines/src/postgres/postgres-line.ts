@@ -6,7 +6,7 @@ import { Awaited } from '../awaited.ts';
 import type { TakeRequest } from '../ports.ts';
 import { TURN_MS, type Turns } from '../turns.ts';
 import type { Query, Row } from './client.ts';
-import { END, FORGETFUL, GROWN, LEFT } from './expressions.ts';
+import { END, GROWN, LEFT } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 export class PostgresLine {
@@ -28,12 +28,12 @@ export class PostgresLine {
   readonly #tidy: string;
 
   /** `channel`: over which `turns` hears. */
-  constructor(query: Query, { lease, waiting }: Tables, turns: Turns, channel: string) {
+  constructor(query: Query, { lease, waiting, forgetful }: Tables, turns: Turns, channel: string) {
     this.#query = query;
     this.#turns = turns;
     this.#channel = channel;
     this.#release = `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
-returning ${FORGETFUL}, exists (select from ${waiting} where name = $1) as awaited`;
+returning ${forgetful}, exists (select from ${waiting} where name = $1) as awaited`;
     // A lease that a guarded transaction still needs is not handed on: then `free` is empty.
     this.#pass = `with free as (
   select from ${lease} where name = $1 and (owner = $2 or until < clock_timestamp()) for update skip locked
@@ -45,7 +45,7 @@ returning ${FORGETFUL}, exists (select from ${waiting} where name = $1) as await
 update ${lease} set owner = (select attempt from next), until = coalesce((select ${END('$3')} from next), '-infinity'),
   token = case when exists (select from next) then ${GROWN('token')} else token end
 where name = $1 and (owner = $2 or exists (select from next))
-returning owner is not null as passed, ${FORGETFUL}, (select pg_notify(channel, attempt)::text from next)`;
+returning owner is not null as passed, ${forgetful}, (select pg_notify(channel, attempt)::text from next)`;
     this.#leave = `delete from ${waiting} where name = $1 and attempt = $2 returning 1`;
     this.#answer = `update ${lease} set until = ${END('$3')}
 where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`;

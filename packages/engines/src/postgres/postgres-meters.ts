@@ -3,7 +3,7 @@ import { LruMap } from '@quorate/patterns/resilience';
 import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
-import { END, FORGETFUL } from './expressions.ts';
+import { END } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 interface Statements {
@@ -57,16 +57,16 @@ export class PostgresMeters implements Meters {
 
   /** `random`: from 0 to 1. */
   constructor(query: Query, tables: Tables, random: () => number) {
-    const { meter, quota } = tables;
+    const { meter, quota, forgetful } = tables;
     this.#query = query;
     this.#tables = tables;
     this.#random = random;
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {
-      take: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${FORGETFUL} as taken`,
+      take: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${forgetful} as taken`,
       spend: `with spent as (
-  update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${FORGETFUL}
+  update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${forgetful}
 )
 select true as spent, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
 union all select false, greatest(1, ${wait})::float8 from ${meter} where name = $1 and not exists (select from spent)`,

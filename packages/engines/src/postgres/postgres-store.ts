@@ -2,7 +2,7 @@
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import { bytesOf, isNull, type Query, type Row } from './client.ts';
-import { BEGUN, GROWN } from './expressions.ts';
+import { BEGUN, beginning, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** `with held as (…)`: one row if the lease is held, or if none is asked for. `n`: the number of its first parameter. */
@@ -72,12 +72,12 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
 ), ended as (delete from ${expiry} where key in (select key from due))
 delete from ${record} where key in (select key from due) returning 1 as done`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
-    // Waits for nobody: what another transaction has is left to the next one.
+    // Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`.
     this.#expire = `with noted as (
   insert into ${expiry} (key, until) values ($1, clock_timestamp() + $2::float8 * interval '1 millisecond')
   on conflict (key) do update set until = excluded.until
 ), due as materialized (
-  select key from ${expiry} where until < clock_timestamp() and key <> $1 order by until limit 10 for update skip locked
+  select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
 ), old as materialized (
   select key from ${record} where key in (select key from due) for update skip locked
 ), over as materialized (
@@ -135,9 +135,10 @@ delete from ${expiry} where key in (select key from due)
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+    const [begins, bounds] = beginning('key', prefix);
     const rows = await this.#query(
-      `select key, rev::text as rev from ${this.#record} where key >= $1 and starts_with(key, $1) order by key`,
-      [prefix],
+      `select key, rev::text as rev from ${this.#record} where ${begins} order by key`,
+      bounds,
     );
     return rows.map(({ key, rev }) => ({ key: key as string, revision: BigInt(rev as string) }));
   }

@@ -3,12 +3,14 @@ import { Coordinator } from '../coordinator.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
+import { hasOnlyOne } from '../pool.ts';
 import type { Guarantees, Joined, Logs, Meters, Records } from '../ports.ts';
 import { Turns } from '../turns.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 import {
+  isShared,
   type PgClient,
   type PgPool,
   type PostgresClient,
@@ -18,6 +20,7 @@ import {
   queryOf,
   queryWithin,
 } from './client.ts';
+import { DURABLE, FORGETFUL } from './expressions.ts';
 import { PostgresLeases } from './postgres-leases.ts';
 import { PostgresLine } from './postgres-line.ts';
 import { PostgresMeters } from './postgres-meters.ts';
@@ -69,8 +72,8 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
     const { schema, prepares = false, subscriber, env = ownEnv() } = options;
-    const tables = tablesIn(schema);
     const query = queryOf(client, 'client', prepares);
+    const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client) ? FORGETFUL : DURABLE);
     const hasEnds = hasEndsIn(tables);
     const recordsIn = (tx: PostgresClient): PostgresRecords => new PostgresRecords(queryWithin(tx), tables, hasEnds);
     this.#query = query;

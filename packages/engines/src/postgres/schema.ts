@@ -1,5 +1,6 @@
 /** The tables, and how SQL names them. */
 import { checkName } from '../arguments.ts';
+import { DURABLE } from './expressions.ts';
 
 export interface Tables {
   readonly lease: string;
@@ -14,6 +15,8 @@ export interface Tables {
   readonly outbox: string;
   /** A sequence: in which order messages came, and in which they are delivered. */
   readonly number: string;
+  /** For statements that need not wait for the disk: `FORGETFUL` or `DURABLE`. */
+  readonly forgetful: string;
 }
 
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
@@ -22,7 +25,7 @@ const prefixOf = (schema: string | undefined): string =>
   schema === undefined ? '' : `${quoted(checkName(schema, 'schema'))}.`;
 
 /** Without a schema: wherever the connection's search path leads. */
-export function tablesIn(schema: string | undefined): Tables {
+export function tablesIn(schema: string | undefined, forgetful: string = DURABLE): Tables {
   const prefix = prefixOf(schema);
   const named = (name: string): string => `${prefix}quorate_${name}`;
   return {
@@ -35,20 +38,21 @@ export function tablesIn(schema: string | undefined): Tables {
     expiry: named('expiry'),
     outbox: named('outbox'),
     number: named('outbox_number'),
+    forgetful,
   };
 }
 
 /**
  * One statement, so that it is done wholly or not at all, whoever runs it; and it may be run again. The lock is there because `if not exists` of two connections at
- * once fails. Who has waited for it may believe still that there is no such schema: the server tells a connection what is new when it opens a table. Rows that are
- * updated all the time stay on their page, and their indexes as they are, when the page has room.
+ * once fails. Who has waited for it may believe still that there is no such schema: the server tells a connection what is new when it opens a table. And it
+ * asks for the right to create a schema before it looks whether there is one. Rows that are updated all the time stay on their page, and their indexes as they are, when the page has room.
  */
 export function migrationOf(schema: string | undefined, tables: Tables): string {
   const { lease, waiting, record, log, meter, quota, expiry, outbox, number } = tables;
   const create =
     schema === undefined
       ? ''
-      : `perform from pg_namespace limit 1;\n  create schema if not exists ${quoted(schema)};\n  `;
+      : `if not exists (select from pg_namespace where nspname = '${schema.replaceAll("'", "''")}') then\n    create schema if not exists ${quoted(schema)};\n  end if;\n  `;
   return `do $quorate$ begin
   perform pg_advisory_xact_lock(hashtextextended('quorate migration', 0));
   ${create}create table if not exists ${lease} (

@@ -122,6 +122,9 @@ function codeOf(error: unknown): string | undefined {
   return /^(?:ERR .*: -)?([A-Z]+)(?: |$)/.exec(String(message))?.[1];
 }
 
+/** Of an error that `translated` has made. */
+export const saysFull = (error: unknown): boolean => error instanceof EngineError && codeOf(error.cause) === 'OOM';
+
 /** Starting, busy with a script, full, without its disk, or in the middle of a failover. */
 const PASSING = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
 

@@ -84,6 +84,9 @@ for _, key in ipairs(answer[2]) do
 end
 return found`);
 
+/** KEYS lease. */
+const HOLDER = scriptOf(`return redis.call('hget', KEYS[1], 'token') or ''`);
+
 const whole = (ms: number): string => String(Math.ceil(ms));
 
 export class RedisLeases implements Leases {
@@ -126,6 +129,10 @@ export class RedisLeases implements Leases {
 
   awaited(name: string): boolean {
     return this.#awaited.has(name);
+  }
+
+  async holder(name: string): Promise<bigint | undefined> {
+    return BigInt(String(await this.#run(HOLDER, [this.#keys.lease(name)]))) || undefined;
   }
 
   async held(prefix: string): Promise<readonly HeldLease[]> {

@@ -4,7 +4,7 @@
  */
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
-import { type Run, scriptOf } from './client.ts';
+import { type Run, saysFull, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { GROWN } from './redis-leases.ts';
 import { fromText, toText } from './stored-bytes.ts';
@@ -37,18 +37,37 @@ redis.call('hset', KEYS[4], ARGV[2], ARGV[5])
 if present == '0' then redis.call('zadd', KEYS[5], 0, ARGV[2]) end
 return {1, revision}`);
 
-/** KEYS revisions, values, index, expiry; ARGV key, time in ms. Who adds one takes some away whose time is up, so that there is never much to do. */
-const EXPIRE = scriptOf(`
+/** KEYS revisions, values, index, expiry. Removes so many records at most whose time is up. */
+const sweep = (most: number): string => `
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-redis.call('zadd', KEYS[4], string.format('%.0f', now + ARGV[2]), ARGV[1])
-for _, key in ipairs(redis.call('zrangebyscore', KEYS[4], '-inf', string.format('%.0f', now), 'limit', 0, 10)) do
+if ARGV[1] then redis.call('zadd', KEYS[4], string.format('%.0f', now + ARGV[2]), ARGV[1]) end
+local over = redis.call('zrangebyscore', KEYS[4], '-inf', string.format('%.0f', now), 'limit', 0, ${most})
+for _, key in ipairs(over) do
   redis.call('hdel', KEYS[1], key)
   redis.call('hdel', KEYS[2], key)
   redis.call('zrem', KEYS[3], key)
   redis.call('zrem', KEYS[4], key)
 end
-return 1`);
+return #over`;
+
+/** ARGV key, time in ms. Who adds one takes some away, so that there is never much to do. */
+const EXPIRE = scriptOf(sweep(10));
+const MAKE_ROOM = scriptOf(sweep(1000));
+
+/** A server that is full takes no new record, by which old ones would go; but it lets them be removed. What it has refused is asked once more if any were. */
+export function makingRoom(run: Run, { revisions, values, index, expiry }: Keys): Run {
+  let making: Promise<unknown> | undefined;
+  return (...question) =>
+    run(...question).catch(async (error: unknown) => {
+      if (!saysFull(error)) throw error;
+      making ??= run(MAKE_ROOM, [revisions, values, index, expiry]).finally(() => {
+        making = undefined;
+      });
+      if (Number(await making.catch(() => 0)) === 0) throw error;
+      return run(...question);
+    });
+}
 
 /** KEYS revisions, values, index, expiry; ARGV key. */
 const REMOVE_IF_OVER = scriptOf(`

@@ -13,7 +13,7 @@ import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
-import { RedisLogs, RedisRecords } from './redis-store.ts';
+import { makingRoom, RedisLogs, RedisRecords } from './redis-store.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { type RedisSubscriber, subscribeBy } from './subscriber.ts';
 
@@ -78,10 +78,11 @@ export class RedisEngine implements Engine {
     this.#run = run;
     this.#keys = keys;
     const draw = (): string => drawId(env);
-    this.leases = new RedisLeases(run, keys, subscriber && new Turns(subscribeBy(subscriber, keys.turns)));
-    this.records = new RedisRecords(run, keys, draw);
-    this.logs = new RedisLogs(run, keys, draw);
-    this.meters = new RedisMeters(run, keys);
+    const write = makingRoom(run, keys);
+    this.leases = new RedisLeases(write, keys, subscriber && new Turns(subscribeBy(subscriber, keys.turns)));
+    this.records = new RedisRecords(write, keys, draw);
+    this.logs = new RedisLogs(write, keys, draw);
+    this.meters = new RedisMeters(write, keys);
     this.sharing = new RedisSharing(env, run, prefix, subscriber, connectionsOf(client));
   }
 

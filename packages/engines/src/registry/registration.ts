@@ -4,6 +4,7 @@ import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
+import { holderOf } from '../lock/holder.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import type { Records } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
@@ -186,8 +187,8 @@ export class Registration<V> implements AsyncDisposable {
 
   async #isOver({ name, token }: Held<unknown>): Promise<boolean> {
     const { env, engine } = this.#place;
-    const held = await limited(env, this.#ttlMs, `asking who has ${name}`, async () => engine.leases.held?.(name));
-    return held?.some((each) => each.token === token) === false;
+    const holder = await limited(env, this.#ttlMs, `asking who has ${name}`, () => holderOf(engine.leases, name));
+    return holder !== 'unknown' && holder !== token;
   }
 
   async #show(term: Held<unknown>, seen: () => void): Promise<void> {

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { type EngineEnv, pause } from '../world.ts';
 
@@ -38,3 +39,26 @@ test('a retry is not undone by the look for what was left at its place', () =>
     engine.logs.append = (...given) => pause(env, 200).then(() => append(...given));
     expect([(await shared.sagas('s', steps).retry('1')).kind, tries.count]).toEqual(['completed', 2]);
   }));
+
+test.each([{ step: 'pay' }, {}])('a verdict that is said again counts for no later step: %j', (about) =>
+  simulated(async (shared, env, { records }) => {
+    const run = (): Promise<never> => Promise.reject(new Error('no answer'));
+    const steps = ['pay', 'ship'].map((name) => ({ name, attemptsMax: 1, run }));
+    const sagas = shared.sagas('s', steps);
+    await sagas.run('1', 0);
+    const verdict = { ...about, kind: 'applied', result: 'by hand' } as const;
+    if ('step' in about) await shared.sagas('s', steps).retry('1', verdict);
+    else {
+      const put = records.put.bind(records);
+      using _ = vi.spyOn(records, 'put').mockImplementation(async (key, value, ...rest) => {
+        const answer = await put(key, value, ...rest);
+        if (key.includes('/stuck/') && value !== undefined) throw new EngineError('refused', 'cut off');
+        return answer;
+      });
+      await expect(sagas.retry('1', verdict)).rejects.toThrow('cut off');
+    }
+    await pause(env, 5000);
+    expect(await sagas.retry('1', verdict)).toMatchObject({ kind: 'stuck', step: 'ship' });
+    expect(await sagas.retry('1', { ...verdict, step: 'ship' })).toMatchObject({ kind: 'completed' });
+  }),
+);

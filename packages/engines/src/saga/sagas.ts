@@ -1,3 +1,4 @@
+import { LruMap } from '@quorate/patterns/resilience';
 import { resumeSaga, type SagaRecord, settleSaga } from '@quorate/patterns/transactions';
 import { checkAbove, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
@@ -51,16 +52,18 @@ export interface StuckSaga {
   readonly why: string;
 }
 
-/** What has become of the step that a saga is stuck at, when somebody has found out, or has done it by hand. */
-export type StepVerdict<R> =
-  | { readonly kind: 'applied'; readonly result: R }
-  | { readonly kind: 'not-applied'; readonly why: string };
+type StuckAt = Partial<Pick<StuckSaga, 'step' | 'direction'>>;
+
+/** What has become of the step that a saga is stuck at, when somebody has found out, or has done it by hand. With `step` or `direction` it counts only while it is stuck there. */
+export type StepVerdict<R> = StuckAt &
+  ({ readonly kind: 'applied'; readonly result: R } | { readonly kind: 'not-applied'; readonly why: string });
 
 /** Who waits for a saga that runs elsewhere looks at it so often. */
 const LOOK_MIN_MS = 50;
 const LOOK_MAX_MS = 1000;
 /** Then who waits is told that the engine is away. The saga goes on when it is back. */
 const FAILURES_MAX = 8;
+const UNCONFIRMED_MAX = 1000;
 
 /** Work in several steps, in several systems: it goes on after a crash, on any instance, and is undone in reverse when a step is refused. */
 export class Sagas<Tx = never, I = unknown, R = unknown> {
@@ -74,6 +77,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly #election: string;
   /** What has been asked for here, so that nobody else in this process begins it too. */
   readonly #going = new Map<string, Promise<Ended<R> | undefined>>();
+  /** Verdicts whose call has failed, with where the saga was stuck: said again, they are about the same step. */
+  readonly #unconfirmed = new LruMap<StuckAt>(UNCONFIRMED_MAX);
 
   constructor(
     place: Place<Tx>,
@@ -209,7 +214,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.#checkId(id);
     if (verdict !== undefined) checkVerdict(verdict);
     const { keys } = this.#parts;
-    return this.#places.working(async (worker) => {
+    const said = verdict && fingerprintOf([id, verdict]);
+    const ended = await this.#places.working(async (worker) => {
       const log = keys.log(id);
       const { journal } = worker;
       const records = await journal.read(log);
@@ -228,9 +234,13 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         const world = { log: { read, append }, pause: async (): Promise<void> => {} };
         return verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
       };
+      const latest = records.at(-1)!;
+      const meant = (said && this.#unconfirmed.get(said)) || verdict;
+      const isMeant = latest.kind === 'stuck' && isAt(latest, meant);
+      if (isMeant && said !== undefined) this.#unconfirmed.set(said, latest);
       try {
         // Of one that is not stuck somebody takes care already.
-        const isMine = records.at(-1)?.kind === 'stuck' && (await worker.adoptOne(id, resume));
+        const isMine = isMeant && (await worker.adoptOne(id, resume));
         const end = isMine ? await worker.go(id) : undefined;
         if (end !== undefined) return end;
         for (;;) {
@@ -245,6 +255,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         throw mayGoOn(id, error);
       }
     });
+    if (said !== undefined) this.#unconfirmed.delete(said);
+    return ended;
   }
 
   #checkId(id: string): void {
@@ -298,6 +310,9 @@ function mayGoOn(id: string, error: unknown): unknown {
   const advice = `saga ${id} may go on, ask for it again under the same id`;
   return new EngineError(code, `${message}: ${advice}`, { retryable, outcome: 'unknown', cause: error });
 }
+
+const isAt = ({ step, direction }: StuckAt, meant: StuckAt | undefined): boolean =>
+  (meant?.step ?? step) === step && (meant?.direction ?? direction) === direction;
 
 /** What is no verdict must not count as one: a payment that never was would be taken for done. */
 function checkVerdict(verdict: StepVerdict<unknown>): void {

@@ -25,7 +25,7 @@ const NOTHING = new Uint8Array(0);
 /** A session is idle when it has asked nothing for that part of its time. */
 const IDLE_PART = 4;
 /** What a follower cannot answer by itself, and leases ask. */
-const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat];
+const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat, Op.multi];
 const CONFLICTS: readonly number[] = [Refused.noNode, Refused.nodeExists, Refused.badVersion, Refused.notEmpty];
 
 export class Session {
@@ -35,6 +35,8 @@ export class Session {
   readonly #hearing: Hearing | undefined;
   #ticket: Ticket;
   #connection: Connection | undefined;
+  #confirming: Promise<unknown> = Promise.resolve();
+  #nextConfirmation: Promise<unknown> | undefined;
   #opening: Promise<Connection> | undefined;
   #at = 0;
   #isOver = false;
@@ -76,6 +78,20 @@ export class Session {
       (writer) => writer.text('/'),
       () => {},
     );
+  }
+
+  /**
+   * Like `sync`, by a majority: a leader that has been replaced, and does not know yet, answers a `sync` by itself. It is a write, so all who ask while one is under way share the
+   * next. `path`: any that may be read, whether or not it is there.
+   */
+  confirm(path: string): Promise<unknown> {
+    this.#nextConfirmation ??= this.#confirming.then(() => {
+      this.#nextConfirmation = undefined;
+      const confirmed = this.multi([{ op: 'check', path, version: -1 }]);
+      this.#confirming = confirmed.catch(() => {});
+      return confirmed;
+    });
+    return this.#nextConfirmation;
   }
 
   async children(path: string): Promise<string[] | undefined> {
@@ -224,6 +240,7 @@ export class Session {
     const { addresses } = this.#access;
     const silentMs = Math.min(SILENT_MAX_MS, this.#timeoutMs / 3);
     let failure: unknown;
+    const refusals: unknown[] = [];
     // The one whose connection has ended is tried last.
     if (this.#connection !== undefined) this.#at += 1;
     for (let i = 0; i < addresses.length; i++) {
@@ -235,11 +252,14 @@ export class Session {
         connected?.();
         return connection;
       } catch (error) {
-        if (this.#isOver || (error as EngineError).code === 'refused') throw error;
+        if (this.#isOver) throw error;
+        // The others may have the right certificate.
+        if ((error as EngineError).code === 'refused') refusals.push(error);
         failure = error;
         this.#at += 1;
       }
     }
+    if (2 * refusals.length > addresses.length) throw refusals[0];
     const { message } = failure as Error;
     throw new EngineError('unavailable', message, { outcome: 'not-applied', cause: failure });
   }

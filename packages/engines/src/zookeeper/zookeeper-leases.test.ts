@@ -15,6 +15,7 @@ function waitingBehindOther() {
   const session = {
     id: 7n,
     sync: () => answer('sync', undefined),
+    confirm: () => answer('confirm', undefined),
     children: () => answer('children', [...nodes.keys()]),
     stat: (path: string) => answer('stat', statOf(path)),
     remove: (path: string) => answer('remove', path).then(() => nodes.delete(nodeOf(path))),
@@ -72,7 +73,7 @@ test('a place whose removal is on its way is not had: its waiter gets a new one'
   expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 3n }, [3n]]);
 });
 
-test('a server that does not reach its leader neither gives a lease nor renews one', async () => {
+test('a server that does not reach a majority neither gives a lease nor renews one', async () => {
   const { nodes, state, take, renew, letGo } = waitingBehindOther();
   await take();
   nodes.delete('other-0');
@@ -80,7 +81,7 @@ test('a server that does not reach its leader neither gives a lease nor renews o
     [take, { kind: 'taken', token: 2n }],
     [() => renew(2n), true],
   ] as const) {
-    state.slow = 'sync';
+    state.slow = 'confirm';
     const asked = ask();
     expect(await Promise.race([asked, setImmediate('unanswered')])).toBe('unanswered');
     await letGo();

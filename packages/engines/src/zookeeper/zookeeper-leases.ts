@@ -87,6 +87,8 @@ export class ZooKeeperLeases implements Leases {
     const { name, attempt, ttlMs, waits } = request;
     const line = this.#line(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEW_PART } as const;
+    // A follower may not have heard yet that it was given back.
+    if (!waits) await session.sync();
     let queue = (await session.children(line)) ?? [];
     const node = queue.find((each) => each.startsWith(attempt));
     if (node === undefined && queue.length > 0 && !waits) return busy;
@@ -99,7 +101,7 @@ export class ZooKeeperLeases implements Leases {
     if (node === undefined) queue = (await session.children(line)) ?? [];
     if (place.path === `${line}/${firstOf(queue)}`) {
       // The lease counts from this call, which has only read so far.
-      if (node !== undefined) await session.sync();
+      if (node !== undefined) await session.confirm(place.path);
       place.hasWon = true;
       return { kind: 'taken', token: place.token };
     }
@@ -166,7 +168,7 @@ export class ZooKeeperLeases implements Leases {
     if (place?.name !== name || place.hasWon !== true) return false;
     try {
       // By its own session, which this keeps alive, if the leader hears of it: a server that is cut off goes on answering reads.
-      await place.session.sync();
+      await place.session.confirm(place.path);
       if ((await place.session.stat(place.path))?.createdBy === token && this.#places.has(token)) {
         place.until = this.#clock.monotonic() + ttlMs;
         return true;
@@ -223,11 +225,22 @@ export class ZooKeeperLeases implements Leases {
   async find(session: Session, { name, token }: Fence): Promise<string | undefined> {
     const known = this.#places.get(token);
     if (known !== undefined) return known.name === name && known.hasWon === true ? known.path : undefined;
+    const first = await this.#first(session, name);
+    return first?.token === token ? first.path : undefined;
+  }
+
+  holder(name: string): Promise<bigint | undefined> {
+    this.#sweep();
+    return this.#sessions.on(ASKING_MS, async (session) => (await this.#first(session, name))?.token);
+  }
+
+  async #first(session: Session, name: string): Promise<Pick<Place, 'path' | 'token'> | undefined> {
     const line = this.#line(name);
     await session.sync();
     const first = firstOf((await session.children(line)) ?? []);
     const path = `${line}/${first}`;
-    return first !== undefined && (await session.stat(path))?.createdBy === token ? path : undefined;
+    const stat = first === undefined ? undefined : await session.stat(path);
+    return stat && { path, token: stat.createdBy };
   }
 
   #sweep(): void {

@@ -1,0 +1,25 @@
+import { expect, test, vi } from 'vitest';
+import { EngineError } from '../engine-error.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('who is ready has a number again, and nobody is after the end', () =>
+  simulated(async (shared, env, { records }) => {
+    const ids = await shared.ids('orders', { ttlMs: 1000 });
+    const before = BigInt(ids.next());
+    const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
+    await pause(env, 3000);
+    expect(() => ids.next()).toThrow('has lost its number');
+    await expect(ids.ready({ signal: AbortSignal.abort('enough') })).rejects.toBe('enough');
+    void pause(env, 2000).then(() => away.mockRestore());
+    await Promise.all([ids.ready(), ids.ready()]);
+    expect(BigInt(ids.next())).toBeGreaterThan(before);
+    await ids.end();
+    await expect(ids.ready()).rejects.toMatchObject({ code: 'closed' });
+  }));
+
+test('a mistake in what the client was given is told, and not waited out', () =>
+  simulated(async (shared, _env, { leases }) => {
+    leases.take = () => Promise.reject(new TypeError('no certificate'));
+    await expect(shared.ids('orders')).rejects.toThrow('no certificate');
+  }));

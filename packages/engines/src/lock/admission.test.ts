@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import type { Leases } from '../ports.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { type EngineEnv, pause } from '../world.ts';
+
+/** One connection, on which each question takes so long. */
+function narrow(leases: Leases, env: EngineEnv, questionMs = 20): void {
+  let last = Promise.resolve();
+  Object.assign(leases, { takesMax: 32 });
+  for (const name of ['take', 'renew', 'release'] as const) {
+    const ask = leases[name].bind(leases) as (...given: unknown[]) => Promise<never>;
+    leases[name] = (...given: unknown[]): Promise<never> => {
+      last = last.then(() => pause(env, questionMs));
+      return last.then(() => ask(...given));
+    };
+  }
+}
+
+test('a thousand locks that are wanted together are all had, whoever gives up, and one of before is kept', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env);
+    await using office = await shared.lock('leader').take();
+    const runs = Array.from({ length: 1000 }, (_, i) =>
+      shared.lock(`customer ${i}`).run(() => {}, i % 2 === 1 ? { waitMaxMs: 10 } : {}),
+    );
+    const ends = await Promise.allSettled(runs);
+    expect(ends.map(({ status }) => status)).toEqual(runs.map((_, i) => (i % 2 === 1 ? 'rejected' : 'fulfilled')));
+    expect(office.signal.aborted).toBe(false);
+  }));
+
+test('each of them bears a silence for its own timeoutMs, and leaves its place', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env);
+    const { take } = leases;
+    leases.take = () => new Promise(() => {});
+    const since = env.clock.monotonic();
+    const times = [...Array<number>(100).fill(5000), 300, 8000];
+    const failures = times.map((timeoutMs, i) =>
+      shared
+        .lock(`customer ${i}`, { timeoutMs })
+        .take()
+        .catch(({ code }) => [code, env.clock.monotonic() - since]),
+    );
+    expect(await Promise.all(failures)).toEqual(times.map((ms) => ['timed-out', ms]));
+    leases.take = take;
+    expect(await shared.lock('next').run(() => 'served')).toBe('served');
+  }));
+
+test('where even so many are more than the engine answers in time, elections are won all the same', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env, 250);
+    const won = Array.from({ length: 300 }, (_, i) => shared.election(`tenant ${i}`).run(() => i));
+    expect(await Promise.all(won)).toEqual([...won.keys()]);
+  }, 600_000));
