@@ -210,3 +210,26 @@ test.each(['buffer', 'string'] as const)(
     }
   },
 );
+
+test('a value of a form may contain its boundary', async () => {
+  const app = new Hono().use(idempotency(memory())).post('/', (context) => context.text('paid'));
+  const headers = { ...POST.headers, 'content-type': 'multipart/form-data; boundary=0' };
+  const post = async (amount: number): Promise<number> =>
+    (await app.request('/', { ...POST, headers, body: `--0\r\n\r\n${amount}\r\n--0--\r\n` })).status;
+  expect([await post(10), await post(1000)]).toEqual([200, 422]);
+});
+
+test('in Fastify, a whole Response that comes after its client has left is the answer', async () => {
+  await using app = fastify();
+  const leaving = new AbortController();
+  await app.register(idempotency(memory()));
+  app.post('/', async (_request, reply) => {
+    await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
+    return new Response('paid', { status: 201, headers: { location: '/7' } });
+  });
+  const url = await app.listen({ port: 0, host: '127.0.0.1' });
+  await expect(fetch(url, { ...POST, signal: leaving.signal })).rejects.toThrow();
+  const again = (): Promise<unknown> =>
+    fetch(url, POST).then(async (answer) => [answer.status, answer.headers.get('location'), await answer.text()]);
+  await expect.poll(again, { timeout: 20_000 }).toEqual([201, '/7', 'paid']);
+});

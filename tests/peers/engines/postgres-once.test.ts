@@ -26,6 +26,31 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await server?.stop();
   });
 
+  test('leaves no transaction open in a pool of postgres.js 3 whose pipelines are full', async () => {
+    const sql = postgresJs3({ ...settings(), max: 2, fetch_types: false, onnotice() {} });
+    const shared = postgres(sql);
+    await shared.prepare();
+    await Promise.all([1, 2].map(() => sql`select pg_sleep(0.3)`));
+    const reads = Promise.all(Array.from({ length: 200 }, () => sql`select 1`.execute()));
+    await expect(shared.once('pay', () => 'paid')).rejects.toMatchObject({ code: 'unavailable' });
+    await reads;
+    for (const n of [1, 2, 3, 4]) await sql`insert into t values (${n})`;
+    await sql.end();
+    expect(await kept()).toEqual([1, 2, 3, 4]);
+  });
+
+  test.each([3, 4])('is refused on a reserved connection of postgres.js %i until it has begun', async (version) => {
+    const sql = version === 3 ? postgresJs3(settings()) : postgresJs(settings());
+    const tx = await sql.reserve();
+    const pay = () => postgres(tx).once('pay', () => 'paid', { tx });
+    await expect(pay()).rejects.toThrow('tx must be a client within a transaction');
+    await tx.unsafe('begin');
+    expect(await pay()).toBe('paid');
+    await tx.unsafe('commit');
+    tx.release();
+    await sql.end();
+  });
+
   test.each(['BEGIN;', 'start transaction', 'commit', 'rollback'])('is not kept when it says %s', async (text) => {
     let told: unknown;
     const paid = postgres(pool).once('pay', async (tx) => {

@@ -26,8 +26,7 @@ export async function answerExpress<Tx>(
   if (!isConcerned(method)) return next();
   try {
     const key = headers['idempotency-key'] as string | undefined;
-    if (key !== undefined && body === undefined && hasBody(request))
-      throw invalid('idempotency must see what is asked for: put express.json(), or another parser, before it');
+    if (key !== undefined && body === undefined && hasBody(request)) throw unparsed(headers['content-type']);
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
     const type = headers['content-type'];
@@ -45,6 +44,13 @@ export async function answerExpress<Tx>(
     return next(error);
   }
   next();
+}
+
+/** Most often the sender's mistake, so Express is to answer 415. */
+function unparsed(type = 'none'): Error {
+  const advice = 'put express.json(), or another parser, before it';
+  const message = `idempotency must see what is asked for, and nothing has read a body of the type ${type}: ${advice}`;
+  return Object.assign(invalid(message), { status: 415 });
 }
 
 const hasBody = ({ headers }: IncomingMessage): boolean =>

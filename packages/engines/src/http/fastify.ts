@@ -2,8 +2,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
+import { FollowedResponse } from './followed-response.ts';
 import { withFiles } from './parsed.ts';
-import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
+import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, isTooLate, send, timedOut } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
 
@@ -20,12 +21,16 @@ interface Request {
 interface Reply {
   readonly raw: ServerResponse;
   getHeaders(): Readonly<Record<string, unknown>>;
+  header(name: string, value: string): unknown;
   hijack(): unknown;
 }
 export interface FastifyLike {
   addHook(name: 'onError', hook: (request: Request, reply: Reply, error: unknown) => Promise<void>): unknown;
   addHook(name: 'preHandler', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
-  addHook(name: 'onSend', hook: (request: Request, reply: Reply, payload: unknown, done: () => void) => void): unknown;
+  addHook(
+    name: 'onSend',
+    hook: (request: Request, reply: Reply, payload: unknown, done: (error: unknown, payload?: unknown) => void) => void,
+  ): unknown;
 }
 
 /** For all routes of the instance: the body is there from `preHandler` on, and what is not valid has been refused. */
@@ -35,8 +40,16 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
   const bodies = new WeakMap<Request, { readonly body: unknown }>();
   // Fastify cancels such a stream when its client leaves, and then ends the response as if that had been all.
   instance.addHook('onSend', (_request, reply, payload, done) => {
-    if (isWebStream(payload)) followed.get(reply)?.();
-    done();
+    const mayBeCancelled = isWebStream(payload) ? followed.get(reply) : undefined;
+    if (mayBeCancelled === undefined || !(payload instanceof Response) || !reply.raw.destroyed) {
+      mayBeCancelled?.();
+      return done(null);
+    }
+    const goOn = (whole: Buffer | undefined): void => {
+      if (whole === undefined) mayBeCancelled();
+      done(null, whole ?? '');
+    };
+    unwrapped(payload, reply).then(goOn, done);
   });
   instance.addHook('onError', async (request, _reply, error) => {
     if ((error as { code?: unknown } | undefined)?.code === 'FST_ERR_HANDLER_TIMEOUT') timedOut.add(request.raw);
@@ -108,6 +121,15 @@ async function bodyOf({
   if (typeof stream?.pipe !== 'function') return { body: await withFiles(withoutBoundary(body, type), file ?? files) };
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, type) };
+}
+
+/** For a client that has left: the body, if all of it is there at once. Status and headers are the reply's then. */
+async function unwrapped(response: Response, reply: Reply): Promise<Buffer | undefined> {
+  const answer = await new FollowedResponse(response, { left: AbortSignal.abort(), isWatched: true }, 1).answer;
+  if (answer === BROKEN_OFF) return undefined;
+  reply.raw.statusCode = answer.status;
+  for (const [name, value] of answer.headers) reply.header(name, value);
+  return Buffer.from(answer.body);
 }
 
 /** By itself, or as the body of a `Response`. */

@@ -10,18 +10,23 @@ export interface UploadRead {
   readonly isWhole: boolean;
 }
 
-/** Senders draw a new one each time, for the same form. */
+const DASHES = '--';
+
+/** As it stands in the body. Senders draw a new one each time, for the same form. */
 function boundaryOf(contentType: string = ''): string | undefined {
   const [, quoted, plain] = /^multipart\/.*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(contentType) ?? [];
-  return quoted ?? plain;
+  const boundary = quoted ?? plain;
+  return boundary && DASHES + boundary;
 }
 
 /** A form that was read whole, as bytes or text. Any other body stays as it is. */
 export function withoutBoundary<Body>(body: Body, contentType: string | undefined): Body | Buffer | string {
   const boundary = boundaryOf(contentType);
   if (boundary === undefined) return body;
-  if (typeof body === 'string') return body.replaceAll(boundary, '');
-  return isBytes(body) ? Buffer.from(Buffer.from(body).toString('latin1').replaceAll(boundary, ''), 'latin1') : body;
+  if (typeof body === 'string') return body.replaceAll(boundary, DASHES);
+  return isBytes(body)
+    ? Buffer.from(Buffer.from(body).toString('latin1').replaceAll(boundary, DASHES), 'latin1')
+    : body;
 }
 
 /** Of the first `bytesMax` bytes of a body, without the boundaries of a form. */
@@ -46,7 +51,7 @@ class Digest {
     const last = pieces.pop()!;
     const sure = Math.max(0, last.length - this.#boundary.length + 1);
     this.#tail = last.slice(sure);
-    this.#count(Buffer.from(pieces.join('') + last.slice(0, sure), 'latin1'));
+    this.#count(Buffer.from([...pieces, last.slice(0, sure)].join(DASHES), 'latin1'));
   }
 
   end(): void {

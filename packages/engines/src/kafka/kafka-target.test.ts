@@ -36,6 +36,15 @@ describe('a target in Kafka', () => {
     expect(seen[0]!.partitioner()).toBe(-973932308 & 0x7fffffff);
   });
 
+  test('lets no client number its messages', async () => {
+    const seen: unknown[] = [];
+    const send = async (options: unknown) => seen.push(options);
+    await kafkaTarget({ send }, { topic: 'orders' })(delivery);
+    expect(seen).toMatchObject([{ idempotent: false }]);
+    const numbering = { send, sendBatch: send, isIdempotent: () => true };
+    expect(() => kafkaTarget(numbering, { topic: 'orders' })).toThrow('give one without that option');
+  });
+
   test.each([
     ['@platformatic/kafka', refused],
     ['KafkaJS', refusedJs],

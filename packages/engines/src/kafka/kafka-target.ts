@@ -19,6 +19,7 @@ export interface KafkaProducer {
     messages: (KafkaMessage & { topic: string })[];
     acks: number;
     partitioner: () => number;
+    idempotent?: boolean;
   }): Promise<unknown>;
 }
 
@@ -51,13 +52,18 @@ export function kafkaTarget<M = unknown>(
   checkKnown('kafkaTarget', options, OPTIONS);
   const { topic } = options ?? {};
   if (typeof topic !== 'string' || topic === '') throw invalid(`topic must be the name of one, not ${shown(topic)}`);
+  // Both clients then give one number to different messages, which a broker confirms as repetitions.
+  if ((producer as { isIdempotent?(): boolean }).isIdempotent?.() === true)
+    throw invalid(
+      'an idempotent producer of KafkaJS loses messages when an answer is lost: give one without that option',
+    );
   return async ({ id, key, body, position }) => {
     const message = { key, value: JSON.stringify(body), headers: { id, position: String(position) } };
     try {
       if ('sendBatch' in producer) await producer.send({ topic, messages: [message], acks: ACKS_ALL });
       else {
         const partitioner = (): number => kafkaHash(key);
-        await producer.send({ messages: [{ ...message, topic }], acks: ACKS_ALL, partitioner });
+        await producer.send({ messages: [{ ...message, topic }], acks: ACKS_ALL, partitioner, idempotent: false });
       }
     } catch (error) {
       throw refusal(topic, error);

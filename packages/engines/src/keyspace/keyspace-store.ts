@@ -36,6 +36,9 @@ export interface Place {
 /** Between two attempts to follow changes. */
 type Pause = () => Promise<void>;
 
+/** So many of the longest keys fit into an answer of Quorate. */
+const PAGE = 8000;
+
 export class KeyspaceRecords implements Records {
   readonly #place: Place;
   readonly #prefix: string;
@@ -84,9 +87,18 @@ export class KeyspaceRecords implements Records {
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    return (await this.#list(prefix)).records;
+    const within = this.#prefix + prefix;
+    const records: { key: string; revision: bigint }[] = [];
+    for (let from = within; ; ) {
+      const range = { kind: 'range', from, within, keysOnly: true, limit: PAGE } as const;
+      const page = (await this.#place.keyspace.txn([], [range])).found[0]!;
+      for (const { key, modRevision } of page) records.push({ key: this.#nameOf(key), revision: modRevision });
+      if (page.length < PAGE) return records;
+      from = `${page.at(-1)!.key}\0`;
+    }
   }
 
+  /** As of one revision. */
   async #list(prefix: string): Promise<{ records: readonly { key: string; revision: bigint }[]; revision: bigint }> {
     const from = this.#prefix + prefix;
     const { found, revision } = await this.#place.keyspace.txn(

@@ -1,5 +1,6 @@
 /** The line of a limit, with an engine that is near and one that is slower than the rate. */
 import { describe, expect, test } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -138,4 +139,26 @@ test('each bears a silence for the timeoutMs of the limit that he has asked', ()
         .catch(() => env.clock.monotonic() - since);
     const times = await Promise.all([failed(100), failed(3000), pause(env, 500).then(() => failed(100))]);
     expect(times).toEqual([100, 3000, 600]);
+  }));
+
+test('who does not wait is answered soon while another process takes all that comes', () =>
+  simulated(async (shared, env, { meters }) => {
+    meters.spend = (_name, amount) => pause(env, 20).then(() => ({ waitMs: 5 * amount }));
+    const limit = shared.limit('x', { perSecond: 200, burst: 20 });
+    const calls: Promise<number>[] = [];
+    for (; calls.length < 600; await pause(env, 5)) {
+      const since = env.clock.monotonic();
+      calls.push(limit.tryTake({ amount: 1 + (calls.length % 3) }).then(() => env.clock.monotonic() - since));
+    }
+    expect(Math.max(...(await Promise.all(calls)))).toBeLessThan(200);
+  }));
+
+test('nobody sits through more than two failures that take their time', () =>
+  simulated(async (shared, env, { meters }) => {
+    meters.spend = () => pause(env, 1000).then(() => Promise.reject(new EngineError('unavailable', 'away')));
+    const limit = shared.limit('x', { perSecond: 50, burst: 5, onFailure: 'allow' });
+    const since = env.clock.monotonic();
+    await Promise.all(Array.from({ length: 100 }, () => limit.take()));
+    expect(env.clock.monotonic() - since).toBe(2000);
+    await expect(limit.take({ waitMaxMs: '5000' as never })).rejects.toThrow('waitMaxMs must be a number');
   }));

@@ -8,7 +8,7 @@ import { backlogOf, type Caller, Callers, type Wish } from './callers.ts';
 import type { Limits } from './limits.ts';
 import type { Answer, Meter } from './meter.ts';
 import { Portions } from './portions.ts';
-import { Refusals } from './refusals.ts';
+import { AMOUNTS_MAX, KNOWN_MAX_MS, Refusals } from './refusals.ts';
 
 /** So many times as long as a burst takes to come back, or seconds, it is remembered that a caller has given up: each process loses no more than a tenth of a rate that way. */
 const IMPATIENT_TURNS = 10;
@@ -44,6 +44,7 @@ export class LimitLine {
   #sleep: Sleep | undefined;
   #request: Request | undefined;
   #isServing = false;
+  #hasFailed = false;
 
   constructor(env: EngineEnv, limits: Limits<LimitLine>, meter: Meter) {
     this.#env = env;
@@ -146,6 +147,7 @@ export class LimitLine {
     this.#portions.refused(sum, number);
     if (alone === undefined) return;
     if (known === undefined && answer.isAhead !== true) this.#refusals.note(sum, answer.askedAt, answer.waitMs);
+    if (known === undefined) this.#refuseAlike(sum, number, answer);
     if (mayGoAhead && !ahead) return;
     const turnAt = this.#env.clock.monotonic() + answer.waitMs;
     if (!alone.wish.waits || turnAt > alone.giveUpAt) return this.#refuse(alone, answer.waitMs);
@@ -156,6 +158,16 @@ export class LimitLine {
     void this.#sleepUntil(debtMs > 0 ? askedAt + Math.max(1, debtMs) : turnAt, sleep);
   }
 
+  /** There was too little for those, too, who had come by then, have no time, and want as much. The refusal may be over as it arrives, and each would be asked for by himself. */
+  #refuseAlike(amount: number, number: number, { askedAt, waitMs }: Answer): void {
+    // Where it lasts, `Refusals` answers them, each with his own time.
+    if (Math.min(waitMs, KNOWN_MAX_MS) > AMOUNTS_MAX * (this.#env.clock.monotonic() - askedAt)) return;
+    for (const caller of this.#callers.hurried) {
+      const more = caller.wish.amount - amount;
+      if (caller.number <= number && more >= 0) this.#refuse(caller, waitMs + this.#meter.timeFor(more));
+    }
+  }
+
   /** What is spent ahead is gone; so who may soon give up does not. */
   #maySpendAhead({ waitMaxMs, signal }: Wish, now: number): boolean {
     if (this.#meter.perSecond === undefined || waitMaxMs !== Number.POSITIVE_INFINITY) return false;
@@ -164,19 +176,21 @@ export class LimitLine {
 
   /** Undefined when it has failed, which those concerned have heard. */
   async #send(callers: readonly Caller[], sum: number, ahead: boolean): Promise<Answer | undefined> {
-    const [number, timeoutMs] = [this.#calls, Math.max(...this.#timeouts)];
+    const timeoutMs = Math.max(...this.#timeouts);
     const answer = this.#meter.spend(sum, ahead, timeoutMs);
     const request = { answer, timeoutMs, isBesideWaiters: this.#sleep !== undefined };
     this.#request = request;
     for (const each of this.#timeouts) this.#watch(each);
     for (const caller of callers) caller.isAskedFor = true;
     try {
-      return await answer;
+      await answer;
+      this.#hasFailed = false;
+      return answer;
     } catch (error) {
       for (const caller of callers) this.#out(caller).reject(error);
-      if ((error as { code?: unknown } | undefined)?.code === 'timed-out') this.#failAll(request, timeoutMs, error);
-      // They would pile up behind an engine that takes its time to fail.
-      for (const caller of this.#callers.hurried) if (caller.number <= number) this.#out(caller).reject(error);
+      // One failure may be of one connection. Behind an engine that takes its time for each, callers would pile up.
+      if (this.#hasFailed || Object(error).code === 'timed-out') this.#failAll(request, timeoutMs, error);
+      this.#hasFailed = true;
       return undefined;
     } finally {
       this.#request = undefined;
@@ -192,7 +206,7 @@ export class LimitLine {
     over.catch((error: unknown) => this.#failAll(request, timeoutMs, error));
   }
 
-  /** They have waited for the same silence. */
+  /** They have waited for the same silence, or outage. */
   #failAll({ isBesideWaiters }: Request, silentMs: number, error: unknown): void {
     for (const caller of this.#callers) {
       const { timeoutMs, waits } = caller.wish;

@@ -99,7 +99,8 @@ export class Limit {
     const amount = this.#checked(options.amount ?? 1);
     if (typeof priority !== 'number' || Number.isNaN(priority))
       throw invalid(`priority must be a number, not ${shown(priority)}`);
-    if (!(waitMaxMs >= 0)) throw invalid(`waitMaxMs must be a number from 0 on, not ${shown(waitMaxMs)}`);
+    if (typeof waitMaxMs !== 'number' || !(waitMaxMs >= 0))
+      throw invalid(`waitMaxMs must be a number from 0 on, not ${shown(waitMaxMs)}`);
     signal?.throwIfAborted();
     if (this.#limits.end.closing.aborted) await this.#limits.end.refuse();
     const waitMs = await this.#ask({ amount, priority, waits: true, waitMaxMs, signal, timeoutMs: this.#timeoutMs });

@@ -4,7 +4,7 @@ import type { Spent } from '../ports.ts';
 /** Somebody may have reset the limit. */
 export const KNOWN_MAX_MS = 1000;
 /** For so many amounts the engine is asked when a quota has them. Others hear the time of a smaller one, which may be too short. */
-const AMOUNTS_MAX = 16;
+export const AMOUNTS_MAX = 16;
 
 interface Refusal {
   readonly amount: number;

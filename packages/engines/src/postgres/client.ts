@@ -116,14 +116,18 @@ function nameOf(text: string): string {
 const outside = (): EngineError =>
   invalid('tx must be a client within a transaction: after begin on one client of the pool, or what sql.begin gives');
 
+/** Whether a transaction was open before this. Only as a simple query, which is one message. */
+export const IS_WITHIN = 'select now() <> statement_timestamp() as within';
+
 /** For what means something only in a transaction: outside, each statement would be one of its own. */
 export function queryWithin(tx: PostgresClient): Query {
   const query = queryOf(tx, 'tx');
   if (isShared(tx)) throw outside();
+  const isReserved = 'unsafe' in tx && !('savepoint' in tx);
   return async (text, params) => {
     // `begin` may be on its way. What is written outside stays, whatever is said afterwards.
     if (isOutside(tx)) await query('select 1');
-    if (isOutside(tx)) throw outside();
+    if (isOutside(tx) || (isReserved && (await query(IS_WITHIN))[0]?.['within'] === false)) throw outside();
     const rows = await query(text, params);
     if (isOutside(tx)) throw outside();
     return rows;

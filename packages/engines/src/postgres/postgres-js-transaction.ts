@@ -1,10 +1,10 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
 import { EngineError } from '../engine-error.ts';
 import { type Ask, Loan } from '../lent.ts';
-import { asked, type PostgresClient, type PostgresJsClient } from './client.ts';
+import { asked, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
 
 export interface PostgresJs extends PostgresJsClient {
-  readonly options?: { readonly max_pipeline?: number };
+  readonly options?: { readonly max_pipeline?: number; readonly max?: number };
   begin(work: (tx: PostgresJsClient) => Promise<void>): Promise<unknown>;
 }
 
@@ -19,6 +19,7 @@ type Scope = (sql: object) => unknown;
 
 /** The default of `max_pipeline`. */
 const PIPELINE = 100;
+const STRAY_ROUNDS = 20;
 
 const isVersion3 = ({ options }: PostgresJs): boolean =>
   options?.max_pipeline !== undefined && !('scheduler' in options);
@@ -58,12 +59,32 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
       sql
         .begin((tx) => kept(tx, resolve))
         .finally(end)
+        .catch((error) =>
+          failure === undefined && error?.code === 'UNSAFE_TRANSACTION' ? endStray(sql) : Promise.reject(error),
+        )
         .then(resolve, reject);
     });
   await asked(transact).catch((error: unknown) => {
     throw failure === undefined ? error : failure.error;
   });
   return done!.result;
+}
+
+/**
+ * Version 3 does not set aside a connection whose pipeline its `begin` has filled: all that the pool sends there later is confirmed, and never committed. Nobody can name that
+ * connection, so all are told in turn.
+ */
+async function endStray(sql: PostgresJs): Promise<never> {
+  const message =
+    'postgres.js 3 has begun a transaction on a connection that others use, as it does when its pipelines are full; what they write there is safe only once that is committed: take its version 4, or pg';
+  process.emitWarning(message, { code: 'QUORATE_POOL' });
+  const wasOpen = async (): Promise<boolean> =>
+    (await sql.unsafe(`${IS_WITHIN}; commit`)).flat().some((row) => Object.values(row).includes(true));
+  for (let round = 0; round < STRAY_ROUNDS; round++) {
+    const ends = await Promise.allSettled(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
+    if (ends.some((end) => end.status === 'fulfilled' && end.value)) break;
+  }
+  throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }
 
 /** That of version 3 is a prepared statement, which fails behind a pooler, and it takes the rollback that follows for success. The connection goes back to the pool by itself. */

@@ -104,8 +104,9 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
 
   /** Asks first: who may not create tables may still find that all are there, and so may everybody on a server that only reads. */
   async prepare(): Promise<void> {
-    const found = 'select bool_and(to_regclass(name) is not null) as done from unnest($1::text[]) name';
-    const [row] = await this.#query(found, [this.#created]);
+    const found =
+      'select bool_and(to_regclass(name) is not null) as done from json_array_elements_text($1::text::json) name';
+    const [row] = await this.#query(found, [JSON.stringify(this.#created)]);
     if (row?.['done'] !== true) await this.#query(this.migration);
   }
 }

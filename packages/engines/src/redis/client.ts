@@ -86,11 +86,21 @@ function senderOf(client: RedisClient): Send {
     const ioredis = besideAutoPipelines(client as IoredisClient);
     return (command, script, keys, args) => ioredis.call(command, script, keys.length, ...keys, ...args);
   }
+  // A cluster of `redis` 4 sends `eval` to any node.
+  if ('getSlotMaster' in shape && !('withTypeMapping' in shape)) {
+    const cluster = client as unknown as NodeRedisCluster;
+    return (command, script, keys, args) =>
+      cluster.sendCommand(keys[0], false, [command, script, String(keys.length), ...keys, ...args]);
+  }
   if (typeof shape.eval === 'function' && typeof shape.evalSha === 'function')
     return (command, script, keys, args) =>
       (client as NodeRedisClient)[command === 'eval' ? 'eval' : 'evalSha'](script, { keys, arguments: args });
   const known = 'a Redis or Cluster of ioredis, or what createClient() or createCluster() of redis gives';
   throw invalid(`client must be ${known}, not ${shown(client)}`);
+}
+
+interface NodeRedisCluster {
+  sendCommand(key: string | undefined, onlyReads: boolean, command: string[]): Promise<unknown>;
 }
 
 interface IoredisCluster extends IoredisClient {

@@ -30,7 +30,8 @@ if owner and owner ~= ARGV[1] then
   if ARGV[3] == 'told' then
     local time = redis.call('time')
     local at = string.format('%.0f', time[1] * 1000000 + time[2])
-    if redis.call('zadd', KEYS[3], 'nx', at, ARGV[1]) == 1 then redis.call('pexpire', KEYS[3], ARGV[2]) end
+    redis.call('zadd', KEYS[3], 'nx', at, ARGV[1])
+    redis.call('pexpire', KEYS[3], math.max(tonumber(ARGV[2]), ${4 * TURN_MISSED_MS}))
   end
   return {false, redis.call('pttl', KEYS[1]), token}
 end
