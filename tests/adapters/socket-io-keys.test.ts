@@ -47,11 +47,14 @@ test('a server that has stood still for longer than others may be silent still c
   expect(count).toBe(2);
 });
 
-test('a server whose messages do not go out does not take the silence of others for their end', async () => {
+test.each([
+  ['do not go out', new Promise<void>(() => {})],
+  ['go out, and are not heard', Promise.resolve()],
+])('a server whose messages %s does not take the silence of others for their end', async (_how, published) => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   let isAway = false;
   const channel = (name: string) => ({
-    publish: (text: string) => (isAway ? new Promise<void>(() => {}) : node.channel(name).publish(text)),
+    publish: (text: string) => (isAway ? published : node.channel(name).publish(text)),
     [Symbol.asyncIterator]: () => node.channel<string>(name)[Symbol.asyncIterator](),
   });
   const shared = { channel, presence: (room: string) => node.presence(room) };
@@ -86,4 +89,12 @@ test('an adapter is closed when its node stops, so that a script that only emits
   io.emit('news');
   await node.stop();
   await vi.waitFor(() => expect(close).toHaveBeenCalled());
+});
+
+test('a question to the clients of one server waits for no other', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const [here] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
+  await vi.waitFor(async () => expect(await here!.adapter.serverCount()).toBe(2), 20_000);
+  expect(await here!.local.timeout(5000).emitWithAck('closing')).toEqual([]);
+  expect(await here!.adapter.serverCount()).toBe(2);
 });

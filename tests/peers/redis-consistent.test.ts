@@ -118,6 +118,7 @@ test('a transaction is done only if nobody has changed what it watches', async (
     [null, null],
     [null, '2'],
   ]);
+  expect((await one.multi().eval(`${script} error('no')`, 1, key).incr(key).exec())![1]).toEqual([null, 3]);
   const client = createClient({ url: `redis://127.0.0.1:${nodes.ports[0]}` });
   await client.connect();
   await client.watch('consistent:money');

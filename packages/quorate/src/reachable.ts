@@ -5,7 +5,8 @@ import type { NodeSettings } from './settings.ts';
 
 type Place = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 
-const WILDCARDS: readonly (string | undefined)[] = [undefined, '', '0.0.0.0', '::'];
+/** However it is spelled: `0.0.0.0`, `::`, `::0`. */
+const isWildcard = (host: string | undefined): boolean => /^[0.:]*$/.test(host ?? '');
 
 /**
  * The host by which others find this node: the advertised one, or else the one listened on, unless that stands for all addresses of this machine and
@@ -15,7 +16,7 @@ export function reachableHost(place: Place, addresses: () => readonly string[] =
   const { name, host, advertise, initialCluster, join } = place;
   const founder = join.length === 0 ? initialCluster[name] : undefined;
   const given = [findAddress(advertise ?? '')?.host, host, findAddress(founder ?? '')?.host];
-  const isKnown = (one: string | undefined): one is string => !WILDCARDS.includes(one);
+  const isKnown = (one: string | undefined): one is string => !isWildcard(one);
   const isHeard = (one: string): boolean => host !== '0.0.0.0' || !one.includes(':');
   return given.find(isKnown) ?? addresses().filter(isHeard).find(isKnown) ?? '127.0.0.1';
 }
@@ -28,7 +29,7 @@ export function warnOfNoAddress(
   others: readonly string[],
 ): void {
   const far = others.find((other) => !isLoopback(findAddress(other)?.host ?? other));
-  if (far === undefined || !WILDCARDS.includes(host) || !isLoopback(found)) return;
+  if (far === undefined || !isWildcard(host) || !isLoopback(found)) return;
   log.warn(
     `this machine has no address for host ${host} yet, so others are told ${found}, where ${far} cannot reach this process from another machine: start it when the network is up, or say advertise`,
   );

@@ -71,9 +71,11 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #there: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
   #lookedMs = Date.now();
-  /** Since when nothing that it has published has gone out. */
+  /** Since when nothing that it has published has come back, nor anything else. */
   #stuckSinceMs: number | undefined;
   #isClosed = false;
+  /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
+  #hasAskedHere = false;
   readonly #quietUntil: Map<string, number> = new Map();
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
   #meeting: Promise<void> | undefined;
@@ -104,7 +106,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         });
       };
     });
-    const messages = this.#follow(this.#all, (text) => this.onMessage(fromText(text) as ClusterMessage));
+    const messages = this.#follow(this.#all, (text) => {
+      this.#stuckSinceMs = undefined;
+      this.onMessage(fromText(text) as ClusterMessage);
+    });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
     );
@@ -139,7 +144,6 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       this.#warn('other servers of Socket.IO have missed a message', error);
       throw error;
     });
-    this.#stuckSinceMs = undefined;
     // Missed messages are not sent again.
     return '';
   }
@@ -171,7 +175,15 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     return Promise.resolve(Adapter.prototype.disconnectSockets.call(this, onlyHere(options), close));
   }
 
+  override broadcastWithAck(...question: Parameters<Adapter['broadcastWithAck']>): void {
+    super.broadcastWithAck(...question);
+    this.#hasAskedHere = question[1].flags?.local === true;
+  }
+
   override async serverCount(): Promise<number> {
+    const isHere = this.#hasAskedHere;
+    this.#hasAskedHere = false;
+    if (isHere) return 1;
     await this.#meeting;
     return super.serverCount();
   }

@@ -44,6 +44,9 @@ export const PACE: { readonly gossipMs: number; readonly maxUpdates: number } = 
 /** Those that have not answered are asked again soon at first, for they may be about to start; then like all others, now and then. */
 const AGAIN_MS = 500;
 const AGAIN_MAX_MS = 8000;
+/** When the last seed has gone: it may be back in a moment, know of nobody, and serve without the data until it is asked. */
+const RECALL_MS = 500;
+const RECALLS = 240;
 /** Beyond those that it began with. All are asked again as long as they do not answer. */
 const SEEDS_MAX = 100;
 /** The version of a packet, and no packet. */
@@ -217,14 +220,27 @@ export class Members {
     this.#step({ kind: 'join', seeds: this.#seeds });
     this.#again?.[Symbol.dispose]();
     this.#again = timers.at(Instant.add(clock.monotonic(), againMs), () => {
-      const isMet = (seed: string): boolean => seed === this.self || this.#there.has(seed);
-      if (againMs <= AGAIN_MAX_MS && !this.#seeds.every(isMet)) this.#seek(2 * againMs);
+      if (againMs <= AGAIN_MAX_MS && !this.#seeds.every((seed) => this.#isMet(seed))) this.#seek(2 * againMs);
       else if (this.unanswered.length > 0)
         this.#complaints.warn('no seed has answered, so this process is alone', {
           seeds: this.unanswered.join(),
           advice: `if others run: open the port for UDP as well as TCP, give all the same cluster, and see that they can resolve and reach ${this.self}`,
         });
     });
+  }
+
+  #recall(times: number): void {
+    if (times === 0 || this.#closed || this.#seeds.some((seed) => this.#isMet(seed))) return;
+    const { clock, timers } = this.#options.env;
+    this.#again?.[Symbol.dispose]();
+    this.#again = timers.at(Instant.add(clock.monotonic(), RECALL_MS), () => {
+      this.#step({ kind: 'join', seeds: this.#seeds });
+      this.#recall(times - 1);
+    });
+  }
+
+  #isMet(seed: string): boolean {
+    return seed === this.self || this.#there.has(seed);
   }
 
   #receive(sender: Address, sealed: Uint8Array): void {
@@ -292,7 +308,7 @@ export class Members {
       case 'member': {
         this.#note(effect);
         if (isPresent(effect.state)) this.#there.add(effect.member);
-        else this.#there.delete(effect.member);
+        else if (this.#there.delete(effect.member) && this.#seeds.includes(effect.member)) this.#recall(RECALLS);
         for (const listener of [...this.#listeners]) listener(effect);
         return;
       }

@@ -94,6 +94,7 @@ export class Host implements StoreHost {
       records: this.records,
       standstill: this.standstill,
       compareMs,
+      hasDisk: disk !== undefined,
       written: () => this.written(),
       contact: () => this.contact,
     });

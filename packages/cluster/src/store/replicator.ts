@@ -36,6 +36,7 @@ export interface ReplicatorOptions {
   readonly transport: PeerTransport;
   readonly records: Records;
   readonly standstill: Pick<Standstill, 'over'>;
+  readonly hasDisk?: boolean;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   readonly written: () => Promise<void> | undefined;
   /** Processes that have compared their data share their reasons to keep what has expired. */
@@ -56,6 +57,8 @@ export interface ReplicationCounts {
 
 /** Behind an acknowledgement, where earlier builds do not look: this process drains. */
 const GOING = 1;
+/** In its place, unless no changes were sent: they are in memory only. */
+const IN_MEMORY = 2;
 
 export class Replicator implements Disposable {
   readonly #options: ReplicatorOptions;
@@ -188,8 +191,10 @@ export class Replicator implements Disposable {
   }
 
   #sendNow(batch: Batch): void {
-    const { transport } = this.#options;
+    const { transport, hasDisk } = this.#options;
     const { isAwaited } = batch;
+    const counts = ([taken, how]: Uint8Array): boolean =>
+      taken !== Taken.refused && !(how === IN_MEMORY && hasDisk === true && batch.isForNodes);
     const writer = new ByteWriter(1024);
     if (isAwaited) writer.u8(Question.changes);
     writeChanges(batch.changes, writer);
@@ -203,7 +208,7 @@ export class Replicator implements Disposable {
       else
         transport.request(peer, Channels.store, payload, timeoutMs, (_error, reply) => {
           asked -= 1;
-          if (reply !== undefined && reply[0] !== Taken.refused) batch.taken += 1;
+          if (reply !== undefined && counts(reply)) batch.taken += 1;
           batch.judge(asked);
         });
     }
@@ -260,9 +265,10 @@ export class Replicator implements Disposable {
       const reader = new ByteReader(payload);
       switch (reader.u8()) {
         case Question.changes: {
-          const taken = this.#take(readChanges(reader));
+          const changes = readChanges(reader);
+          const taken = this.#take(changes);
           const stock = reader.remaining > 0 ? this.stock?.() : undefined;
-          return stock === undefined ? this.#acknowledge(taken, reply) : reply(stockAnswer(stock));
+          return stock === undefined ? this.#acknowledge(changes, taken, reply) : reply(stockAnswer(stock));
         }
         case Question.hashes:
           return reply(answerMerkle(this.#options.records.tree, reader.rest()));
@@ -279,9 +285,11 @@ export class Replicator implements Disposable {
   }
 
   /** Who asked counts on it that they are kept here. Unanswered when the disk has failed. */
-  #acknowledge(taken: number, reply: (payload: Uint8Array) => void): void {
+  #acknowledge(changes: readonly Change[], taken: number, reply: (payload: Uint8Array) => void): void {
     const written = this.#options.written();
-    const answer = (): void => reply(this.drains > 0 ? Uint8Array.of(taken, GOING) : Uint8Array.of(taken));
+    const isInMemory = this.#options.hasDisk === false && changes.length > 0;
+    const answer = (): void =>
+      reply(Uint8Array.of(taken, ...(isInMemory ? [IN_MEMORY] : this.drains > 0 ? [GOING] : [])));
     if (written === undefined) answer();
     else written.then(answer).catch(() => {});
   }

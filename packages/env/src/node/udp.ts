@@ -18,7 +18,7 @@ export async function bindDatagramSocket(
   const isIPv6 = isIP(host) === 6;
   const socket = createSocket({
     type: isIPv6 ? 'udp6' : 'udp4',
-    lookup: isIPv6 ? lookupForIPv6(host === '::') : lookupOf([4]),
+    lookup: isIPv6 ? lookupForIPv6(/^[0:]+$/.test(host)) : lookupOf([4]),
   });
   try {
     await new Promise<void>((bound, failed) => {

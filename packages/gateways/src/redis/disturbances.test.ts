@@ -104,8 +104,8 @@ test('what comes before something that is no command is done', async () => {
 
 test('whoever ends his side after the last command hears all answers', async () => {
   const piped = await connected('piped');
-  piped.end('SET piped 1\r\nINCR piped\r\nBLPOP none 0\r\nGET piped\r\n');
-  expect(await heard(piped)).toBe('+OK\r\n:2\r\n*-1\r\n$1\r\n2\r\n');
+  piped.end('SET piped 1\r\nINCR piped\r\nGET piped\r\nBLPOP none 0\r\n');
+  expect(await heard(piped)).toBe('+OK\r\n:2\r\n$1\r\n2\r\n*-1\r\n');
 });
 
 test('what is not read is not made: a slow reader gets everything, in his time', async () => {
@@ -187,4 +187,22 @@ test('refusals are not answered either while answers are off, and RESET switches
     ),
   );
   expect(await heard(socket)).toMatch(/^\$1\r\na\r\n\+RESET\r\n-ERR the name of a client/);
+});
+
+test('what stands behind a wait ends with its client, and takes nothing', async () => {
+  await other.says('RPUSH second job');
+  const socket = await connected('worker');
+  socket.end('BLPOP first 0\r\nBLPOP second 0\r\nBLPOP first 0\r\n');
+  await heard(socket);
+  expect(await other.says('RPUSH first job', 'LLEN first', 'LLEN second')).toBe(':1\r\n'.repeat(3));
+});
+
+test('who waits for an item hears messages meanwhile', async () => {
+  const socket = await connected('listener');
+  let text = '';
+  socket.on('data', (more) => (text += more)).write('HELLO 3\r\nSUBSCRIBE meanwhile\r\nBLPOP never 0\r\n');
+  await vi.waitFor(() => expect(text).toContain('meanwhile'), 20_000);
+  await other.says('PUBLISH meanwhile tidings');
+  await vi.waitFor(() => expect(text).toContain('tidings'), 20_000);
+  socket.destroy();
 });

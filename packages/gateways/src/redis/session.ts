@@ -87,7 +87,8 @@ export class Session implements ConnectionHandler, Caller, Client {
   #hasEnded = false;
   /** Nothing is read from it. */
   #isHeld = false;
-  #endWait: () => void = () => {};
+  /** While the last command waits for a key. */
+  #endWait: (() => void) | undefined;
   /** Of the command that is being run. */
   #args: readonly Uint8Array[] = [];
 
@@ -170,14 +171,15 @@ export class Session implements ConnectionHandler, Caller, Client {
   /** Whoever pipes commands into a connection says that they are all, and waits for the answers. */
   ended(): void {
     this.#hasEnded = true;
-    this.#endWait();
+    // As in Redis: he may be gone, and what stands behind the wait would take items for nobody.
+    if (this.#endWait !== undefined) this.leave();
     this.#work();
   }
 
   closed(): void {
     this.#isLeaving = true;
     this.#hold(0);
-    this.#endWait();
+    this.#endWait?.();
     this.subscriptions.clear();
     this.port.monitors.delete(this);
     this.#ended();
@@ -185,7 +187,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   leave(): void {
     this.#isLeaving = true;
-    this.#endWait();
+    this.#endWait?.();
     // The command that says so, `QUIT` or `CLIENT KILL`, is answered first.
     if (!this.#isWorking) this.#flush();
   }
@@ -197,8 +199,13 @@ export class Session implements ConnectionHandler, Caller, Client {
         from: this.address,
       });
       this.#connection.destroy();
-    } else if (this.login.objection === undefined) this.#answer({ bytes: undefined }, reply, true);
-    else this.leave();
+      return;
+    }
+    if (this.login.objection !== undefined) return this.leave();
+    // Before the answer to a wait, which may never come.
+    const isBehindWait = this.#endWait !== undefined && this.#places.at(-1)?.bytes === undefined;
+    this.#places.splice(isBehindWait ? -1 : this.#places.length, 0, { bytes: this.#encoded(reply) });
+    this.#flush();
   }
 
   /** What another has asked, as long as he may watch. */
@@ -223,6 +230,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     };
     const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
     this.#endWait = end;
+    if (this.#hasEnded) this.leave();
     return reply;
   }
 
@@ -321,7 +329,8 @@ export class Session implements ConnectionHandler, Caller, Client {
     const run =
       work === undefined
         ? () => command.run(args, this)
-        : () => this.port.consistent!.run(work, this.login, (keyspace) => command.run(args, withKeys(this, keyspace)));
+        : () =>
+            this.port.consistent!.run(work, this.login, ({ keyspace }) => command.run(args, withKeys(this, keyspace)));
     return this.#trail === undefined ? run() : this.#trail.run(name, args, run);
   }
 
@@ -380,7 +389,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     this.#isAwaited = true;
     const done = (): void => {
       this.#isAwaited = false;
-      this.#endWait = () => {};
+      this.#endWait = undefined;
       this.#work();
     };
     reply.then(done, done);

@@ -129,9 +129,9 @@ async function decided(
   const inCore = queue.filter(({ work }) => work !== undefined);
   const all = together(inCore, watched);
   const answers = await consistent
-    .run(all, login, async (keyspace) => {
+    .run(all, login, async (view) => {
       const found: Reply[] = [];
-      for (const each of inCore) found.push(await answered(() => each.run(keyspace)));
+      for (const each of inCore) found.push(await answered(() => view.wholly(() => each.run(view.keyspace))));
       return found;
     })
     .catch(async (error: unknown) => {

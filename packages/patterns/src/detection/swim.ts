@@ -140,8 +140,18 @@ export class Swim {
     if (now < this.#syncAt) return;
     this.#syncAt = Instant.add(now, this.#syncMs);
     for (const member of this.#tombstones.takeOlder(this.#tombstoneMs, now)) this.#table.forget(member);
-    for (const partner of [...this.#order.others(1, this.#options.self), ...this.#missing()])
-      this.#send(partner, this.#sync('sync', now), out);
+    const partners = [...this.#order.others(1, this.#options.self), ...this.#missing()];
+    for (const partner of partners) this.#send(partner, this.#sync('sync', now), out);
+    this.#callLatelyDead(partners, now, out);
+  }
+
+  /** Those beyond a cut would seldom be drawn from among all who have died in a day. A few words are enough for them to answer with all that they know. */
+  #callLatelyDead(called: readonly string[], now: Instant, out: SwimEffect[]): void {
+    const dead = [...this.#table.entries()].filter(([member, { rank }]) => rank === 'dead' && !called.includes(member));
+    const ageOf = (member: string): number => this.#tombstones.ageMs(member, now) ?? 0;
+    const self = { member: this.#options.self, state: this.#self };
+    for (const [member, state] of dead.sort(([a], [b]) => ageOf(a) - ageOf(b)).slice(0, LATELY_DEAD))
+      this.#send(member, { kind: 'sync', updates: [self, { member, state }] }, out);
   }
 
   #gossip(now: Instant, out: SwimEffect[]): void {
@@ -363,6 +373,8 @@ export class Swim {
     out.push({ kind: 'send', to, message });
   }
 }
+
+const LATELY_DEAD = 8;
 
 /** Neither dead nor gone. */
 function isThere({ rank }: MemberState): boolean {

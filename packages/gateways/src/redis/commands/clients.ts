@@ -52,6 +52,12 @@ export function clientName(name: string): string {
   return name;
 }
 
+/** Of Redis's insides. Its clients fail where they are missing. */
+const NOT_KEPT = {
+  ...{ fd: -1, flags: 'N', ssub: 0, multi: -1, 'qbuf-free': 0, 'argv-mem': 0, 'multi-mem': 0 },
+  ...{ obl: 0, oll: 0, 'tot-mem': 0, redir: -1 },
+};
+
 function shown(client: Client, nowMs: number): string {
   const seconds = (sinceMs: number): number => Math.floor((nowMs - sinceMs) / 1000);
   const { id, address, name, user, version, counts, heldBytes, owedBytes, lastCommand } = client;
@@ -66,6 +72,7 @@ function shown(client: Client, nowMs: number): string {
       user,
       resp: version,
     },
+    ...NOT_KEPT,
   };
   return Object.entries(facts)
     .map(([fact, value]) => `${fact}=${value}`)

@@ -3,7 +3,7 @@ import type { Core } from '@quorate/cluster/core';
 import type { Env } from '@quorate/env';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { keySpecOf, keysAmong } from '../commands/specs.ts';
-import { type Keyspace, nameOf } from '../keyspace.ts';
+import { nameOf } from '../keyspace.ts';
 import type { Login } from '../login.ts';
 import { NO_LIST, Refusal, type Reply } from '../reply.ts';
 import { isOutdated, readKeys, writeKeys } from './core-keys.ts';
@@ -81,9 +81,9 @@ export class Consistent {
   }
 
   /** Does what `run` does to the keys, all at once for everybody. It may be run several times. `NO_LIST`: what was watched has changed. */
-  run(work: Work, login: Login, run: (keyspace: Keyspace) => Answer): Promise<Reply> {
+  run(work: Work, login: Login, run: (view: View) => Answer): Promise<Reply> {
     const core = login.coreOf(this.#core);
-    const attempt = () => this.#attempt(core, work, async (keyspace) => (await run(keyspace)) ?? null);
+    const attempt = () => this.#attempt(core, work, async (view) => (await run(view)) ?? null);
     return work.reads ? attempt() : this.#turns.take(work.keys, attempt);
   }
 
@@ -92,14 +92,14 @@ export class Consistent {
     return new Map([...held].map(([key, { kv }]) => [key, kv?.modRevision ?? 0]));
   }
 
-  async #attempt(core: Core, work: Work, run: (keyspace: Keyspace) => Promise<Reply>): Promise<Reply> {
+  async #attempt(core: Core, work: Work, run: (view: View) => Promise<Reply>): Promise<Reply> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const held = await readKeys(core, work.keys, work.asksTime);
       if (await isOutdated(core, held)) continue;
       for (const [key, revision] of work.watched ?? [])
         if ((held.get(key)!.kv?.modRevision ?? 0) !== revision) return NO_LIST;
       const view = new View(held, Math.floor(this.#env.clock.wall()));
-      const result = await run(view.keyspace);
+      const result = await run(view);
       const { changes } = view;
       if (changes.length === 0 || (await writeKeys(core, held, changes))) return result;
     }

@@ -49,6 +49,17 @@ export class View {
     this.keyspace = new Keyspace(store, () => nowMs, { decides: true });
   }
 
+  /** What `run` has changed is taken back when it fails. */
+  async wholly<T>(run: () => T | Promise<T>): Promise<T> {
+    const before = [...this.#cells];
+    try {
+      return await run();
+    } catch (error) {
+      for (const [key, cells] of before) this.#cells.set(key, cells);
+      throw error;
+    }
+  }
+
   get changes(): Change[] {
     return [...this.#before].flatMap(([key, before]) => {
       const after = this.#of(key);

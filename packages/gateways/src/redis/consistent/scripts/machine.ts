@@ -213,10 +213,11 @@ export class Machine {
         return this.#named(expression.name, scope);
       case 'first':
         return this.#value(expression.of, scope);
-      case 'index':
-        return tableIn(await this.#value(expression.of, scope), expression.line).get(
-          await this.#value(expression.at, scope),
-        );
+      case 'index': {
+        const [of, at] = [await this.#value(expression.of, scope), await this.#value(expression.at, scope)];
+        // As in `reply.err`, of whatever `redis.pcall` has given.
+        return typeof of === 'string' ? undefined : tableIn(of, expression.line).get(at);
+      }
       case 'call':
         return this.#call(expression, scope);
       case 'table':
@@ -271,9 +272,10 @@ export class Machine {
     if (UNPACK.test(name)) return (await this.#unpack(call, scope))[0];
     const given = await this.#all(args, scope);
     if (name === 'redis.call' || name === 'redis.pcall') {
-      const asked = this.#ask(given.map((arg) => (typeof arg === 'number' ? formatNumber(arg) : textIn(arg, line))));
-      if (name === 'redis.call') return asked;
-      return asked.catch((error: unknown) => {
+      const ask = async (): Promise<ScriptValue> =>
+        this.#ask(given.map((arg) => (typeof arg === 'number' ? formatNumber(arg) : textIn(arg, line))));
+      if (name === 'redis.call') return ask();
+      return ask().catch((error: unknown) => {
         if (!(error instanceof Refusal)) throw error;
         return named('err', error.message);
       });

@@ -12,6 +12,7 @@ async function run(source: string): Promise<unknown> {
 test.each([
   ['return 1 + 2 * 3 ^ 2 ^ 0 - -4 % 3', 5],
   ['return "a" .. 1 .. 2.5 .. [[\nb]]', 'a12.5b'],
+  ['return {KEYS[1].err == nil, type(redis.pcall("get", nil).err)}', [1, 'string']],
   ['return not nil and (false or "yes")', 'yes'],
   ['return {#KEYS, ARGV[1] * 2, ARGV[1] == 7, "x" ~= ARGV[2], 3.9, nil, 1}', [2, 14, null, null, 3]],
   ['local n = 0; for i, key in ipairs(KEYS) do n = n + i end; for i = 10, 1, -3 do n = n + i end return n', 25],

@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { SimApps } from './apps.fixture.ts';
+
+test('for the keys of a gateway, a process without a disk is no second copy', async () => {
+  const options = { onDisk: true };
+  const apps = new SimApps('ab', 1n, options);
+  options.onDisk = false;
+  await apps.add('c');
+  await apps.untilAllMet();
+  const set = (): Promise<void> =>
+    apps.within('a', (node) => node.cells('redis', { copies: 2 }).edit('k', (edit) => edit.set('s', Uint8Array.of(1))));
+  await set();
+  await apps.within('b', (node) => node.stop());
+  await expect(set()).rejects.toThrow('1 of 2 processes have it');
+  await apps.within('a', (node) => node.store('carts', { copies: 2 }).set('ann', 1));
+});
