@@ -73,11 +73,15 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     throw new SettingsError(`seeds: expected a list such as ['10.0.0.6:7600'], got ${JSON.stringify(seeds)}`);
   const { replaceMs } = given;
   if (replaceMs !== undefined && !(Number.isSafeInteger(replaceMs) && replaceMs > 0))
-    throw new SettingsError(`replaceMs: expected a whole number above 0, got ${JSON.stringify(replaceMs)}`);
+    throw new SettingsError(`replaceMs: expected a whole number above 0, got ${inspect(replaceMs)}`);
   const { env, seal } = await surroundings(given, host);
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
     env.log.warn(`this process listens on ${host} alone, where ${far} cannot reach it from another machine: say host`);
+  if (seal === undefined && given.cluster === undefined && !isLoopback(host))
+    env.log.warn(
+      'without a key or a name, this application mixes with any such one that gets an address of its dead: say cluster',
+    );
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
   try {

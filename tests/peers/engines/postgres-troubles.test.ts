@@ -68,6 +68,17 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(rows[0].sum).toBeLessThan(100);
   });
 
+  test('a value that is fresh for ever is fetched once, and its lease is not listed as a lock', async () => {
+    const [pool, ever] = [open(), Number.MAX_SAFE_INTEGER];
+    let loads = 0;
+    for (const _ of [1, 2])
+      await postgres(pool)
+        .cache('ever', () => ++loads, { freshMs: ever, staleIfErrorMs: ever })
+        .get('a');
+    await using _held = await postgres(pool).lock('cache/rebuild').take();
+    expect([loads, await postgres(pool).locks('cache/')]).toMatchObject([1, [{ name: 'cache/rebuild' }]]);
+  });
+
   test('who owns a schema, and may create none, can prepare it', async () => {
     await open().query(`create user owner; create schema "it's" authorization owner`);
     const shared = postgres(open({ user: 'owner', database: 'postgres' }), { schema: "it's" });

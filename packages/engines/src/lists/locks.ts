@@ -4,7 +4,7 @@ import type { Engine } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 
 /** Caches know by leases that a value is fresh: nobody holds these. */
-const CACHES = 'cache/';
+const CACHES = /^cache\/[^/]*\//;
 
 export interface HeldLock {
   readonly name: string;
@@ -25,7 +25,7 @@ export async function heldLocks(
   if (leases.held === undefined) throw new EngineError('unsupported', `${name} does not tell which locks are held`);
   const held = await inTime(env, leases).held!(prefix);
   return held
-    .filter((lease) => !lease.name.startsWith(CACHES))
+    .filter((lease) => !CACHES.test(lease.name))
     .map(({ name, token, since, leftMs, waiting }) => ({
       name,
       token,

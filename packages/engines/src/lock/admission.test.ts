@@ -52,3 +52,13 @@ test('where even so many are more than the engine answers in time, elections are
     const won = Array.from({ length: 300 }, (_, i) => shared.election(`tenant ${i}`).run(() => i));
     expect(await Promise.all(won)).toEqual([...won.keys()]);
   }, 600_000));
+
+test('many who wait, and ask again and again, cost no lock of their process', () =>
+  simulated(async (shared, env, { leases }) => {
+    const names = Array.from({ length: 300 }, (_, i) => `customer ${i}`);
+    for (const name of names) await leases.take({ name, attempt: 'other', ttlMs: 120_000, waits: false });
+    narrow(Object.assign(leases, { released: undefined }), env, 50);
+    await using office = await shared.lock('leader').take();
+    expect(await Promise.all(names.map((name) => shared.lock(name).run(() => name)))).toEqual(names);
+    expect(office.signal.aborted).toBe(false);
+  }, 600_000));

@@ -1,5 +1,5 @@
 /**
- * Lets a thousand locks that are wanted together ask for the first time some after the others, where questions share a few connections. In the client's queue they would time
+ * Lets a thousand locks that are wanted together ask some after the others, where questions share a few connections. In the client's queue they would time
  * out, be sent all the same, and keep renewals and their own repetitions waiting. Unlike with a `Pace`, each bears a silence for its own time, and may leave.
  */
 import { Instant } from '@quorate/patterns/base';
@@ -62,10 +62,10 @@ export class Admission {
     const cameAt = clock.monotonic();
     const heardAt = (): number => Math.max(cameAt, this.#answeredAt);
     const turn = new Promise<number>((resolve) => {
-      let timer: Disposable;
+      let timer: Disposable | undefined;
       const end = (silentMs: number): void => {
         this.#waiting.delete(admit);
-        timer[Symbol.dispose]();
+        timer?.[Symbol.dispose]();
         resolve(silentMs);
       };
       const admit = (): void => {
@@ -80,7 +80,7 @@ export class Admission {
       };
       stopWaiting = () => end(timeoutMs);
       this.#waiting.add(admit);
-      listen(cameAt);
+      if (timeoutMs !== Number.POSITIVE_INFINITY) listen(cameAt);
     });
     return { turn, leave };
   }

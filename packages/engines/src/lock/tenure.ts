@@ -48,7 +48,8 @@ export class Tenure {
   readonly #events: TenureEvents;
   readonly #kernel: LeaseElection;
   readonly #admission: Admission;
-  /** Until the first question has ended. */
+  #asking: 'no' | 'in line' | 'under way' = 'no';
+  /** Until its question has ended. */
   #ticket: Ticket | undefined;
   /** Of a silence that began while it waited for its turn to ask. */
   #silentMs = 0;
@@ -170,9 +171,29 @@ export class Tenure {
   #finish(): void {
     this.#isOver = true;
     // Else its question, which is under way, takes up the place.
-    if (!this.#owes) this.#ticket?.leave();
+    if (this.#asking !== 'under way') this.#ticket?.leave();
     this.#timer?.[Symbol.dispose]();
     this.#hints?.abort();
+  }
+
+  /** Who has been told to wait asks again when it is his turn. */
+  #inTurn(input: LeaseElectionInput): void {
+    if (this.#isOver || this.#asking === 'in line') return;
+    if (!this.#hasWaited || this.#token !== undefined || this.#asking === 'under way') return this.#step(input);
+    const ticket = this.#admission.enter(Number.POSITIVE_INFINITY);
+    const ask = (): void => {
+      this.#step(input);
+      if (this.#asking !== 'under way') this.#makeWay();
+    };
+    this.#ticket = ticket;
+    this.#asking = 'in line';
+    if (ticket.turn === undefined) ask();
+    else void ticket.turn.then(ask);
+  }
+
+  #makeWay(): void {
+    this.#asking = 'no';
+    this.#ticket?.leave();
   }
 
   #step(input: LeaseElectionInput): void {
@@ -183,7 +204,7 @@ export class Tenure {
     if (this.#isOver) return;
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
-    this.#timer = deadline && this.#env.timers.at(deadline, () => this.#step({ kind: 'tick' }));
+    this.#timer = deadline && this.#env.timers.at(deadline, () => this.#inTurn({ kind: 'tick' }));
   }
 
   #carryOut(effect: LeaseElectionEffect): void {
@@ -218,6 +239,7 @@ export class Tenure {
       return this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(PAUSE_MIN_MS) });
     }
     this.#owes = true;
+    this.#asking = 'under way';
     const sentAt = this.#env.clock.monotonic();
     const take = async (): Promise<Taken> => {
       let taken: Taken | undefined;
@@ -240,7 +262,7 @@ export class Tenure {
   }
 
   #answered(id: number, sentAt: Instant, taken: Taken): void {
-    this.#ticket?.leave();
+    this.#makeWay();
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') return this.#busy(id, taken);
     const { name, ttlMs } = this.#options;
@@ -306,7 +328,7 @@ export class Tenure {
 
   #failed(id: number, error: unknown): void {
     if (error instanceof EngineError && error.code === 'timed-out') this.#admission.timedOut();
-    this.#ticket?.leave();
+    this.#makeWay();
     if (this.#isOver) return;
     const { timeoutMs } = this.#options;
     // One that has timed out is given back when it ends.
@@ -335,7 +357,7 @@ export class Tenure {
     const { signal } = this.#hints;
     const { name } = this.#options;
     const follow = async (): Promise<void> => {
-      for await (const _ of this.#leases.released!(name, signal, this.#attempt)) this.#step({ kind: 'free' });
+      for await (const _ of this.#leases.released!(name, signal, this.#attempt)) this.#inTurn({ kind: 'free' });
     };
     // A lost subscription costs time, nothing else. The next refusal subscribes again.
     const ended = (): void => {

@@ -243,7 +243,9 @@ const LOCK_TABLE =
   ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
 
 function translated(error: unknown): EngineError {
-  const { code } = (error ?? {}) as { code?: unknown };
+  const { code: said, errno } = (error ?? {}) as { code?: unknown; errno?: unknown };
+  // The client of Bun has the shape of postgres.js, and codes of its own.
+  const code = said === 'ERR_POSTGRES_SERVER_ERROR' ? errno : said;
   const message = messageOf(error);
   const details = { cause: error };
   // So does postgres.js call it.

@@ -4,8 +4,8 @@
 export const GROWN = (column: string): string =>
   `greatest(${column} + 1, (extract(epoch from clock_timestamp()) * 1e6)::bigint)`;
 
-/** When so many milliseconds are over. `now()` would stand still within a transaction. */
-export const END = (ms: string): string => `clock_timestamp() + ${ms}::float8 * interval '1 millisecond'`;
+/** When so many milliseconds are over. `now()` would stand still within a transaction. Much more than 3,000 years is out of range. */
+export const END = (ms: string): string => `clock_timestamp() + least(${ms}::float8, 1e14) * interval '1 millisecond'`;
 
 /**
  * Nobody waits for the disk: a server that crashes forgets what was done in the last moment. For `returning`. It counts for all of a transaction, so it must never come into one of

@@ -2,7 +2,7 @@
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import { bytesOf, isNull, type Query, type Row } from './client.ts';
-import { BEGUN, beginning, GROWN } from './expressions.ts';
+import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** `with held as (…)`: one row if the lease is held, or if none is asked for. `n`: the number of its first parameter. */
@@ -74,7 +74,7 @@ delete from ${record} where key in (select key from due) returning 1 as done`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
     // Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`.
     this.#expire = `with noted as (
-  insert into ${expiry} (key, until) values ($1, clock_timestamp() + $2::float8 * interval '1 millisecond')
+  insert into ${expiry} (key, until) values ($1, ${END('$2')})
   on conflict (key) do update set until = excluded.until
 ), due as materialized (
   select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
