@@ -233,3 +233,18 @@ test('in Fastify, a whole Response that comes after its client has left is the a
     fetch(url, POST).then(async (answer) => [answer.status, answer.headers.get('location'), await answer.text()]);
   await expect.poll(again, { timeout: 20_000 }).toEqual([201, '/7', 'paid']);
 });
+
+test('in Express, an answer that is being kept arrives though its handler fails after it', async () => {
+  const shared = memory();
+  const { records } = shared.engine;
+  const put = records.put.bind(records);
+  records.put = (...given) => new Promise((resolve) => setTimeout(resolve, 50)).then(() => put(...given));
+  const app = express().set('env', 'test').use(idempotency(shared));
+  app.post('/', (_request, response) => {
+    response.status(201).end();
+    throw new Error('no mail');
+  });
+  await using server = app.listen(0, '127.0.0.1');
+  await new Promise((resolve) => server.once('listening', resolve));
+  expect((await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, POST)).status).toBe(201);
+});

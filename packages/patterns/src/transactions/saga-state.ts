@@ -41,7 +41,8 @@ export type SagaRecord<I, R> =
   /** `undoes`: what is compensated, in this order; with the step whose outcome is unknown first, if there is one. */
   | { readonly kind: 'turned'; readonly undoes: readonly string[]; readonly why: string }
   | { readonly kind: 'stuck'; readonly step: string; readonly direction: SagaDirection; readonly why: string }
-  | { readonly kind: 'resumed' }
+  /** `verdict`: the next record, should its writer be cut off before it. */
+  | { readonly kind: 'resumed'; readonly verdict?: SagaRecord<I, R> }
   | { readonly kind: 'ended'; readonly outcome: SagaOutcome };
 
 export type SagaOutcome = 'completed' | 'compensated';
@@ -63,6 +64,8 @@ export interface SagaState<I, R> extends SagaScope<I, R> {
   /** How often the current step was started, since the saga came to it or was resumed. */
   readonly starts: number;
   readonly stuck: { readonly step: string; readonly direction: SagaDirection; readonly why: string } | undefined;
+  /** That the last record has announced. */
+  readonly verdict?: SagaRecord<I, R>;
   /** The last failure of a step. */
   readonly why: string;
   /** Why it turned back. */
@@ -77,7 +80,8 @@ export function begunSaga<I, R>(input: I): SagaState<I, R> {
 }
 
 /** The state after one more record. O(steps). */
-export function advanceSaga<I, R>(state: SagaState<I, R>, record: SagaRecord<I, R>): SagaState<I, R> {
+export function advanceSaga<I, R>(before: SagaState<I, R>, record: SagaRecord<I, R>): SagaState<I, R> {
+  const { verdict: _announced, ...state } = before;
   switch (record.kind) {
     case 'begun':
       return begunSaga(record.input);
@@ -101,7 +105,13 @@ export function advanceSaga<I, R>(state: SagaState<I, R>, record: SagaRecord<I, 
     case 'stuck':
       return { ...state, stuck: { step: record.step, direction: record.direction, why: record.why } };
     case 'resumed':
-      return { ...state, stuck: undefined, isFinal: false, starts: 0 };
+      return {
+        ...state,
+        stuck: undefined,
+        isFinal: false,
+        starts: 0,
+        ...(record.verdict && { verdict: record.verdict }),
+      };
     case 'ended':
       return { ...state, phase: record.outcome };
   }
@@ -131,6 +141,7 @@ export function nextSagaAction<I, R>(
 ): SagaAction<I, R> {
   if (state.stuck !== undefined || state.phase === 'completed' || state.phase === 'compensated')
     return { kind: 'rest' };
+  if (state.verdict !== undefined) return { kind: 'record', record: state.verdict };
   const direction = state.phase;
   const name = direction === 'forward' ? plan.steps[state.done.length]?.name : state.undoes[0];
   if (name === undefined) return ended(direction === 'forward' ? 'completed' : 'compensated');

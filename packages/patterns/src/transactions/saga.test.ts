@@ -158,6 +158,13 @@ describe('a saga is stuck', () => {
     expect(await settleSaga(not.plan, not.world, 's', { kind: 'applied', result: '' })).toBe(false);
     expect(await resumeSaga(not.world, 's')).toBe(false);
   });
+  test('a verdict counts though who says it is cut off after his first record', async () => {
+    const bench = new Bench({ p2: ['lost-request', 'lost-request', 'lost-request'] });
+    await bench.run();
+    bench.log.crashAt = bench.log.appends + 2;
+    await expect(settleSaga(bench.plan, bench.world, 's', { kind: 'applied', result: '' })).rejects.toThrow('before');
+    expect([(await bench.run()).kind, bench.effects]).toEqual(['completed', 'c0 c1 r3 r4']);
+  });
   test('a compensation that was done by hand', async () => {
     const bench = new Bench({ p2: ['refused'], '-c1': ['refused'] });
     await bench.run();

@@ -97,13 +97,14 @@ export async function settleSaga<I, R>(
   const run = await SagaRun.open(world, id);
   const { stuck } = run.state;
   if (stuck === undefined) return false;
-  await run.record({ kind: 'resumed' });
   const { step, direction } = stuck;
   const isPivot = direction === 'forward' && plan.step(step).kind === 'pivot';
-  if (verdict.kind === 'not-applied')
-    await run.record({ kind: 'failed', step, direction, isFinal: isPivot, why: verdict.why });
-  else if (direction === 'back') await run.record({ kind: 'done', step, direction });
-  else await run.record({ kind: 'done', step, direction, result: verdict.result });
+  let said: SagaRecord<I, R>;
+  if (verdict.kind === 'not-applied') said = { kind: 'failed', step, direction, isFinal: isPivot, why: verdict.why };
+  else if (direction === 'back') said = { kind: 'done', step, direction };
+  else said = { kind: 'done', step, direction, result: verdict.result };
+  await run.record({ kind: 'resumed', verdict: said });
+  await run.record(said);
   return !run.isSuperseded;
 }
 
