@@ -45,6 +45,8 @@ export class Endpoints {
   readonly #queues = new Map<URL, ConnectionQueue>();
   /** The one that answered last. */
   #at = 0;
+  /** Those that have not answered in the time among many, since any did. When that is all of them, none knows better. */
+  readonly #slow = new Set<URL>();
 
   /** `service`: for messages. `example`: an address as it usually is. */
   constructor(
@@ -146,18 +148,21 @@ export class Endpoints {
 
   #send(url: URL, { method, path, body, headers, isRepeatable, patienceMs, signal }: Question): Promise<Answer> {
     const isSecure = url.protocol === 'https:';
-    const usual = isRepeatable === true && this.#urls.length > 1 ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
+    const usual =
+      isRepeatable === true && this.#urls.length > Math.max(1, this.#slow.size) ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
     const connection =
       signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, lookup, ...this.#tls };
     const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
       const answersBefore = queue.answers;
+      const sentAt = performance.now();
       let isSent = false;
       const fail = (error: Error): void => reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
       const options = { method, headers: { ...headers }, timeout, ...connection };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
+        if (performance.now() - sentAt < PATIENCE_AMONG_MANY_MS / 2) this.#slow.clear();
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
         response.on('error', fail);
@@ -175,6 +180,7 @@ export class Endpoints {
       });
       request.on('timeout', () => {
         const silence = new Error(`no answer within ${timeout} ms`);
+        if (timeout === usual) this.#slow.add(url);
         // Nor to any other: those behind it would each wait as long, some at a time.
         if (timeout === usual && queue.answers === answersBefore)
           queue.giveUp(this.#failure(url, silence, 'not-applied'));

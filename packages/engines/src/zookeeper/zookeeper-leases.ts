@@ -30,6 +30,7 @@ const SWEEP_MS = 500;
 const ASKING_MS = 10_000;
 /** When a session ends, the paths of all its nodes are one entry of the servers' log. With one beyond `jute.maxbuffer`, 1 MB, they may start no more (ZOOKEEPER-4306). */
 const PATHS_BYTES_MAX = 1_000_000;
+const LOOKS_AT_ONCE = 200;
 const LENGTH_BYTES = 4;
 /** Of a node, beside the path of its queue: the attempt and its number. */
 const NODE_BYTES = LENGTH_BYTES + 36;
@@ -261,15 +262,17 @@ export class ZooKeeperLeases implements Leases {
     return this.#sessions.on(ASKING_MS, async (session) => {
       await session.sync();
       const names = ((await session.children(`${this.#prefix}/lock`)) ?? []).map(nameOf);
-      const held: HeldLease[] = [];
-      for (const name of names.filter((each) => each.startsWith(prefix)).sort()) {
+      const look = async (name: string): Promise<HeldLease[]> => {
         const queue = (await session.children(this.#line(name))) ?? [];
         const first = firstOf(queue);
         const stat = first === undefined ? undefined : await session.stat(`${this.#line(name)}/${first}`);
         // Queues stay for a while when they are empty.
-        if (stat === undefined) continue;
-        held.push({ name, token: stat.createdBy, since: stat.createdAt, waiting: queue.length - 1 });
-      }
+        if (stat === undefined) return [];
+        return [{ name, token: stat.createdBy, since: stat.createdAt, waiting: queue.length - 1 }];
+      };
+      const meant = names.filter((each) => each.startsWith(prefix)).sort();
+      const held: HeldLease[] = [];
+      while (meant.length > 0) held.push(...(await Promise.all(meant.splice(0, LOOKS_AT_ONCE).map(look))).flat());
       return held;
     });
   }
