@@ -81,11 +81,10 @@ test('a token of Consul may end with a new line', async () => {
   expect(seen).toEqual(['made-up']);
 });
 
-test('where all addresses are slow, each gets the time that a single one has', async () => {
+test('where all addresses are slow, the last gets the time that a single one has', async () => {
   await using server = createServer((_request, response) => void setTimeout(() => response.end('late'), 2500));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const endpoints = new Endpoints('it', [address, address], '');
-  const ask = () => endpoints.ask({ method: 'GET', path: '/', isRepeatable: true });
-  expect((await ask().catch(ask)).text).toBe('late');
+  expect((await endpoints.ask({ method: 'GET', path: '/', isRepeatable: true })).text).toBe('late');
 });

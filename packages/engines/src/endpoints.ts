@@ -31,11 +31,14 @@ export interface Answer {
   readonly text: string;
 }
 
+type Timed = Answer & { readonly tookMs: number };
+
 /** A thousand names at once are no reason for a thousand connections. */
 const SOCKETS_MAX = 32;
 const PATIENCE_MS = 5000;
 /** When another address may know better. */
 const PATIENCE_AMONG_MANY_MS = 1500;
+const SLOW_FOR_MS = 30_000;
 
 export class Endpoints {
   readonly #service: string;
@@ -45,8 +48,8 @@ export class Endpoints {
   readonly #queues = new Map<URL, ConnectionQueue>();
   /** The one that answered last. */
   #at = 0;
-  /** Those that have not answered in the time among many, since any did. When that is all of them, none knows better. */
-  readonly #slow = new Set<URL>();
+  /** Until then each has the time of a single one: an answer has needed it, and no other knew better. */
+  #slowUntil = 0;
 
   /** `service`: for messages. `example`: an address as it usually is. */
   constructor(
@@ -84,11 +87,18 @@ export class Endpoints {
     let failure: unknown;
     for (let i = 0; i < this.#urls.length; i++) {
       const at = (first + i) % this.#urls.length;
+      const hasOthers = i < this.#urls.length - 1 && performance.now() >= this.#slowUntil;
+      const usual = question.isRepeatable === true && hasOthers ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
       try {
-        answer = await this.#inTurn(this.#urls[at]!, question);
+        const { tookMs, ...given } = await this.#inTurn(this.#urls[at]!, question, usual);
+        answer = given;
         // Alive, but perhaps without the rest of its cluster.
         if (answer.status < 500 && isOwn(answer)) {
-          this.#at = at;
+          const isSlow =
+            tookMs > PATIENCE_AMONG_MANY_MS && question.isRepeatable === true && question.signal === undefined;
+          if (isSlow) this.#slowUntil = performance.now() + SLOW_FOR_MS;
+          // The next may be quicker by now.
+          this.#at = isSlow ? (at + 1) % this.#urls.length : at;
           return answer;
         }
         if (question.isRepeatable !== true) break;
@@ -133,11 +143,11 @@ export class Endpoints {
     }
   }
 
-  async #inTurn(url: URL, question: Question): Promise<Answer> {
-    if (question.signal !== undefined) return this.#send(url, question);
+  async #inTurn(url: URL, question: Question, usual: number): Promise<Timed> {
+    if (question.signal !== undefined) return this.#send(url, question, usual);
     const queue = this.#queues.get(url)!;
     await queue.enter(question.patienceMs === undefined ? 'other' : 'urgent');
-    return this.#send(url, question).finally(() => queue.leave());
+    return this.#send(url, question, usual).finally(() => queue.leave());
   }
 
   #failure(url: URL, cause: Error, outcome: 'unknown' | 'not-applied'): EngineError {
@@ -146,29 +156,31 @@ export class Endpoints {
     return fault ?? new EngineError('unavailable', message, { outcome, cause });
   }
 
-  #send(url: URL, { method, path, body, headers, isRepeatable, patienceMs, signal }: Question): Promise<Answer> {
+  #send(url: URL, { method, path, body, headers, patienceMs, signal }: Question, usual: number): Promise<Timed> {
+    const sentAt = performance.now();
     const isSecure = url.protocol === 'https:';
-    const usual =
-      isRepeatable === true && this.#urls.length > Math.max(1, this.#slow.size) ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
     const connection =
       signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, lookup, ...this.#tls };
     const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
       const answersBefore = queue.answers;
-      const sentAt = performance.now();
       let isSent = false;
       const fail = (error: Error): void => reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
       const options = { method, headers: { ...headers }, timeout, ...connection };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
-        if (performance.now() - sentAt < PATIENCE_AMONG_MANY_MS / 2) this.#slow.clear();
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
         response.on('error', fail);
         response.on('end', () => {
           const { statusCode: status = 0, headers } = response;
-          resolve({ status, headers, text: Buffer.concat(chunks).toString('utf8') });
+          resolve({
+            status,
+            headers,
+            text: Buffer.concat(chunks).toString('utf8'),
+            tookMs: performance.now() - sentAt,
+          });
         });
       });
       request.on('socket', (socket) => {
@@ -180,7 +192,6 @@ export class Endpoints {
       });
       request.on('timeout', () => {
         const silence = new Error(`no answer within ${timeout} ms`);
-        if (timeout === usual) this.#slow.add(url);
         // Nor to any other: those behind it would each wait as long, some at a time.
         if (timeout === usual && queue.answers === answersBefore)
           queue.giveUp(this.#failure(url, silence, 'not-applied'));

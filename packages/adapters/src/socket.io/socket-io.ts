@@ -70,9 +70,6 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   /** The servers that are present. */
   readonly #there: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
-  #lookedMs = Date.now();
-  /** Since when nothing that it has published has come back, nor anything else. */
-  #stuckSinceMs: number | undefined;
   #isClosed = false;
   /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
   #hasAskedHere = false;
@@ -107,8 +104,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       };
     });
     const messages = this.#follow(this.#all, (text) => {
-      this.#stuckSinceMs = undefined;
-      this.onMessage(fromText(text) as ClusterMessage);
+      const message = fromText(text) as ClusterMessage;
+      if (message.type === MessageType.ADAPTER_CLOSE) this.#there.delete(message.uid);
+      this.onMessage(message);
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
@@ -139,7 +137,6 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     const text = textOf(isLate ? { ...message, uid: NO_SERVER } : message);
     if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) this.#held ??= this.#meeting;
     if (this.#held !== undefined) await this.#held;
-    this.#stuckSinceMs ??= Date.now();
     await this.#all.publish(text).catch((error: unknown) => {
       this.#warn('other servers of Socket.IO have missed a message', error);
       throw error;
@@ -226,11 +223,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.onMessage({ uid, type, nsp: this.nsp.name });
   }
 
-  /** After this process has stood still, and while its Redis is away, the base class would give up all others for their silence, and answer questions to all alone. */
+  /** Who is present counts. After this process has stood still, or while it does not hear its Redis, the base class would give up all for their silence, and answer questions alone. */
   #look(): void {
-    const isDeaf = Date.now() - Math.min(this.#lookedMs, this.#stuckSinceMs ?? this.#lookedMs) > 2 * LOOK_MS;
-    this.#lookedMs = Date.now();
-    if (isDeaf) for (const uid of this.#there) this.#heard(uid, MessageType.HEARTBEAT);
+    for (const uid of this.#there) this.#heard(uid, MessageType.HEARTBEAT);
   }
 
   /** Who was too slow, or could not begin to listen, has missed something, and goes on with what comes then. `begin`: before each attempt. */

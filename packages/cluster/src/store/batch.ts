@@ -8,8 +8,8 @@ export class Batch {
   readonly timeoutMs: number | undefined;
   readonly changes: Change[] = [];
   sizeBytes = 0;
-  /** It has keys of a gateway, whose copies are promised to be on disks. */
-  isForNodes = false;
+  /** Only those count who have it on a disk. */
+  needsDisks = false;
   /** So many others have it. */
   taken = 0;
   /** To so many it was sent. */
@@ -30,7 +30,6 @@ export class Batch {
     this.changes.push(change);
     this.sizeBytes += change.state.length;
     if (wanted === 0) return undefined;
-    this.isForNodes ||= change.kind === 'cells';
     const waiting = this.#waiting.get(wanted) ?? new Waiting();
     this.#waiting.set(wanted, waiting);
     return waiting.done;

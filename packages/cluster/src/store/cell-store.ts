@@ -1,6 +1,7 @@
 /** Keys that hold named bytes: what a gateway makes the values of its own protocol of. */
 import { dotsOf, latestFirst, listOf, type Page } from '@quorate/patterns/crdt';
 import { cellsType, cellType, mergeAll, type States } from './kinds.ts';
+import type { CopyPlace } from './replicator.ts';
 import { Store } from './store.ts';
 import type { StoreHost } from './store-host.ts';
 import type { StoreOptions, WriteOptions } from './store-options.ts';
@@ -145,6 +146,8 @@ export interface CellChange {
 }
 
 export class CellStore extends Store<'cells'> {
+  /** Applications that share the data of nodes do not stand in for them. */
+  protected override readonly copyPlace: CopyPlace = 'on disks';
   readonly #times: StoreHost['times'];
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {

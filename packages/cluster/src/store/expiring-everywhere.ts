@@ -34,6 +34,8 @@ const decoder: TextDecoder = new TextDecoder();
 
 /** Keys are counted by their own names. */
 class SharedRecords extends CellStore {
+  protected override readonly copyPlace = 'anywhere';
+
   protected override note(): void {}
 
   /** Which writes a record has had. */
@@ -92,9 +94,10 @@ export class ExpiringEverywhere implements ExpiringValues {
     return this.#inSession('write', key, options, async () => {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
-      if (!cells.has(VALUE + key)) return false;
-      const wasThere = !isOver(cells, key, this.#host.wallMs());
-      await this.#cells.edit(record, remove, options);
+      const isKept = cells.has(VALUE + key);
+      const wasThere = isKept && !isOver(cells, key, this.#host.wallMs());
+      // It may be gone by a deletion that too few have: said again, that must not succeed by this process alone.
+      await this.#cells.edit(record, isKept ? remove : () => {}, options);
       return wasThere;
     });
   }

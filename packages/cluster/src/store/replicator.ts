@@ -45,6 +45,9 @@ export interface ReplicatorOptions {
   readonly compareMs?: number | undefined;
 }
 
+/** `on disks`: where this process has one, those without are no copies. */
+export type CopyPlace = 'anywhere' | 'on disks';
+
 /** Since this process started. */
 export interface ReplicationCounts {
   /** Each change for each process that it was sent to. */
@@ -113,13 +116,19 @@ export class Replicator implements Disposable {
    * Sends a change that was made here to all others. Resolves when `copies` processes have it, this one included; undefined when that is so already. Rejects when that cannot be known: the change stays, and spreads
    * as far as it can. Without `timeoutMs` it waits as long as it takes to carry all that goes with it, or before it.
    */
-  spread(change: Change, copies: number, timeoutMs: number | undefined): Promise<void> | undefined {
+  spread(
+    change: Change,
+    copies: number,
+    timeoutMs: number | undefined,
+    where: CopyPlace = 'anywhere',
+  ): Promise<void> | undefined {
     const isFull = (this.#batch?.sizeBytes ?? 0) + change.state.length > SIZE_BYTES_MAX;
     if (isFull || this.#batch?.timeoutMs !== timeoutMs) this.#send();
     if (this.#batch === undefined) {
       this.#batch = new Batch(timeoutMs);
       this.#options.env.tasks.defer(() => this.#send());
     }
+    this.#batch.needsDisks ||= where === 'on disks' && copies > 1 && this.#options.hasDisk === true;
     return this.#batch.add(change, copies - 1);
   }
 
@@ -191,10 +200,10 @@ export class Replicator implements Disposable {
   }
 
   #sendNow(batch: Batch): void {
-    const { transport, hasDisk } = this.#options;
+    const { transport } = this.#options;
     const { isAwaited } = batch;
     const counts = ([taken, how]: Uint8Array): boolean =>
-      taken !== Taken.refused && !(how === IN_MEMORY && hasDisk === true && batch.isForNodes);
+      taken !== Taken.refused && !(how === IN_MEMORY && batch.needsDisks);
     const writer = new ByteWriter(1024);
     if (isAwaited) writer.u8(Question.changes);
     writeChanges(batch.changes, writer);

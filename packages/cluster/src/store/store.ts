@@ -7,6 +7,7 @@ import { stateOf } from './entry.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
 import { type ChangeListener, type Merged, PRESENCE } from './records.ts';
+import type { CopyPlace } from './replicator.ts';
 import { expectSeeable, type Sight, seenOf } from './seen.ts';
 import type { FollowedKey } from './session.ts';
 import { keysOf } from './session-keys.ts';
@@ -30,6 +31,7 @@ export interface StoreChange {
 /** What stores of all types can do. */
 export abstract class Store<K extends KindName> {
   readonly name: string;
+  protected readonly copyPlace: CopyPlace = 'anywhere';
   readonly #host: StoreHost;
   readonly #namespace: Namespace<K>;
   readonly #copies: number;
@@ -192,7 +194,12 @@ export abstract class Store<K extends KindName> {
     expectCarriable('a write to store', namespace, bytes.length);
     sight?.saw(seenOf(kind, change));
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
-    const spread = this.#host.replicator.spread({ namespace, kind, key, state: bytes }, copies, timeoutMs);
+    const spread = this.#host.replicator.spread(
+      { namespace, kind, key, state: bytes },
+      copies,
+      timeoutMs,
+      this.copyPlace,
+    );
     const written = waitForDisk ? this.#host.written() : undefined;
     await (spread && written ? this.#both(spread, written) : (spread ?? written));
   }

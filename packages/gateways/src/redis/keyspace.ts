@@ -85,6 +85,12 @@ export class Keyspace implements Disposable {
     return result as T;
   }
 
+  /** For a write that finds nothing to do, as when it is said again after it has failed: 0, once enough others have answered behind that one. */
+  async unchanged(key: string): Promise<0> {
+    await this.#store.edit(key, () => {}, this.#copies && { copies: this.#copies() });
+    return 0;
+  }
+
   /** Of two commands that set the same keys at two nodes, one wins with all of them. */
   atOneTime(command: () => void): void {
     this.#store.atOneTime(command);

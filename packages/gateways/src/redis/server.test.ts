@@ -375,3 +375,8 @@ test.each(['MSET', 'MULTI'])('all keys of one %s win or lose together: they have
   const store = nodes.at(-1)!.cells('quorate/redis');
   expect(new Set(keys.map((key) => store.read(key).writers('s')[0]!.atMs)).size).toBe(1);
 });
+
+test.each(['DEL a', 'PERSIST a', 'EXPIRE a 500 GT'])('%s fails again while no second node has it', async (command) => {
+  const client = await connected({ copies: 2 });
+  expect(await client.says('SET a 1 EX 1000', command, command)).toMatch(/^(-ERR 1 of 2 processes.*\r\n){3}$/);
+});

@@ -147,6 +147,9 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   data(chunk: Uint8Array): void {
     try {
+      // Its queue may never be empty.
+      this.#commands.splice(0, this.#next);
+      this.#next = 0;
       this.#reader.push(chunk, this.#commands);
       this.#work();
       if (this.heldBytes > STRANGER_BYTES_MAX && this.port.freeBytes === 0)

@@ -15,6 +15,7 @@ const remove: Command = {
   arity: -2,
   run: async (keys, { keyspace }) => {
     const there = [...new Set(keys.map(nameOf))].filter((key) => keyspace.has(key));
+    if (there.length === 0) return keyspace.unchanged(nameOf(keys[0]!));
     await Promise.all(there.map((key) => keyspace.edit(key, (edit) => edit.clear())));
     return there.length;
   },
@@ -55,7 +56,7 @@ export const keys: Commands = {
     arity: 2,
     run: async ([key], { keyspace }) => {
       const { type, expiresAt } = keyspace.read(nameOf(key!));
-      if (type === 'none' || expiresAt === undefined) return 0;
+      if (type === 'none' || expiresAt === undefined) return keyspace.unchanged(nameOf(key!));
       await keyspace.edit(nameOf(key!), (edit) => edit.expireAt(undefined));
       return 1;
     },
@@ -134,7 +135,7 @@ function expire(
   if (!Number.isSafeInteger(expiresAt)) throw new Refusal("ERR invalid expire time in 'expire' command");
   const isWanted = expiryCondition(options);
   const value = keyspace.read(nameOf(key!));
-  if (value.type === 'none' || !isWanted(value.expiresAt, expiresAt)) return 0;
+  if (value.type === 'none' || !isWanted(value.expiresAt, expiresAt)) return keyspace.unchanged(nameOf(key!));
   return keyspace.edit(nameOf(key!), (edit) => {
     edit.expireAt(expiresAt);
     return 1;
