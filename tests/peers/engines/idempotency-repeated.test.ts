@@ -234,17 +234,23 @@ test('in Fastify, a whole Response that comes after its client has left is the a
   await expect.poll(again, { timeout: 20_000 }).toEqual([201, '/7', 'paid']);
 });
 
-test('in Express, an answer that is being kept arrives though its handler fails after it', async () => {
-  const shared = memory();
-  const { records } = shared.engine;
-  const put = records.put.bind(records);
-  records.put = (...given) => new Promise((resolve) => setTimeout(resolve, 50)).then(() => put(...given));
-  const app = express().set('env', 'test').use(idempotency(shared));
-  app.post('/', (_request, response) => {
-    response.status(201).end();
-    throw new Error('no mail');
-  });
-  await using server = app.listen(0, '127.0.0.1');
-  await new Promise((resolve) => server.once('listening', resolve));
-  expect((await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, POST)).status).toBe(201);
-});
+test.each(['throws', 'destroys'])(
+  'in Express, an answer that is being kept arrives though its handler then %s',
+  async (how) => {
+    const shared = memory();
+    const { records } = shared.engine;
+    const put = records.put.bind(records);
+    records.put = (...given) => new Promise((resolve) => setTimeout(resolve, 50)).then(() => put(...given));
+    const app = express().set('env', 'test').use(idempotency(shared));
+    app.post('/', (_request, response) => {
+      response.write('paid 10');
+      response.end('00');
+      if (how === 'throws') throw new Error('no mail');
+      response.destroy();
+    });
+    await using server = app.listen(0, '127.0.0.1');
+    await new Promise((resolve) => server.once('listening', resolve));
+    const answer = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, POST);
+    expect(await answer.text()).toBe('paid 1000');
+  },
+);

@@ -24,3 +24,16 @@ test.each([1n, 2n, 3n])('a long cut heals in half a minute, however many have di
   await group.world.run({ forMs: 35_000 });
   expect(group.isWhole).toBe(true);
 });
+
+test('and between seeds, however many have died meanwhile', async () => {
+  const group = new SimGroup(30);
+  await group.untilWhole(20_000);
+  const [even, odd] = [0, 1].map((side) => group.names.filter((_, at) => at % 2 === side));
+  const cut = group.world.net.partition(even!, odd!);
+  await group.world.run({ forMs: 180_000 });
+  for (const name of group.names.slice(2)) group.world.node(name).kill();
+  await group.world.run({ forMs: 600_000 });
+  cut[Symbol.dispose]();
+  await group.world.run({ forMs: 35_000 });
+  expect(group.isWhole).toBe(true);
+});

@@ -41,7 +41,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
   // Fastify cancels such a stream when its client leaves, and then ends the response as if that had been all.
   instance.addHook('onSend', (_request, reply, payload, done) => {
     const mayBeCancelled = isWebStream(payload) ? followed.get(reply) : undefined;
-    if (mayBeCancelled === undefined || !(payload instanceof Response) || !reply.raw.destroyed) {
+    if (mayBeCancelled === undefined || !(payload instanceof Response) || !hasLeft(reply.raw)) {
       mayBeCancelled?.();
       return done(null);
     }
@@ -122,6 +122,9 @@ async function bodyOf({
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, type) };
 }
+
+/** `stream`: of HTTP/2. */
+const hasLeft = (raw: Reply['raw'] & { readonly stream?: Readable }): boolean => (raw.stream ?? raw).destroyed;
 
 /** For a client that has left: the body, if all of it is there at once. Status and headers are the reply's then. */
 async function unwrapped(response: Response, reply: Reply): Promise<Buffer | undefined> {

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { isBytes } from '@quorate/patterns/base';
+import { holdOpen } from './hold-open.ts';
 import { Leaving } from './leaving.ts';
 import {
   type Answer,
@@ -131,7 +132,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     const hasStopped = all.length > 0 && all.length === chunksSeen;
     const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
     const isCut = lengthOf(answer) === undefined ? mayHaveStopped || hasStopped : isShort(answer);
-    const letGo = holdOpen(request);
+    const letGo = holdOpen(request, response);
     void keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;
@@ -143,22 +144,6 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     return response;
   };
   return () => (response.destroyed || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
-}
-
-/** Express cuts the connection of a handler that fails after its answer, which would have left by then. That waits until what this gives is called. */
-function holdOpen({ httpVersionMajor, socket }: IncomingMessage): () => void {
-  if (httpVersionMajor !== 1 || typeof socket?.destroy !== 'function' || Object.hasOwn(socket, 'destroy'))
-    return () => {};
-  const { destroy } = socket;
-  let isCut = false;
-  socket.destroy = (error) => {
-    isCut = true;
-    return error === undefined ? socket : destroy.call(socket, error);
-  };
-  return () => {
-    Reflect.deleteProperty(socket, 'destroy');
-    if (isCut) socket.destroy();
-  };
 }
 
 /** Within which a source that was paused at its last chunk ends, or one that a compression holds up goes on. */

@@ -62,3 +62,13 @@ test('many who wait, and ask again and again, cost no lock of their process', ()
     expect(await Promise.all(names.map((name) => shared.lock(name).run(() => name)))).toEqual(names);
     expect(office.signal.aborted).toBe(false);
   }, 600_000));
+
+test('nor do they when they give up together', () =>
+  simulated(async (shared, env, { leases }) => {
+    const names = Array.from({ length: 300 }, (_, i) => `customer ${i}`);
+    for (const name of names) await leases.take({ name, attempt: 'other', ttlMs: 120_000, waits: false });
+    narrow(leases, env, 50);
+    await using office = await shared.lock('leader').take();
+    await Promise.allSettled(names.map((name) => shared.lock(name).take({ waitMaxMs: 30_000 })));
+    expect([await shared.lock('free').run(() => 'had'), office.signal.aborted]).toEqual(['had', false]);
+  }));

@@ -140,7 +140,10 @@ export class Tenure {
     const { name, timeoutMs } = this.#options;
     const release = (): Promise<boolean> => this.#leases.release(name, this.#attempt);
     const give = (): Promise<boolean> => limited(this.#env, timeoutMs, `releasing ${name}`, release);
+    // Waiters may give up by the hundred. A holder keeps others waiting, and does not stand in line.
+    const ticket = this.#token === undefined ? this.#admission.enter(timeoutMs) : undefined;
     try {
+      if (ticket?.turn !== undefined) await ticket.turn;
       const hadIt = await give().catch((error: unknown) => {
         // Most often a connection of before that has been cut meanwhile.
         if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
@@ -148,9 +151,12 @@ export class Tenure {
         return give().then(() => true);
       });
       this.#wasGone = !hadIt;
+      this.#admission.answered();
     } catch (error) {
       owe(this.#leases, this.#owed);
       throw error;
+    } finally {
+      ticket?.leave();
     }
   }
 

@@ -78,11 +78,16 @@ async function endStray(sql: PostgresJs): Promise<never> {
   const message =
     'postgres.js 3 has begun a transaction on a connection that others use, as it does when its pipelines are full; what they write there is safe only once that is committed: take its version 4, or pg';
   process.emitWarning(message, { code: 'QUORATE_POOL' });
-  const wasOpen = async (): Promise<boolean> =>
-    (await sql.unsafe(`${IS_WITHIN}; commit`)).flat().some((row) => Object.values(row).includes(true));
+  // Once a statement has failed there, it takes nothing but its end.
+  let hasFailed = false;
+  const wasOpen = async (): Promise<boolean> => {
+    if (hasFailed) return Object(await sql.unsafe('commit')).command === 'ROLLBACK';
+    return (await sql.unsafe(`${IS_WITHIN}; commit`)).flat().some((row) => Object.values(row).includes(true));
+  };
   for (let round = 0; round < STRAY_ROUNDS; round++) {
     const ends = await Promise.allSettled(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
     if (ends.some((end) => end.status === 'fulfilled' && end.value)) break;
+    hasFailed ||= ends.some((end) => end.status === 'rejected' && end.reason?.code === '25P02');
   }
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }

@@ -62,3 +62,18 @@ test.each([{ step: 'pay' }, {}])('a verdict that is said again counts for no lat
     expect(await sagas.retry('1', { ...verdict, step: 'ship' })).toMatchObject({ kind: 'completed' });
   }),
 );
+
+test('a late note that a saga is stuck does not outlast a verdict', () =>
+  simulated(async (shared, env, { records }) => {
+    const run = (): Promise<never> => pause(env, 1000).then(() => Promise.reject(new Error('no answer')));
+    const steps = ['pay', 'ship'].map((name) => ({ name, attemptsMax: 1, run }));
+    const [here, there] = [shared.sagas('s', steps), shared.sagas('s', steps)];
+    const put = records.put.bind(records);
+    records.put = (key, value, ...rest) =>
+      pause(env, key.includes('/stuck/') && value ? 300 : 0).then(() => put(key, value, ...rest));
+    await Promise.all([
+      here.run('1', 0),
+      pause(env, 1100).then(() => there.retry('1', { kind: 'applied', result: 1 })),
+    ]);
+    expect(await there.stuck()).toMatchObject([{ step: 'ship' }]);
+  }));

@@ -250,7 +250,7 @@ export class SagaWorker<Tx, I, R> {
   /** The journal goes when all of the end is known without it, and only then. */
   async #close(id: string, end: Ended<R>, onceKeys: ReadonlySet<string>): Promise<void> {
     const { keys, keepMs, place, pace } = this.#parts;
-    if (end.kind === 'stuck') await this.#journal.note(keys.stuck(id), end);
+    if (end.kind === 'stuck') await this.#noteStuck(id, end);
     else if (await this.#noteEnd(keys.ended(id), end)) {
       // Should either fail, the end stays for ever, which does no harm.
       const mayGo = await pace
@@ -264,6 +264,19 @@ export class SagaWorker<Tx, I, R> {
       if (mayGo) await pace.run(async () => records.expire?.(keys.ended(id), keepMs)).catch(() => {});
     }
     await this.#journal.forget(this.#open(id));
+  }
+
+  /** Another may have let it go on meanwhile, and it may be stuck anew: so until the note says what the journal does. */
+  async #noteStuck(id: string, end: Ended<R>): Promise<void> {
+    const [journal, { keys }] = [this.#journal, this.#parts];
+    await journal.note(keys.stuck(id), end);
+    for (;;) {
+      const noted = await journal.get<Ended<R> & { kind: 'stuck' }>(keys.stuck(id));
+      const last = (await journal.read(keys.log(id))).at(-1);
+      const stuck = last?.kind === 'stuck' ? last : undefined;
+      if (noted?.step === stuck?.step && noted?.direction === stuck?.direction) return;
+      await (noted === undefined ? journal.note(keys.stuck(id), stuck) : journal.forget(keys.stuck(id)));
+    }
   }
 
   /** Before the end does: a saga that comes under the same id must not find them. */

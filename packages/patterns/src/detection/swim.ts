@@ -150,7 +150,9 @@ export class Swim {
     const dead = [...this.#table.entries()].filter(([member, { rank }]) => rank === 'dead' && !called.includes(member));
     const ageOf = (member: string): number => this.#tombstones.ageMs(member, now) ?? 0;
     const self = { member: this.#options.self, state: this.#self };
-    for (const [member, state] of dead.sort(([a], [b]) => ageOf(a) - ageOf(b)).slice(0, LATELY_DEAD))
+    dead.sort(([a], [b]) => ageOf(a) - ageOf(b));
+    const seeds = dead.slice(LATELY_DEAD).filter(([member]) => this.#seeds.includes(member));
+    for (const [member, state] of [...dead.slice(0, LATELY_DEAD), ...seeds.slice(0, LATELY_DEAD)])
       this.#send(member, { kind: 'sync', updates: [self, { member, state }] }, out);
   }
 
