@@ -72,3 +72,18 @@ test('nor do they when they give up together', () =>
     await Promise.allSettled(names.map((name) => shared.lock(name).take({ waitMaxMs: 30_000 })));
     expect([await shared.lock('free').run(() => 'had'), office.signal.aborted]).toEqual(['had', false]);
   }));
+
+test('nor do many that are given back together, behind which a free one does not wait', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env, 50);
+    await using office = await shared.lock('leader').take();
+    const held = await Promise.all(
+      Array.from({ length: 400 }, (_, i) => shared.lock(`${i}`, { ttlMs: 600_000 }).take()),
+    );
+    let released = 0;
+    const all = Promise.all(held.map((each) => each.release().then(() => released++)));
+    await using _free = await pause(env, 1).then(() => shared.lock('free').tryTake());
+    expect(released).toBeLessThan(40);
+    await all;
+    expect(office.signal.aborted).toBe(false);
+  }));

@@ -1,5 +1,5 @@
 /**
- * Lets a thousand locks that are wanted together ask some after the others, where questions share a few connections. In the client's queue they would time
+ * Lets a thousand locks that are wanted or given back together ask some after the others, where questions share a few connections. In the client's queue they would time
  * out, be sent all the same, and keep renewals and their own repetitions waiting. Unlike with a `Pace`, each bears a silence for its own time, and may leave.
  */
 import { Instant } from '@quorate/patterns/base';
@@ -13,13 +13,18 @@ export interface Ticket {
   leave(): void;
 }
 
+/** They take turns, so that none waits behind all of another. `handover`: a holder gives back, or a waiter was told that it is free. */
+const LANES = ['handover', 'new', 'waiter'] as const;
+export type Lane = (typeof LANES)[number];
+
 const PLACES_MIN = 4;
 
 const admissions = new WeakMap<Leases, Admission>();
 
 export class Admission {
   readonly #env: EngineEnv;
-  readonly #waiting = new Set<() => void>();
+  readonly #lanes = LANES.map(() => new Set<() => void>());
+  #lane = 0;
   readonly #placesMax: number;
   /** Fewer while questions time out: so many may be more than the engine answers in time. */
   #places: number;
@@ -43,11 +48,11 @@ export class Admission {
 
   answered(): void {
     this.#places = Math.min(this.#placesMax, this.#places + 1 / PLACES_MIN);
-    if (this.#waiting.size > 0) this.#answeredAt = this.#env.clock.monotonic();
+    if (this.#hasWaiters) this.#answeredAt = this.#env.clock.monotonic();
   }
 
-  enter(timeoutMs: number): Ticket {
-    let hasPlace = this.#taken < this.#places && this.#waiting.size === 0;
+  enter(lane: Lane, timeoutMs: number): Ticket {
+    let hasPlace = this.#taken < this.#places && !this.#hasWaiters;
     let stopWaiting: (() => void) | undefined;
     const leave = (): void => {
       stopWaiting?.();
@@ -59,12 +64,13 @@ export class Admission {
       return { turn: undefined, leave };
     }
     const { clock, timers } = this.#env;
+    const waiting = this.#lanes[LANES.indexOf(lane)]!;
     const cameAt = clock.monotonic();
     const heardAt = (): number => Math.max(cameAt, this.#answeredAt);
     const turn = new Promise<number>((resolve) => {
       let timer: Disposable | undefined;
       const end = (silentMs: number): void => {
-        this.#waiting.delete(admit);
+        waiting.delete(admit);
         timer?.[Symbol.dispose]();
         resolve(silentMs);
       };
@@ -79,17 +85,22 @@ export class Admission {
         );
       };
       stopWaiting = () => end(timeoutMs);
-      this.#waiting.add(admit);
+      waiting.add(admit);
       if (timeoutMs !== Number.POSITIVE_INFINITY) listen(cameAt);
     });
     return { turn, leave };
   }
 
+  get #hasWaiters(): boolean {
+    return this.#lanes.some(({ size }) => size > 0);
+  }
+
   #handOn(): void {
     this.#taken -= 1;
-    for (const admit of this.#waiting) {
-      if (this.#taken >= this.#places) return;
-      admit();
+    while (this.#taken < this.#places && this.#hasWaiters) {
+      this.#lane = (this.#lane + 1) % LANES.length;
+      const [admit] = this.#lanes[this.#lane]!;
+      admit?.();
     }
   }
 }

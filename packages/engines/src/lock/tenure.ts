@@ -7,7 +7,7 @@ import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from
 import { EngineError } from '../engine-error.ts';
 import type { Leases, Taken } from '../ports.ts';
 import { drawId, type EngineEnv, limited } from '../world.ts';
-import { Admission, type Ticket } from './admission.ts';
+import { Admission, type Lane, type Ticket } from './admission.ts';
 import { type Owed, owe, releaseOrOwe, releaseOwed } from './owed.ts';
 
 export interface TenureOptions {
@@ -48,7 +48,8 @@ export class Tenure {
   readonly #events: TenureEvents;
   readonly #kernel: LeaseElection;
   readonly #admission: Admission;
-  #asking: 'no' | 'in line' | 'under way' = 'no';
+  /** Or the lane in which it waits to ask again. */
+  #asking: 'no' | Lane | 'under way' = 'no';
   /** Until its question has ended. */
   #ticket: Ticket | undefined;
   /** Of a silence that began while it waited for its turn to ask. */
@@ -98,7 +99,7 @@ export class Tenure {
   }
 
   start(): void {
-    this.#ticket = this.#admission.enter(this.#options.timeoutMs);
+    this.#ticket = this.#admission.enter('new', this.#options.timeoutMs);
     if (this.#ticket.turn === undefined) this.#stand(0);
     else void this.#ticket.turn.then((silentMs) => this.#stand(Math.floor(silentMs)));
   }
@@ -139,11 +140,10 @@ export class Tenure {
     if (!this.#owes) return;
     const { name, timeoutMs } = this.#options;
     const release = (): Promise<boolean> => this.#leases.release(name, this.#attempt);
-    const give = (): Promise<boolean> => limited(this.#env, timeoutMs, `releasing ${name}`, release);
-    // Waiters may give up by the hundred. A holder keeps others waiting, and does not stand in line.
-    const ticket = this.#token === undefined ? this.#admission.enter(timeoutMs) : undefined;
+    const ticket = this.#admission.enter(this.#token === undefined ? 'waiter' : 'handover', timeoutMs);
+    const leftMs = ticket.turn === undefined ? timeoutMs : Math.max(1, Math.ceil(timeoutMs - (await ticket.turn)));
+    const give = (): Promise<boolean> => limited(this.#env, leftMs, `releasing ${name}`, release);
     try {
-      if (ticket?.turn !== undefined) await ticket.turn;
       const hadIt = await give().catch((error: unknown) => {
         // Most often a connection of before that has been cut meanwhile.
         if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
@@ -156,7 +156,7 @@ export class Tenure {
       owe(this.#leases, this.#owed);
       throw error;
     } finally {
-      ticket?.leave();
+      ticket.leave();
     }
   }
 
@@ -184,15 +184,18 @@ export class Tenure {
 
   /** Who has been told to wait asks again when it is his turn. */
   #inTurn(input: LeaseElectionInput): void {
-    if (this.#isOver || this.#asking === 'in line') return;
+    const lane = input.kind === 'free' ? 'handover' : 'waiter';
+    if (this.#isOver || this.#asking === 'handover' || this.#asking === lane) return;
     if (!this.#hasWaited || this.#token !== undefined || this.#asking === 'under way') return this.#step(input);
-    const ticket = this.#admission.enter(Number.POSITIVE_INFINITY);
+    this.#ticket?.leave();
+    const ticket = this.#admission.enter(lane, Number.POSITIVE_INFINITY);
     const ask = (): void => {
+      if (this.#ticket !== ticket) return;
       this.#step(input);
       if (this.#asking !== 'under way') this.#makeWay();
     };
     this.#ticket = ticket;
-    this.#asking = 'in line';
+    this.#asking = lane;
     if (ticket.turn === undefined) ask();
     else void ticket.turn.then(ask);
   }
