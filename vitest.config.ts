@@ -1,9 +1,14 @@
 import { defineConfig } from 'vitest/config';
 import SlowFirst from './tools/slow-first.ts';
 
-export default defineConfig({
+export const FROM_SOURCE = {
   resolve: { conditions: ['quorate:source'] },
   ssr: { resolve: { conditions: ['quorate:source'] } },
+};
+/** Loaded by Node.js itself, as for users: several times as fast as through the runner, in each file's process. */
+const AS_BUILT = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+
+export default defineConfig({
   test: {
     pool: 'forks',
     // Projects do not hear of `--maxWorkers`.
@@ -13,11 +18,15 @@ export default defineConfig({
     projects: [
       {
         extends: true,
+        ...FROM_SOURCE,
         // One process for all their files, which halves their time: no module here keeps anything that a test could leave behind.
         test: { ...suite('packages', 'packages/*/src/**/*.test.ts'), isolate: false },
       },
-      { extends: true, test: suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts') },
-      { extends: true, test: suite('kernels', 'tests/kernels/**/*.test.ts') },
+      {
+        extends: true,
+        test: { ...suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts'), ...AS_BUILT },
+      },
+      { extends: true, test: { ...suite('kernels', 'tests/kernels/**/*.test.ts'), ...AS_BUILT } },
     ],
   },
 });

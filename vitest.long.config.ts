@@ -1,10 +1,10 @@
 import { defineConfig } from 'vitest/config';
-import base from './vitest.config.ts';
+import base, { FROM_SOURCE } from './vitest.config.ts';
 
 const { projects: _, ...test } = base.test!;
 
 export default defineConfig({
-  ...base,
+  ...FROM_SOURCE,
   test: {
     ...test,
     include: ['packages/*/src/**/*.long.test.ts', 'tests/**/*.long.test.ts'],
