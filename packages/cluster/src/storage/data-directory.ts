@@ -21,20 +21,30 @@ export interface DataDirectory extends AsyncDisposable {
   readonly existed: boolean;
   /** After a first start that came to nothing: the directory is nobody's again. Only before anything else is written to it. */
   disclaim(): Promise<void>;
+  /** Writes anew whose it is; undefined unless that could not be read. Only once its log has shown that. */
+  readonly reclaim: (() => Promise<void>) | undefined;
 }
 
 /**
  * Locks the directory for this process and makes sure that it is this node's. Creates it, and the file that says whose it is, at the
  * first start. Rejects with `StorageError`: `in-use`, `foreign`, `version`, `damaged`. Disposing gives the lock back.
  */
-export async function openDataDirectory(env: Pick<Env, 'disk'>, path: string, owner: LogOwner): Promise<DataDirectory> {
+export async function openDataDirectory(
+  env: Pick<Env, 'disk'>,
+  path: string,
+  owner: LogOwner,
+  whenDamaged: 'refuse' | 'reclaim' = 'refuse',
+): Promise<DataDirectory> {
   const { disk } = env;
   await makeDurableDirectory(disk, path);
   const lock = await lockDataDirectory(disk, path);
   try {
-    const found = await readDataDirectoryOwner(env, path);
+    const found = await readDataDirectoryOwner(env, path).catch((error: unknown) => {
+      if (whenDamaged === 'reclaim' && error instanceof StorageError && error.code === 'damaged') return error.code;
+      throw error;
+    });
     if (found === undefined) await claim(disk, path, owner);
-    else refuseForeign(path, found, owner);
+    else if (found !== 'damaged') refuseForeign(path, found, owner);
     return {
       path,
       logPath: `${path}/log`,
@@ -45,6 +55,7 @@ export async function openDataDirectory(env: Pick<Env, 'disk'>, path: string, ow
         await disk.remove(`${path}/${VERSION_FILE}`);
         await disk.syncDirectory(path);
       },
+      reclaim: found === 'damaged' ? () => claim(disk, path, owner) : undefined,
       [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
     };
   } catch (error) {

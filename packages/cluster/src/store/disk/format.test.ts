@@ -103,3 +103,20 @@ test('a process takes the first place that no other holds', async () => {
   await expect(StoreDisk.open(env, options)).rejects.toMatchObject({ code: 'in-use' });
   expect(await env.disk.list('/data')).toEqual(['1', '2']);
 });
+
+test.each(['empty', 'gone'])(
+  'a place whose quorate.json is %s goes on with its data, for its own application',
+  async (how) => {
+    const env = testEnv(await filled('testdata/format_1.json'));
+    const digestFor = async (cluster: string): Promise<Uint8Array> => {
+      await using disk = await StoreDisk.open(env, { cluster, directories: ['/data/1'] });
+      return disk.records.tree.hash(0, 0);
+    };
+    const before = await digestFor('test');
+    await env.disk.remove('/data/1/quorate.json');
+    if (how === 'empty') await (await env.disk.open('/data/1/quorate.json', 'create')).close();
+    await expect(digestFor('other')).rejects.toMatchObject({ code: 'foreign' });
+    expect(await digestFor('test')).toEqual(before);
+    await expect(digestFor('other')).rejects.toThrow('holds data of another application');
+  },
+);

@@ -86,6 +86,10 @@ export class StoreDisk implements AsyncDisposable {
       await markBegun(env.disk, directory);
       const disk = new StoreDisk(env, { directory, log, snapshots }, logBytes);
       await disk.#load();
+      if (directory.reclaim !== undefined) {
+        env.log.warn('quorate.json was damaged or gone, and is written anew', { directory: directory.path });
+        await directory.reclaim();
+      }
       return disk;
     } catch (error) {
       await log?.close();
@@ -224,7 +228,7 @@ async function firstFree(
   cluster: string,
 ): Promise<DataDirectory> {
   try {
-    return await openDataDirectory(env, path!, owner);
+    return await openDataDirectory(env, path!, owner, 'reclaim');
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
     if (error.code === 'in-use' && others.length > 0) return firstFree(env, others, owner, cluster);
