@@ -1,4 +1,6 @@
 /** Keys that the core keeps, as clients of Redis use them: one changes them at a time, whichever node he speaks to. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { coreError } from '@quorate/cluster/core';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis, type RateLimiterRes } from 'rate-limiter-flexible';
@@ -204,4 +206,28 @@ test('a script does all of it or nothing, with its own keys alone', async () => 
     /begin the key with 'consistent:', or use/,
   );
   expect(await client.script('EXISTS', (await client.script('LOAD', 'return 1')) as string, 'none')).toEqual([1, 0]);
+});
+
+test('a connection on which some command always waits forgets those that are answered', async () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc');
+  const heldBytes = (): number => {
+    // Buffers are freed behind the first.
+    collect();
+    collect();
+    return process.memoryUsage().arrayBuffers;
+  };
+  const value = 'x'.repeat(50_000);
+  await clients[0].set('consistent:busy', 'taken');
+  const before = heldBytes();
+  let count = 0;
+  let grown: number | undefined;
+  const callers = Array.from({ length: 16 }, async () => {
+    while (grown === undefined) {
+      await clients[0].set('consistent:busy', value, 'NX');
+      if (++count === 1000) grown = heldBytes() - before;
+    }
+  });
+  await Promise.all(callers);
+  expect(grown).toBeLessThan(20e6);
 });

@@ -1,4 +1,4 @@
-/** The addresses of one service that is spoken to over HTTP, such as the members of a cluster. One of them has to answer. */
+/** The addresses of one service that is spoken to over HTTP, such as the members of a cluster. One of them has to answer. Its times are real ones, like those of its sockets. */
 import {
   type IncomingHttpHeaders,
   type IncomingMessage,

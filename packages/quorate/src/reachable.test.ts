@@ -11,9 +11,9 @@ test('a node is found at the advertised host, or else at the one it listens on',
   expect(hostOf({})).toBe('127.0.0.1');
 });
 
-test.each(['0.0.0.0', '::'])('nobody is sent to %s', (host) => {
+test.each(['0.0.0.0', '::', '::0'])('nobody is sent to %s', (host) => {
   expect(hostOf({ host })).toBe('db-a');
-  expect(hostOf({ host, advertise: `${host === '::' ? '[::]' : host}:7410` })).toBe('db-a');
+  expect(hostOf({ host, advertise: `${host.includes(':') ? `[${host}]` : host}:7410` })).toBe('db-a');
   expect(hostOf({ host, join: ['10.0.0.6:7410'] }, ['10.0.0.5'])).toBe('10.0.0.5');
   expect(hostOf({ host, join: ['10.0.0.6:7410'] })).toBe('127.0.0.1');
 });

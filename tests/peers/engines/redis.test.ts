@@ -139,6 +139,17 @@ function testServer(program: string): void {
     });
   });
 
+  test('the line of waiters lasts for as long as one of them asks', async () => {
+    const { close, ...clients } = await drivers['node-redis']!(server.port);
+    const { leases } = sharedBy(clients, { prefix: 'line' }).engine;
+    const take = (attempt: string) => leases.take({ name: 'x', attempt, ttlMs: 600_000, waits: true });
+    for (const attempt of ['holder', 'waiter']) await take(attempt);
+    await server.ask('pexpire', '{line}:waiting:x', '60000');
+    await take('waiter');
+    expect(Number((await server.ask('pttl', '{line}:waiting:x')).slice(1))).toBeGreaterThan(60_000);
+    close();
+  });
+
   test('what is held is listed by its name, also by a client that puts something of its own before all keys', async () => {
     const client = new Redis({ host: server.host, port: server.port, keyPrefix: 'shop [*]:' });
     const shared = redis(client, { prefix: 'listed' });

@@ -1,7 +1,10 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { createServer } from 'node:tls';
 import type { Coordinator } from '@quorate/engines';
 import { etcd } from '@quorate/engines/etcd';
 import { postgres } from '@quorate/engines/postgres';
@@ -10,7 +13,7 @@ import { zookeeper } from '@quorate/engines/zookeeper';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { createClient } from 'redis';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
 import { type OwnServer, program } from '../own-server.fixture.ts';
 import { Authority, type Certificate } from './certificates.fixture.ts';
@@ -131,6 +134,12 @@ describe('over TLS', () => {
     await refusesStrangers('ZooKeeper', (tls = {}) =>
       zookeeper({ endpoints: [`127.0.0.1:${port}`], ttlMinMs: 1000, tls }),
     );
+    const { cert, key } = client;
+    const stranger = createServer({ cert, key }).listen(0, '127.0.0.1');
+    onTestFinished(() => void stranger.close());
+    await once(stranger, 'listening');
+    const endpoints = [(stranger.address() as AddressInfo).port, port].map((each) => `127.0.0.1:${each}`);
+    expect(await locked(zookeeper({ endpoints, ttlMinMs: 1000, tls: { ca: authority.ca, cert, key } }))).toBe('done');
   });
 
   test.skipIf(programs === undefined)('PostgreSQL by the client of the application', async () => {

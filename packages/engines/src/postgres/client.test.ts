@@ -169,3 +169,9 @@ test('a client that gives bytes in a way in which some are lost is refused', asy
   const { records } = postgres({ query } as PostgresClient).engine;
   await expect(records.get('x')).rejects.toThrow('leave out its option binary');
 });
+
+test('the client of Bun has the state of the server in errno', async () => {
+  const error = Object.assign(new Error('no such relation'), { code: 'ERR_POSTGRES_SERVER_ERROR', errno: '42P01' });
+  const { records } = postgres({ unsafe: () => Promise.reject(error) }).engine;
+  await expect(records.get('x')).rejects.toMatchObject({ code: 'not-prepared' });
+});

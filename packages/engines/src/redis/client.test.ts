@@ -162,3 +162,13 @@ test('a user who may not ask what the server deletes is warned, and served', asy
   await redis(client).prepare();
   expect(warn.mock.calls).toEqual([[expect.stringContaining('may not ask INFO'), { code: 'QUORATE_REDIS_EVICTION' }]]);
 });
+
+test('a cluster of redis 4 is told the key by which it finds the node', async () => {
+  const sendCommand = vi.fn(async (_key: string, _onlyReads: boolean, _command: string[]) => 1);
+  await redis({ ...clientOf(MEMORY), getSlotMaster() {}, sendCommand } as RedisClient).engine.leases.renew('x', 1n, 1);
+  expect(sendCommand).toHaveBeenLastCalledWith(
+    '{quorate}:lease:x',
+    false,
+    expect.arrayContaining(['{quorate}:lease:x']),
+  );
+});

@@ -135,3 +135,10 @@ test('a session gets no more paths than a server can read back when it has ended
   await leases.release(name, '0'.repeat(24));
   expect(await take(700)).toMatchObject({ kind: 'busy' });
 });
+
+test('who does not wait gets a lock of whose release a follower has not heard yet', async () => {
+  const { nodes, session, sessions } = waitingBehindOther();
+  session.sync = async () => void nodes.delete('other-0');
+  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never);
+  expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: false })).toMatchObject({ kind: 'taken' });
+});
