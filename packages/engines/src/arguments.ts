@@ -59,6 +59,14 @@ export function checkKnown(call: string, options: object | undefined, known: Rea
   }
 }
 
+/** Of options where a call takes none, though others do. */
+export function warnOfSurplus(given: unknown, advice: string): void {
+  if (typeof given !== 'object' || given === null) return;
+  globalThis.process?.emitWarning?.(`${Object.keys(given).join(', ')}: not used, since ${advice}`, {
+    code: 'QUORATE_OPTIONS',
+  });
+}
+
 /** The value as JSON. `undefined` is none. Refused where JSON would keep nothing of a part of it. */
 export function checkJson(what: string, value: unknown): string {
   const text = jsonOf(what, value);

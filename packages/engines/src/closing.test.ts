@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
 import { memory } from './memory/index.ts';
@@ -28,6 +29,7 @@ test('who leads, who waits for that, and what is begun are ended by close withou
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
     void shared.election('leader').run(({ signal }) => untilTold(signal));
     void shared.election('leader').run(({ signal }) => untilTold(signal));
+    void shared.election('sleeper').run(({ signal }) => sleep(60_000, undefined, { signal }));
     await new Promise((resolve) => setImmediate(resolve));
     await shared.close();
     void shared.job('nightly', { everyMs: 1000 }, () => {});

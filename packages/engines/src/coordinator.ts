@@ -1,4 +1,4 @@
-import { checkFrom, checkKnown, checkName, type Names } from './arguments.ts';
+import { checkFrom, checkKnown, checkName, type Names, warnOfSurplus } from './arguments.ts';
 import { Cache, type CacheOptions, type Load } from './cache/cache.ts';
 import { quietWhenClosed } from './closing.ts';
 import { EngineError } from './engine-error.ts';
@@ -55,6 +55,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #limits: Limits<LimitLine>;
   readonly #running = new Running();
   readonly #holdings: Holdings<Held<Tx>>;
+  /** Calls of `once` that need no lease. */
+  readonly #transactions = new Holdings<Promise<unknown>>();
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
@@ -134,6 +136,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * goes on trying while it is away.
    */
   job(name: string, options: JobOptions, work: JobWork<Tx>): Promise<Job<Tx>> {
+    // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
+    warnOfSurplus(arguments[3], 'job() takes its options with its schedule, before the work');
     return this.#begin('job', options, () => Job.start(this.#place, name, options, work));
   }
 
@@ -149,7 +153,10 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<T> {
     checkOptions('once', options);
-    return once(this.#place, key, fn, options);
+    const answer = once(this.#place, key, fn, options);
+    if (this.engine.joined === undefined) return answer;
+    this.#transactions.add(answer);
+    return answer.finally(() => this.#transactions.delete(answer));
   }
 
   /** What one instance fetches for all: see `CacheOptions`. `load` gets the key, and a signal that aborts when it has taken too long, and at `close`. */
@@ -180,6 +187,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Messages that are written in a transaction of the application and delivered once that has committed. `M`: their bodies. */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
+    // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
+    warnOfSurplus(arguments[1], 'outbox() takes a name only, and relay() the options');
     return new Outbox(this.#place, name);
   }
 
@@ -227,8 +236,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     const { timeoutMs = 10_000 } = options;
     checkFrom('timeoutMs', timeoutMs, 0);
     this.#stop();
-    if (this.#holdings.size > 0)
-      await limited(this.#env, timeoutMs, 'closing', () => this.#holdings.emptied()).catch(() => {});
+    const ended = (): Promise<unknown> => Promise.all([this.#holdings.emptied(), this.#transactions.emptied()]);
+    if (this.#holdings.size + this.#transactions.size > 0)
+      await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
     const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
     await Promise.allSettled([left, ...[...this.#holdings].map((held) => held.release())]);

@@ -75,3 +75,6 @@ export function messageOf(error: unknown): string {
   if (Array.isArray(errors) && errors.length > 0) return errors.map(messageOf).join(', ');
   return String(code ?? error);
 }
+
+/** For `leaseLost`, from a guard. */
+export const ROLL_BACK = ': roll back this transaction';

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { consul } from './consul/index.ts';
 import { etcd } from './etcd/index.ts';
 import { idempotency, limitDispatch, limitFetch } from './index.ts';
@@ -88,4 +88,15 @@ test('what an options object inherits or leaves undefined is no unknown option',
   const options = Object.assign(Object.create({ color: 'green' }), { ttlMs: 1000, size: undefined });
   await (await shared.lock('x', options).take()).release();
   await shared.limit('x', { perSecond: 1 }).take(new AbortController());
+});
+
+test('options where a call takes none are a warning that says where they belong', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  await Reflect.apply(shared.job, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
+  Reflect.apply(shared.outbox, shared, ['o', { pollMs: 5 }]);
+  expect(warn.mock.calls.map(([said]) => said)).toEqual([
+    expect.stringMatching(/^attemptsMax: not used.* with its schedule/),
+    expect.stringMatching(/^pollMs: not used.* relay/),
+  ]);
 });

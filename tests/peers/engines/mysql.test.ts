@@ -10,6 +10,7 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { testSessions } from './mysql-sessions.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
 import { testUnusedLimits } from './unused-limits.fixture.ts';
 
@@ -111,6 +112,8 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     tx.release();
     await pool.end();
   });
+
+  testSessions(() => server.port);
 
   // The rest on one of them only.
   if (program !== programs[0]) return;

@@ -256,6 +256,7 @@ export class Cache<V> {
       // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
       if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
+        if (ageMs <= freshMs + staleIfErrorMs) return old!;
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         throw new EngineError('timed-out', message, { outcome: 'not-applied' });
       }

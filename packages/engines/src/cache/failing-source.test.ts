@@ -47,6 +47,28 @@ describe('a cache', () => {
       expect(new Set(await get()).size).toBe(1);
     }));
 
+  test.each([
+    [600_000, 'old'],
+    [0, expect.stringContaining('takes longer than loadMs')],
+  ])(
+    'a source that hangs is asked by one, and with staleIfErrorMs %i all get what that one gets',
+    (staleIfErrorMs, expected) =>
+      simulated(6, async (env, ...instances) => {
+        const options = { freshMs: 100, staleIfErrorMs, loadMs: 2000 };
+        await instances[0]!.shared.cache('a', () => 'old', options).get('x');
+        await pause(env, 300);
+        let loads = 0;
+        const load = (): Promise<string> => new Promise(() => loads++);
+        const got = instances.map(({ shared }) =>
+          shared
+            .cache('a', load, options)
+            .get('x')
+            .catch(({ message }) => message),
+        );
+        expect([await Promise.all(got), loads]).toEqual([Array(6).fill(expected), 1]);
+      }),
+  );
+
   test('an old value stands in for no longer because its source takes long to fail', () =>
     simulated(1, async (env, first) => {
       let isDown = false;

@@ -77,16 +77,25 @@ export class FetchLeases {
   /** Keeps the lease while `work` goes on. */
   async during<T>({ name, token }: Filler, work: Promise<T>): Promise<T> {
     const { ttlMs } = this;
-    if (ttlMs >= this.#loadMs) return work;
+    // Also one that would just do: he must still have it when he says that his time is up.
+    const isNearlyEnough = ttlMs >= this.#loadMs;
+    const everyMs = isNearlyEnough ? ttlMs - ttlMs / RENEW_PART : ttlMs / RENEW_PART;
+    const forMs = this.#goesByAge ? ttlMs : Math.max(this.#ttlMinMs, everyMs);
     const ended = new AbortController();
     const renewing = async (): Promise<void> => {
       for (;;) {
-        await rest(this.#env, ttlMs / RENEW_PART, ended.signal);
-        if (ended.signal.aborted || !(await this.#leases.renew(name, token, ttlMs).catch(() => true))) return;
+        await rest(this.#env, everyMs, ended.signal);
+        if (ended.signal.aborted || !(await this.#leases.renew(name, token, forMs).catch(() => true))) return;
       }
     };
-    void renewing();
-    return work.finally(() => ended.abort());
+    const renewed = renewing();
+    try {
+      return await work;
+    } finally {
+      ended.abort();
+      // A renewal must not come after `end`.
+      await renewed;
+    }
   }
 
   /** He has nothing to give: others would wait for it. Goes on trying for as long as the lease may last, and owes it then: an engine that restarts may begin its time anew. */

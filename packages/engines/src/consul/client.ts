@@ -84,7 +84,8 @@ export class ConsulClient {
       Errors: { OpIndex: number; What: string }[] | null;
     };
     const [error] = Errors ?? [];
-    if (error !== undefined && /permission denied/i.test(error.What))
+    // What it quotes is a key.
+    if (error !== undefined && /^[^"]*permission denied/i.test(error.What))
       throw refusal({ ...answer, status: 403, text: error.What });
     return error === undefined
       ? { keys: (Results ?? []).map(({ KV }) => KV) }

@@ -47,3 +47,12 @@ test.each([
   await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
   server.close();
 });
+
+test('words of a key that Consul quotes are not its own', async () => {
+  const text = JSON.stringify({ Errors: [{ OpIndex: 0, What: `key "permission denied" doesn't exist` }] });
+  const server = createServer((_request, response) => response.writeHead(409).end(text));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
+  expect(await records.get('permission denied')).toBeUndefined();
+  server.close();
+});

@@ -54,3 +54,23 @@ test.each([true, false])('a learner is passed over, also by a call that is repea
   expect(await calls.ask('/v3/lease/grant', {}, { isRepeatable }, () => true)).toEqual({ header: {} });
   for (const server of servers) server.close();
 });
+
+test('users may be switched off, and on again, under a running application', async () => {
+  let token: string | undefined = 'first';
+  const server = createServer(({ url, headers: { authorization } }, response) => {
+    const isLogin = url === '/v3/auth/authenticate';
+    if (isLogin ? token !== undefined : authorization === token)
+      return response.end(JSON.stringify({ header: {}, token }));
+    const ofCall = authorization === undefined ? 'user name is empty' : 'invalid auth token';
+    return response
+      .writeHead(400)
+      .end(JSON.stringify({ code: 9, message: isLogin ? 'authentication is not enabled' : ofCall }));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const calls = new JsonCalls([`127.0.0.1:${(server.address() as AddressInfo).port}`], {
+    username: 'a',
+    password: 'b',
+  });
+  for (token of ['first', undefined, 'second']) expect(await calls.ask('/v3/kv/range', {})).toHaveProperty('header');
+  server.close();
+});

@@ -33,10 +33,11 @@ const STOPPING =
   /is closing|server stopped|raft: stopped|context canceled|context deadline exceeded|proposal dropped|not a primary lessor/;
 
 /** Tokens of etcd end after some minutes, and with the member that gave them; those that it signs (jwt) also with each change of a user or a role. */
-const STALE = /invalid auth token|revision of auth store is old/;
+const STALE = /invalid auth token|revision of auth store is old|user name is empty/;
 /** A member that does not vote yet serves nobody, and has done nothing. Since 3.6 it says so with the code of a request that is wrong. */
 const LEARNER = /rpc not supported for learner/i;
 /** Whoever changes many users may be quicker than a new token. */
+const NO_USERS = /authentication is not enabled/;
 const ATTEMPTS_MAX = 3;
 
 /** What a member refused, with its words. */
@@ -115,7 +116,8 @@ export class JsonCalls {
       this.#authorization = undefined;
       throw error;
     });
-    return { authorization: await this.#authorization };
+    const authorization = await this.#authorization;
+    return authorization === '' ? {} : { authorization };
   }
 
   async #authenticate({ username, password }: EtcdCredentials): Promise<string> {
@@ -124,7 +126,10 @@ export class JsonCalls {
       const question = { method: 'POST', path: '/v3/auth/authenticate', body, isRepeatable: true } as const;
       return ((await this.#answerTo(question)) as { token: string }).token;
     } catch (error) {
-      throw error instanceof Refusal ? translated(error) : error;
+      if (!(error instanceof Refusal)) throw error;
+      // It has been switched off under a running application.
+      if (this.#hasAnswered && NO_USERS.test(error.message)) return '';
+      throw translated(error);
     }
   }
 }
@@ -142,7 +147,7 @@ function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
   // What etcd says of it sounds as if all was well.
   const advice = /^CommonName of client/.test(text)
     ? 'with users, etcd takes JSON calls only with a certificate that has no common name: make one (openssl req -subj /O=copy)'
-    : 'expected the JSON of etcd 3.4 or later: give the address for clients';
+    : 'expected the JSON of etcd 3.4 or later: give the address for clients; a --config-file must say enable-grpc-gateway: true';
   throw new EngineError('refused', `${said}: ${advice}`);
 }
 
@@ -193,7 +198,7 @@ export function translated(error: Refusal): EngineError {
   const advice =
     grpcCode === Code.permissionDenied
       ? ': this user must read and write all keys that begin with the prefix'
-      : /authentication is not enabled/.test(message)
+      : NO_USERS.test(message)
         ? ': leave out username and password'
         : isLogin
           ? ': give the username and password of a user that etcd knows'

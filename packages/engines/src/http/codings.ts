@@ -9,7 +9,7 @@ const DECODERS = new Map([
   ['zstd', 'zstdDecompress'],
 ]);
 /** They speak of the bytes as they were sent. */
-const OF_CODED = ['content-encoding', 'content-digest', 'repr-digest'];
+const OF_CODED = ['content-encoding', 'content-digest', 'repr-digest', 'digest', 'content-md5'];
 
 type Decoder = (bytes: Uint8Array, done: (error: Error | null, decoded: Uint8Array) => void) => void;
 

@@ -89,3 +89,11 @@ test('the errors of an engine from another copy of the package are understood', 
   expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status: 409 } });
   await shared.close({ timeoutMs: 0 });
 });
+
+test('one without sender before one with it is a warning', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const [shared, asked] = [memory(), payment()];
+  for (const options of [{}, { sender: () => 'ann' }]) await judge(shared, asked, options);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('answers of another'), { code: 'QUORATE_IDEMPOTENCY' }]]);
+  await shared.close({ timeoutMs: 0 });
+});

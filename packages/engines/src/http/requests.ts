@@ -94,6 +94,11 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
   const name = nameOf(await senderOf(asked, options), key);
   const before = claimed.get(exchange) ?? [];
   if (before.some((each) => each.shared === shared && each.name === name)) return undefined;
+  if (options.sender !== undefined && name !== nameOf('', key) && before.some((each) => each.name === nameOf('', key)))
+    warnOnce(
+      options.sender,
+      'an idempotency without sender stands before one with it, and gives one sender the answers of another: leave this route out of the first',
+    );
   try {
     const { ttlMs, keepMs } = options;
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
@@ -130,16 +135,20 @@ async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Pro
     throw invalid(
       `sender must give text, such as the number of a customer, not ${shown(name)}: put idempotency after what finds out who asks, and give '' for nobody`,
     );
-  if (JSON.stringify(name).startsWith('{') && !warnedOf.has(sender)) {
-    warnedOf.add(sender);
-    const warning =
-      'sender gives an object, and a request is carried out again when a field of that has changed: give its id';
-    globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_IDEMPOTENCY' });
-  }
+  if (JSON.stringify(name).startsWith('{'))
+    warnOnce(
+      sender,
+      'sender gives an object, and a request is carried out again when a field of that has changed: give its id',
+    );
   return name;
 }
 
 const warnedOf = new WeakSet<object>();
+
+function warnOnce(sender: object, warning: string): void {
+  if (!warnedOf.has(sender)) globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_IDEMPOTENCY' });
+  warnedOf.add(sender);
+}
 
 /** Nothing was done. By these properties Express, Fastify and Hono answer with 503 and not with 500, unless the application has an answer of its own. */
 function comeAgain(error: EngineError): EngineError {

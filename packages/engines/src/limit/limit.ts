@@ -155,5 +155,8 @@ export class Limit {
 }
 
 export function checkLimit(limit: unknown): void {
-  if (!(limit instanceof Limit)) throw invalid(`limit must be what shared.limit() gives, not ${shown(limit)}`);
+  // By its shape: it may be of another copy of this package.
+  const { take, left } = Object(limit) as Partial<Limit>;
+  if (typeof take !== 'function' || typeof left !== 'function')
+    throw invalid(`limit must be what shared.limit() gives, not ${shown(limit)}`);
 }

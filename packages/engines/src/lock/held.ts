@@ -1,4 +1,4 @@
-import { EngineError } from '../engine-error.ts';
+import { EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import type { Engine, Fence } from '../ports.ts';
 
 interface Parts<Tx> {
@@ -56,7 +56,10 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
       const message = `${name} cannot guard a transaction of another store: write through records with { under: held }, or compare held.token there`;
       throw new EngineError('unsupported', message);
     }
+    // An engine may know only that nobody has had it since.
+    const hasEnded = this.isGuest ? this.#isLost : this.isReleased;
     await joined.guard(tx, this.name, this.token);
+    if (hasEnded) throw leaseLost(this, ROLL_BACK);
   }
 
   /** Idempotent, and no error when it was lost before. Rejects when the engine cannot be told: then others wait until the lease ends. */

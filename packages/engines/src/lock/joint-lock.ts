@@ -3,7 +3,7 @@ import { checkFunction, checkKnown, checkName, type Names } from '../arguments.t
 import { invalid, shown } from '../engine-error.ts';
 import type { Held } from './held.ts';
 import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
-import { type LockTakeOptions, patiently } from './patience.ts';
+import { type LockTakeOptions, patiently, promptly } from './patience.ts';
 import { runWithin } from './scopes.ts';
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
@@ -72,7 +72,7 @@ export class JointLock<Tx = never> {
     const others = options.waitMaxMs === undefined ? [] : [...holdings].filter(({ name }) => this.names.includes(name));
     const isOurs = (): boolean => others.some((held) => holdings.has(held));
     const wanted = { name: this.names.join(', '), locks: this.names, isOurs };
-    return patiently(this.#place, options, wanted, (signal) => this.#take(signal));
+    return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, this.#take(signal)));
   }
 
   async #take(signal: AbortSignal | undefined): Promise<JointHeld<Tx>> {

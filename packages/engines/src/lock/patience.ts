@@ -4,6 +4,8 @@ import { checkAbove } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import type { Place } from './place.ts';
 
+const GIVING_BACK_MS = 250;
+
 export interface TakeOptions {
   /** Gives up waiting; nothing is left behind. */
   readonly signal?: AbortSignal | undefined;
@@ -62,4 +64,32 @@ function whyNot<Tx>({ lines, holdings, engine }: Place<Tx>, wanted: Wanted, wait
   if (isBehindHolder || locks.some((lock) => lines.isRefused(lock))) return `${notFree}: somebody else has it`;
   const why = engine.leases.obstacle ?? 'it is slow or away';
   return `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
+}
+
+/** For locks of several parts: who gives up waits for a moment until those are given back, and not for a silent engine. */
+export function promptly<Tx, T extends AsyncDisposable>(
+  { env, lines }: Place<Tx>,
+  signal: AbortSignal | undefined,
+  taking: Promise<T>,
+): Promise<T> {
+  if (signal === undefined) return taking;
+  return new Promise((resolve, reject) => {
+    let timer: Disposable | undefined;
+    const leave = (): void => {
+      reject(signal.reason);
+      void lines.leaves(taking.then((held) => held[Symbol.asyncDispose]()));
+    };
+    const abort = {
+      handleEvent(): void {
+        timer = env.timers.at(Instant.add(env.clock.monotonic(), GIVING_BACK_MS), leave);
+      },
+    };
+    const end = (): void => {
+      timer?.[Symbol.dispose]();
+      offAbort(signal, abort);
+    };
+    onAbort(signal, abort);
+    taking.then(end, end);
+    taking.then(resolve, reject);
+  });
 }

@@ -4,7 +4,7 @@ import { invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
 import type { Held } from './held.ts';
 import { Lock, type LockOptions, type Place } from './lock.ts';
-import { type LockTakeOptions, patiently, type TakeOptions } from './patience.ts';
+import { type LockTakeOptions, patiently, promptly, type TakeOptions } from './patience.ts';
 import { heldAround, runAndRelease, runWithin } from './scopes.ts';
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
@@ -81,7 +81,7 @@ export class ReadWriteLock<Tx = never> {
       const ours = options.waitMaxMs === undefined ? [] : [...holdings].filter((held) => names.has(held.name));
       const isOurs = (): boolean => ours.some((held) => holdings.has(held));
       const wanted = { name: this.name, locks: [...names], isOurs };
-      return patiently(this.#place, options, wanted, (signal) => enter({ signal }));
+      return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, enter({ signal })));
     };
   }
 

@@ -17,3 +17,6 @@ export const bytes = (text: string): Buffer => Buffer.from(text);
 export const rangeOf = (prefix: string): Buffer[] => [bytes(prefix), Buffer.concat([bytes(prefix), Buffer.of(0xff)])];
 
 export const microseconds = (ms: number): number => Math.ceil(ms * 1000);
+
+/** With `sql_safe_updates` MariaDB takes a list of rows for a change without a key. To MySQL this is a comment. */
+export const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;

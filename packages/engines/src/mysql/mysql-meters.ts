@@ -2,7 +2,7 @@
 import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
-import { bytes, microseconds, NOW, NUMBERS } from './expressions.ts';
+import { bytes, microseconds, NOW, NUMBERS, unchecked } from './expressions.ts';
 
 export interface MeterTables {
   readonly meter: string;
@@ -34,7 +34,8 @@ function unusedIn(query: Query, table: string, time: string): UnusedNames {
     while (unused.length > 0) {
       const names = unused.splice(0, REMOVED_AT_ONCE);
       const theirs = `name in (${names.map(() => '?').join(', ')})`;
-      await query(`delete ${table} from ${table} force index (primary) where ${theirs} and ${isOld(time)}`, names);
+      const remove = `delete ${table} from ${table} force index (primary) where ${theirs} and ${isOld(time)}`;
+      await query(unchecked(remove), names);
     }
     return rows.length < LIMITS_LOOK_AT ? undefined : String(rows.at(-1)!['name']);
   }, LIMITS_LOOK_AT);
@@ -109,7 +110,7 @@ export class MysqlMeters implements Meters {
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let isKnown = false, races = 0; ; isKnown = true) {
       again?.();
-      const { count } = await this.#query(take, [key, max, amount, key, window, amount]);
+      const { count } = await this.#query(unchecked(take), [key, max, amount, key, window, amount]);
       if (count > 0) return { waitMs: 0 };
       const [row] = (await this.#query(wait, [key, max, key, max, amount])).rows;
       if (isKnown || Number(row?.['places']) === max) {
@@ -142,11 +143,11 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
   async reset(name: string): Promise<void> {
     const { meter, quota } = this.#tables;
     await this.#query(`update ${meter} set tat = 0 where name = ?`, [bytes(name)]);
-    await this.#query(`update ${quota} set free_at = 0 where name = ?`, [bytes(name)]);
+    await this.#query(unchecked(`update ${quota} set free_at = 0 where name = ?`), [bytes(name)]);
   }
 
   async #correct(key: Buffer, window: number): Promise<void> {
     const correct = `update ${this.#tables.quota} set free_at = ${NOW} + ? where name = ? and free_at > ${NOW} + ?`;
-    await this.#query(correct, [window, key, window]);
+    await this.#query(unchecked(correct), [window, key, window]);
   }
 }

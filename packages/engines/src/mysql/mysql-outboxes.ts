@@ -12,6 +12,7 @@ import type {
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
 import { untilDone } from './client.ts';
+import { bytes, unchecked } from './expressions.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 type Ask = (
@@ -39,13 +40,8 @@ export const outboxStatements = ({ outbox, number }: MysqlOutboxParts<never>['ta
   `create table if not exists ${number} (name varbinary(600) primary key, last bigint not null) engine = InnoDB`,
 ];
 
-const bytes = (text: string): Buffer => Buffer.from(text);
-
 /** In one statement. */
 const ROWS_MAX = 250;
-
-/** With `sql_safe_updates` MariaDB takes a list of rows for a change without a key. To MySQL this is a comment. */
-const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
 
 const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
   id: String(id),

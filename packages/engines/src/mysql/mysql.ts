@@ -7,7 +7,7 @@
 
 import { checkKnown, checkName, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
-import { EngineError, invalid, leaseLost } from '../engine-error.ts';
+import { EngineError, invalid, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
@@ -37,9 +37,10 @@ import {
   queryWithin,
   type Result,
 } from './client.ts';
-import { bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf } from './expressions.ts';
+import { bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
+import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions } from './transactions.ts';
 
@@ -167,7 +168,7 @@ where l.name > ? and l.name <= ? and f.token < ? and l.until < ?`;
   select f.name from ${fence} f ${byKey} straight_join ${lease} l ${byKey} on l.name = f.name
   where f.name in (${names.map(() => '?')}) and f.token < ? and l.until < ? limit ? for update skip locked
 ) s straight_join ${fence} ${byKey} on ${fence}.name = s.name straight_join ${lease} ${byKey} on ${lease}.name = s.name`;
-    await this.#query(remove, [...names, since, since, LOOK_AT]);
+    await this.#query(unchecked(remove), [...names, since, since, LOOK_AT]);
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
@@ -209,8 +210,14 @@ const fenceOf = ({ name, token }: Fence): unknown[] => {
   return [key, number, key, number, number];
 };
 
-async function checkHeld(query: Query, tables: Tables, under: Fence, advice?: string): Promise<void> {
-  if ((await query(heldIn(tables), fenceOf(under))).count === 0) throw leaseLost(under, advice);
+async function checkHeld(query: Query, tables: Tables, under: Fence): Promise<void> {
+  if ((await query(heldIn(tables), fenceOf(under))).count === 0) throw leaseLost(under);
+}
+
+/** By the fence alone, which says that nobody has had it since: a look at the lease would fix what the application's transaction sees from then on. */
+async function guard(query: Query, { fence }: Tables, under: Fence): Promise<void> {
+  const last = `select 1 as held from ${fence} where name = ? and token = ? lock in share mode`;
+  if ((await query(last, [bytes(under.name), Number(under.token)])).count === 0) throw leaseLost(under, ROLL_BACK);
 }
 
 class MysqlRecords implements Records {
@@ -287,7 +294,10 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
   async remove(log: string, under?: Fence): Promise<void> {
     const held = under === undefined ? 'select 1 as held' : heldIn(this.#tables);
     const remove = `delete from ${this.#tables.log} where name = ? and exists (select 1 from (${held}) h)`;
-    const { count } = await this.#query(remove, [bytes(log), ...(under === undefined ? [] : fenceOf(under))]);
+    const { count } = await this.#query(unchecked(remove), [
+      bytes(log),
+      ...(under === undefined ? [] : fenceOf(under)),
+    ]);
     if (count === 0 && under !== undefined) await checkHeld(this.#query, this.#tables, under);
   }
 
@@ -344,7 +354,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
       guard: (tx, under) => checkHeld(queryWithin(tx), tables, under),
     });
     this.joined = {
-      guard: (tx, name, token) => checkHeld(queryWithin(tx), tables, { name, token }, ': roll back this transaction'),
+      guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),
       records: (tx) => new MysqlRecords(queryWithin(tx), tables),
       logs: (tx) => new MysqlLogs(queryWithin(tx), tables),
     };
@@ -359,6 +369,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     const [session] = (await this.#query('select @@autocommit as keeps')).rows;
     if (Number(session?.['keeps'] ?? 1) === 0)
       throw invalid('client must leave autocommit on: nothing that is done here would be kept, or seen by others');
+    await warnOfSeveralWriters(this.#query);
     const missing = await this.#missing();
     if (missing.length === 0) return;
     try {

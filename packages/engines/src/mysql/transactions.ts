@@ -4,7 +4,7 @@
  */
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import type { Transactions } from '../once/transactions.ts';
+import type { Claimed, Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
 import {
   asked,
@@ -47,7 +47,6 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly #claim: string;
   /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
   readonly #anyClaim: string;
-  #mayInsert = false;
 
   constructor(client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
     this.client = client;
@@ -103,22 +102,21 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     throw new EngineError('not-prepared', 'the table quorate_claim has been emptied: call prepare() again');
   }
 
-  /** Only a row that is there can be read as it is now: looking for one that is not would lock the gap in which others insert theirs. So one is tried. */
-  async latest(tx: MysqlClient, name: string, isNew: boolean): Promise<Stored | undefined> {
-    const query = queryWithin(tx);
-    // MariaDB gives a claim to a user who may only read. This inserts nothing, and refuses him before the work.
-    if (!this.#mayInsert)
-      await query(`insert into ${this.#record} (name, value, rev) select '', '', 0 from dual where false`);
-    this.#mayInsert = true;
-    // A claim is no look.
-    if (isNew) return undefined;
+  /**
+   * No plain read: the first one fixes what the transaction sees, and work that waits for a row of its own would not see what it has waited for. A read that locks, and
+   * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead.
+   */
+  async find(tx: MysqlClient, name: string, { isMine, isNew }: Claimed): Promise<Stored | undefined> {
+    const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
     const key = [bytes(name)];
-    const { count } = await query(`insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`, key);
-    if (count > 0) {
-      await query(`delete from ${this.#record} where name = ?`, key);
-      return undefined;
-    }
-    const { rows } = await query(`select value, rev from ${this.#record} where name = ? lock in share mode`, key);
-    return storedIn(rows);
+    const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
+    const insert = `insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`;
+    if (!isMine || (await query(insert, key)).count === 0) return storedIn((await query(read, key)).rows);
+    await query(`delete from ${this.#record} where name = ?`, key);
+    return undefined;
   }
 }
+
+/** MariaDB takes what is meant for MySQL 8 for a comment, and the other way round. */
+const sharing = (waits: boolean): string =>
+  waits ? 'lock in share mode' : '/*M! lock in share mode */ /*!80001 for share */ skip locked';

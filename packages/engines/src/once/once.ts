@@ -190,7 +190,10 @@ async function onceWithin<Tx>(
   const records = engine.joined!.records(tx);
   const isMine = await transactions.claim(tx, name);
   // Also when somebody has it: it may be one who is being given the answer of before.
-  const before = answerTo(key, fingerprint, await inTime(records, name, keepMs, isMine ? 'removeIfOver' : 'isOver'));
+  const found =
+    transactions.find?.(tx, name, { isMine, isNew }) ??
+    inTime(records, name, keepMs, isMine ? 'removeIfOver' : 'isOver');
+  const before = answerTo(key, fingerprint, await found);
   if (before !== undefined) return before;
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));

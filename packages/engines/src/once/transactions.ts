@@ -1,5 +1,12 @@
 import type { Engine, Stored } from '../ports.ts';
 
+export interface Claimed {
+  /** What `claim` has said. */
+  readonly isMine: boolean;
+  /** The transaction is one of `run`, in which nothing else was done. */
+  readonly isNew: boolean;
+}
+
 /** What an engine with `joined` has besides, so that work and the record of its answer are one transaction. */
 export interface Transactions<Tx> {
   /** The application's client, over which locks are renewed, too. */
@@ -8,6 +15,8 @@ export interface Transactions<Tx> {
   run<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
   /** Nobody else gets that name until the transaction has ended. Never waits: false when somebody has it. */
   claim(tx: Tx, name: string): Promise<boolean>;
+  /** The committed record of a name, after `claim`: where reading it in the usual way would change what the work sees. */
+  find?(tx: Tx, name: string, claimed: Claimed): Promise<Stored | undefined>;
   /**
    * The record of a name that was claimed, as it was committed last. Servers show a transaction what there was when it began to look, and hide what has come since. `isNew`:
    * nothing was looked at before the claim. Rejects when all that can be known is that there is another: then the transaction must begin anew.

@@ -175,3 +175,9 @@ test('the client of Bun has the state of the server in errno', async () => {
   const { records } = postgres({ unsafe: () => Promise.reject(error) }).engine;
   await expect(records.get('x')).rejects.toMatchObject({ code: 'not-prepared' });
 });
+
+test('a quota of the disk that is used up passes, like a full one', async () => {
+  const error = Object.assign(new Error('could not extend file: Disk quota exceeded'), { code: 'XX000' });
+  const { records } = postgres({ query: () => Promise.reject(error) }).engine;
+  await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
+});

@@ -218,7 +218,8 @@ function isPassing(state: string, error: unknown): boolean {
       (error as { routine?: unknown }).routine === 'CheckMyDatabase' ||
       message.includes('not currently accepting connections')
     );
-  if (DEFECT.test(state)) return PASSING_AT_POOLER.test(message);
+  // The server has no state for a quota of its disk.
+  if (DEFECT.test(state)) return PASSING_AT_POOLER.test(message) || /dis[kc] quota exceeded/i.test(message);
   return PASSING.test(state) && !(state === '08P01' && REFUSED_BY_PGBOUNCER.test(message));
 }
 

@@ -6,7 +6,7 @@
  * - `clock_timestamp()`, since `now()` stands still within a transaction.
  */
 import { LruMap } from '@quorate/patterns/resilience';
-import { type EngineError, leaseLost } from '../engine-error.ts';
+import { type EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import { obstacleOf, takesMaxOn } from '../pool.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { TURN_MISSED_MS } from '../turns.ts';
@@ -170,7 +170,7 @@ select max(name) as last from looked having count(*) = $2::int`;
     const lost = (cause?: unknown): EngineError =>
       leaseLost(
         fence,
-        ': roll back this transaction (one that is repeatable read or serializable must begin after the lock is taken)',
+        `${ROLL_BACK} (one that is repeatable read or serializable must begin after the lock is taken)`,
         cause,
       );
     let rows: readonly unknown[];

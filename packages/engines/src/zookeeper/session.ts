@@ -221,7 +221,7 @@ export class Session {
       return new EngineError('unavailable', 'ZooKeeper: the hard quota of the prefix is used up: raise it', details);
     if (code === Refused.requestTimeout)
       return new EngineError('unavailable', 'ZooKeeper: not done in time', { cause: error, outcome: 'unknown' });
-    if (code === Refused.noAuth) {
+    if (code === Refused.noAuth || code === Refused.loginRequired) {
       const advice = 'give the digest (name:password) of who may create and write below the prefix';
       return new EngineError('refused', `ZooKeeper: not allowed: ${advice}`, details);
     }
@@ -273,7 +273,10 @@ export class Session {
     if (ticket.timeoutMs < this.#timeoutMs) {
       connection.close();
       const most = `its sessions last at most ${ticket.timeoutMs} ms`;
-      throw new EngineError('refused', `ZooKeeper: ${most}: give no longer ttlMs, or raise its maxSessionTimeout`);
+      throw new EngineError(
+        'refused',
+        `ZooKeeper: ${most}: give no longer ttlMs, or raise its maxSessionTimeout; records and lists need 10000`,
+      );
     }
     this.#ticket = { ...ticket, timeoutMs: this.#timeoutMs };
     this.#connection = connection;

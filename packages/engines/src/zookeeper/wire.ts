@@ -27,6 +27,7 @@ export const Refused = {
   sessionExpired: -112,
   sessionMoved: -118,
   requestTimeout: -122,
+  loginRequired: -124,
   quotaExceeded: -125,
   throttled: -127,
 } as const;

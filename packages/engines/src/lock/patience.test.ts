@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('who gives up a lock of several parts does not wait for a slow engine to take them back', () =>
+  simulated(async (shared, env, { leases }) => {
+    const { read, write } = shared.readWriteLock('x');
+    const held = [await read.take(), await shared.lock('b').take()];
+    const since = env.clock.monotonic();
+    const waits = Promise.allSettled([write, shared.lockAll(['a', 'b'])].map((each) => each.take({ waitMaxMs: 500 })));
+    await pause(env, 200);
+    const release = leases.release.bind(leases);
+    leases.release = (name, attempt) => pause(env, 3000).then(() => release(name, attempt));
+    expect(await waits).toMatchObject(Array(2).fill({ reason: { code: 'timed-out' } }));
+    expect(env.clock.monotonic() - since).toBeLessThan(800);
+    await Promise.all(held.map((each) => each.release()));
+    expect(await shared.locks()).toEqual([]);
+  }));

@@ -1,0 +1,69 @@
+/** What an application has set for its sessions, and expects of its transactions, stays so. */
+import { mysql } from '@quorate/engines/mysql';
+import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
+import { expect, onTestFinished, test } from 'vitest';
+
+export function testSessions(port: () => number): void {
+  const opened = async (database: string, session: string = 'autocommit = 1') => {
+    const place = { host: '127.0.0.1', port: port(), user: 'root' };
+    const first = createPool(place);
+    await mysql(first, { database }).prepare();
+    await first.end();
+    const pool = createPool({ ...place, database, connectionLimit: 4 });
+    pool.pool.on('connection', (each) => void each.query(`set session ${session}`));
+    const tx = await pool.getConnection();
+    await tx.beginTransaction();
+    onTestFinished(() => {
+      tx.destroy();
+      return pool.end();
+    });
+    return { pool, tx, shared: mysql(pool) };
+  };
+
+  test('work sees all that was committed before its own first read, as in a transaction without us', async () => {
+    const { pool, tx, shared } = await opened('sight');
+    await pool.query('create table ledger (amount int)');
+    const count = async (own: PoolConnection): Promise<number> => {
+      await pool.query('insert into ledger values (1)');
+      return (await own.query<RowDataPacket[]>('select * from ledger'))[0].length;
+    };
+    expect(await shared.once('a', count)).toBe(1);
+    const held = await shared.lock('x').take();
+    await held.guard(tx);
+    await shared.outbox().send(tx, { key: 'k', body: 1 });
+    for (const key of ['a', 'b']) await shared.once(key, () => {}, { tx });
+    expect(await count(tx)).toBe(2);
+    await held.release();
+    await expect(held.guard(tx)).rejects.toMatchObject({ code: 'lease-lost' });
+  });
+
+  test.each(['read uncommitted', 'read committed', 'repeatable read', 'serializable'])(
+    'in %s an answer is given once it is committed, also while another is being given it',
+    async (level) => {
+      const { tx, shared } = await opened('levels', `transaction isolation level ${level}`);
+      const again = () => shared.once(level, () => 'twice').catch(({ code }) => code);
+      await shared.once(level, () => 'paid', { tx });
+      expect(await again()).toBe('in-progress');
+      await tx.query('commit and chain');
+      expect([await shared.once(level, () => 'twice', { tx }), await again()]).toEqual(['paid', 'paid']);
+      const keys = Array.from({ length: 60 }, (_, i) => `${level} ${i}`);
+      expect(await Promise.all(keys.map((key) => shared.once(key, () => key)))).toEqual(keys);
+    },
+  );
+
+  test('a quota works with sql_safe_updates', async () => {
+    const limit = (await opened('safe', 'sql_safe_updates = 1')).shared.limit('x', { max: 20, windowMs: 60_000 });
+    for (let i = 0; i < 10; i++) await limit.take();
+    expect(await limit.left()).toBe(10);
+    await limit.reset();
+    expect(await limit.left()).toBe(20);
+  });
+
+  test('close waits for calls of once, also for those that wait for a connection', async () => {
+    const { shared } = await opened('closing');
+    let done = 0;
+    for (const key of 'abcdef') void shared.once(key, (own) => own.query('do sleep(0.1)').then(() => done++));
+    await shared.close();
+    expect(done).toBe(6);
+  });
+}
