@@ -6,7 +6,7 @@ import type { NodeSettings } from './settings.ts';
 type Place = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 
 /** However it is spelled: `0.0.0.0`, `::`, `::0`. */
-const isWildcard = (host: string | undefined): boolean => /^[0.:]*$/.test(host ?? '');
+export const isWildcard = (host: string | undefined): boolean => /^[0.:]*$/.test(host ?? '');
 
 /**
  * The host by which others find this node: the advertised one, or else the one listened on, unless that stands for all addresses of this machine and

@@ -8,7 +8,7 @@ import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
-import { reachableHost, warnOfNoAddress } from './reachable.ts';
+import { isWildcard, reachableHost, warnOfNoAddress } from './reachable.ts';
 import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Sharing, sharingOf } from './sharing.ts';
@@ -67,8 +67,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   checkPlace(given);
   const ports =
     given.port === undefined ? Array.from({ length: PORTS }, (_, at) => FIRST_PORT + at) : [Number(given.port)];
-  const seeds =
-    given.seeds ?? ports.map((port) => formatAddress({ host: isLoopback(host) ? host : '127.0.0.1', port }));
+  const near = isLoopback(host) || (ports.length > 1 && !isWildcard(host)) ? host : '127.0.0.1';
+  const seeds = given.seeds ?? ports.map((port) => formatAddress({ host: near, port }));
   if (!Array.isArray(seeds) || !seeds.every((seed) => typeof seed === 'string' && findAddress(seed) !== undefined))
     throw new SettingsError(`seeds: expected a list such as ['10.0.0.6:7600'], got ${JSON.stringify(seeds)}`);
   const { replaceMs } = given;

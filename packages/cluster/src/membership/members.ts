@@ -230,13 +230,18 @@ export class Members {
   }
 
   #recall(times: number): void {
-    if (times === 0 || this.#closed || this.#seeds.some((seed) => this.#isMet(seed))) return;
+    const isThere = (seed: string): boolean => this.#isMet(seed) || this.#there.has(this.#names.memberAt(seed));
+    if (times === 0 || this.#closed || this.#seeds.some(isThere)) return;
     const { clock, timers } = this.#options.env;
     this.#again?.[Symbol.dispose]();
     this.#again = timers.at(Instant.add(clock.monotonic(), RECALL_MS), () => {
       this.#step({ kind: 'join', seeds: this.#seeds });
       this.#recall(times - 1);
     });
+  }
+
+  #isSeed(member: string): boolean {
+    return this.#seeds.some((seed) => seed === member || this.#names.memberAt(seed) === member);
   }
 
   #isMet(seed: string): boolean {
@@ -250,7 +255,9 @@ export class Members {
     try {
       const packet = this.#guard === undefined ? opened : this.#guard.receive(opened);
       const received = packet && readPacket(packet, this.#context);
-      if (received !== undefined) this.#step({ kind: 'message', ...received });
+      if (received === undefined) return;
+      this.#names.heard(received.from, sender);
+      this.#step({ kind: 'message', ...received });
     } catch (error) {
       if (!(error instanceof BytesError || error instanceof InvariantError)) throw error;
       this.#options.env.log.debug('a membership packet cannot be read', { reason: error.message });
@@ -308,7 +315,7 @@ export class Members {
       case 'member': {
         this.#note(effect);
         if (isPresent(effect.state)) this.#there.add(effect.member);
-        else if (this.#there.delete(effect.member) && this.#seeds.includes(effect.member)) this.#recall(RECALLS);
+        else if (this.#there.delete(effect.member) && this.#isSeed(effect.member)) this.#recall(RECALLS);
         for (const listener of [...this.#listeners]) listener(effect);
         return;
       }

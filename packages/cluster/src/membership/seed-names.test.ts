@@ -42,29 +42,41 @@ test.each([
   expect(found).toEqual([expect.any(String), other]);
 });
 
-test('with a key, a seed is met that calls itself otherwise than it was called', async () => {
-  const world = new World({ seed: 1n });
-  const running = new Map<string, Members>();
-  const seal = { ...checkedPackets, isSecret: true };
-  const aliases: Readonly<Record<string, string>> = { service: 'a' };
-  for (const [name, seeds] of [
-    ['a', []],
-    ['b', ['service:7500']],
-  ] as const)
-    world.node(name).start(async (env) => {
-      const bind = env.net.bind.bind(env.net);
-      env.net.bind = async (at, receive) => {
-        const socket = await bind(at, receive);
-        const send = socket.send.bind(socket);
-        return Object.assign(socket, {
-          send: (to: Address, payload: Uint8Array) => send({ ...to, host: aliases[to.host] ?? to.host }, payload),
-        });
-      };
-      const listen = { host: name, port: 7500 };
-      const members = await Members.start({ env, listen, advertise: listen, clusterId: 1, seeds, seal });
-      running.set(name, members);
-      return { [Symbol.dispose]: () => members.close() };
-    });
-  await world.run({ forMs: 1000 });
-  expect([...running.get('b')!.others, ...running.get('a')!.others]).toEqual(['a:7500', 'b:7500']);
-});
+test.each([true, false])(
+  'a seed that calls itself otherwise is met, and soon after its restart (a key: %s)',
+  async (isSecret) => {
+    const world = new World({ seed: 1n });
+    const running = new Map<string, Members>();
+    const seal = { ...checkedPackets, isSecret };
+    const aliases: Readonly<Record<string, string>> = { service: 'a' };
+    for (const [name, seeds] of [
+      ['a', []],
+      ['b', ['service:7500']],
+    ] as const)
+      world.node(name).start(async (env) => {
+        env.net.addressesOf = async (host) => [aliases[host] ?? host];
+        const bind = env.net.bind.bind(env.net);
+        env.net.bind = async (at, receive) => {
+          const socket = await bind(at, receive);
+          const send = socket.send.bind(socket);
+          return Object.assign(socket, {
+            send: (to: Address, payload: Uint8Array) => send({ ...to, host: aliases[to.host] ?? to.host }, payload),
+          });
+        };
+        const listen = { host: name, port: 7500 };
+        const members = await Members.start({ env, listen, advertise: listen, clusterId: 1, seeds, seal });
+        running.set(name, members);
+        return { [Symbol.dispose]: () => members.close() };
+      });
+    await world.run({ forMs: 1000 });
+    expect([...running.get('b')!.others, ...running.get('a')!.others]).toEqual(['a:7500', 'b:7500']);
+    await world.run({ forMs: 34_000 });
+    running.get('a')!.close();
+    await world.run({ forMs: 100 });
+    world.node('a').kill();
+    await world.run({ forMs: 3000 });
+    world.node('a').restart();
+    await world.run({ forMs: 1000 });
+    expect([...running.get('a')!.others]).toEqual(['b:7500']);
+  },
+);

@@ -1,5 +1,5 @@
 /** Seeds whose names stand for many machines, as those of services in Kubernetes and Compose do: any of them may be the one that answers, and they change. */
-import type { Env } from '@quorate/env';
+import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { formatAddress, parseAddress } from '../protocol/addresses.ts';
 
@@ -13,6 +13,9 @@ export class SeedNames implements Disposable {
   readonly #found: (addresses: readonly string[]) => void;
   readonly #family: 4 | 6;
   #known: ReadonlySet<string> = new Set();
+  /** By seed, of those that stand for one machine: where that is, and what its member calls itself. */
+  readonly #sole = new Map<string, Address>();
+  readonly #members = new Map<string, string>();
   #timer: Disposable | undefined;
   #isClosed = false;
 
@@ -29,6 +32,16 @@ export class SeedNames implements Disposable {
     // Only one for all addresses takes both families.
     this.#family = listening.includes(':') && listening !== '::' ? 6 : 4;
     if (env.net.addressesOf !== undefined) void this.#look(AGAIN_MS);
+  }
+
+  heard(member: string, from: Address): void {
+    for (const [seed, { host, port }] of this.#sole)
+      if (from.host === host && from.port === port) this.#members.set(seed, member);
+  }
+
+  /** Who was heard from there last. It may call itself by an address where the seed is a name, or the other way round. */
+  memberAt(seed: string): string {
+    return this.#members.get(seed) ?? seed;
   }
 
   [Symbol.dispose](): void {
@@ -51,6 +64,7 @@ export class SeedNames implements Disposable {
   async #addressesOf(seed: string): Promise<string[]> {
     const { host, port } = parseAddress(seed);
     const hosts = await this.#env.net.addressesOf!(host, this.#family);
+    if (hosts.length === 1) this.#sole.set(seed, { host: hosts[0]!, port });
     return hosts.length < 2 ? [] : hosts.map((each) => formatAddress({ host: each, port }));
   }
 }

@@ -2,6 +2,7 @@ import { close, constants, fsync, open } from 'node:fs';
 import { access, mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type Disk, DiskError, type File } from '../disk.ts';
+import { withDescriptor } from './descriptor-shortage.ts';
 import { diskError, errnoOf } from './disk-errors.ts';
 import { type FileHost, NodeFile } from './file.ts';
 import { acquireLockFile } from './lock-file.ts';
@@ -28,7 +29,7 @@ export class NodeDisk implements Disk {
   }
 
   async list(path: string): Promise<readonly string[]> {
-    const names = await attempt('list', path, () => readdir(path));
+    const names = await attempt('list', path, () => withDescriptor(() => readdir(path)));
     return names.sort();
   }
 
@@ -114,9 +115,9 @@ function notEmpty(path: string): (cause: unknown) => never {
 const OWNER_ALONE = 0o600;
 
 function openDescriptor(path: string, flags: number): Promise<number> {
-  return new Promise((done, failed) =>
-    open(path, flags, OWNER_ALONE, (cause, fd) => (cause === null ? done(fd) : failed(diskError('open', path, cause)))),
-  );
+  const opened = (): Promise<number> =>
+    new Promise((done, failed) => open(path, flags, OWNER_ALONE, (cause, fd) => (cause === null ? done(fd) : failed(cause))));
+  return attempt('open', path, () => withDescriptor(opened));
 }
 
 async function attempt<T>(doing: string, path: string, call: () => Promise<T>): Promise<T> {

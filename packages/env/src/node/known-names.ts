@@ -1,5 +1,5 @@
 /** What names have stood for. Each datagram to a name needs its address, and processes must not take each other for dead because a name server is away. */
-import { type Family, type Resolved, resolveName } from './names.ts';
+import { type Family, patientLookup, type Resolved, resolveName, sharedLookup } from './names.ts';
 import { native } from './native-timers.ts';
 
 /** For an answer, when there has been one before. */
@@ -10,6 +10,8 @@ export class KnownNames {
   readonly #families: readonly [Family, ...Family[]];
   /** The last that was answered is the last here. */
   readonly #known = new Map<string, readonly [address: string, family: number]>();
+  /** Each gives the last address to one who waits for an answer. */
+  readonly #waiting = new Set<() => void>();
 
   constructor(families: readonly [Family, ...Family[]]) {
     this.#families = families;
@@ -21,15 +23,24 @@ export class KnownNames {
     let isDone = false;
     const once: Resolved = (...answer) => {
       native.clearTimeout(timer);
+      this.#waiting.delete(giveLast);
       if (!isDone) done(...answer);
       isDone = true;
     };
-    const timer = last && native.setTimeout(once, PATIENCE_MS, null, ...last).unref();
-    resolveName(host, this.#families, (error, address, family) => {
+    const giveLast = (): void => once(null, ...last!);
+    const timer = last && native.setTimeout(giveLast, PATIENCE_MS).unref();
+    if (last !== undefined) this.#waiting.add(giveLast);
+    const answered: Resolved = (error, address, family) => {
       if (error === null) this.#note(host, address, family);
-      if (error !== null && last !== undefined) once(null, ...last);
+      if (error !== null && last !== undefined) giveLast();
       else once(error, address, family);
-    });
+    };
+    resolveName(host, this.#families, answered, last === undefined ? sharedLookup : patientLookup);
+  }
+
+  /** No answer is waited for any more where there has been one before. */
+  hurry(): void {
+    for (const giveLast of this.#waiting) giveLast();
   }
 
   #note(host: string, address: string, family: number): void {

@@ -1,9 +1,9 @@
 import dns from 'node:dns';
 import { syncBuiltinESMExports } from 'node:module';
-import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Address, DatagramSocket } from '../net.ts';
 import { createNodeEnv } from './index.ts';
-import { resolveName } from './names.ts';
+import { allAddresses, resolveName } from './names.ts';
 import { netError } from './net-errors.ts';
 
 const env = createNodeEnv({ log: { level: 'silent' } });
@@ -73,7 +73,7 @@ test('an IPv4 sender has one address, whichever family the receiver listens on',
 
 test.each([
   ['fails', 'fails.example', (done: (error: Error) => void) => done(new Error('getaddrinfo EAI_AGAIN'))],
-  ['is silent', 'silent.example', () => {}],
+  ['is silent', 'silent.example', (done: (error: Error) => void) => onTestFinished(() => done(new Error('late')))],
 ])('datagrams go to the last address of a name while the name server %s', async (_what, host, outage) => {
   let heard = 0;
   const server = await bind('127.0.0.1', () => heard++);
@@ -124,4 +124,11 @@ test('of the errors of several addresses the one is told that says most', () => 
   expect(both('ENETUNREACH', 'ECONNREFUSED').code).toBe('refused');
   expect(both('ETIMEDOUT', 'ENETUNREACH').code).toBe('timed-out');
   expect(both('EHOSTUNREACH', 'EADDRNOTAVAIL').code).toBe('unreachable');
+});
+
+test('names that are asked for again and again take one thread together', async () => {
+  const all = Promise.all(['a.example', 'b.example', 'c.example'].map((host) => allAddresses(host)));
+  expect(questions).toHaveLength(1);
+  await all;
+  expect(questions).toHaveLength(3);
 });

@@ -2,7 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIP } from 'node:net';
 import { type Address, DATAGRAM_MAX_BYTES, type DatagramSocket } from '../net.ts';
 import { KnownNames } from './known-names.ts';
-import { type Family, plainAddress, type Resolved, resolveName } from './names.ts';
+import { plainAddress, type Resolved, resolveName } from './names.ts';
 import { netError } from './net-errors.ts';
 
 /**
@@ -16,9 +16,10 @@ export async function bindDatagramSocket(
   const doing = `bind UDP ${at.host}:${at.port}`;
   const host = isIP(at.host) !== 0 || at.host === '' ? at.host : await ownAddress(at.host, doing);
   const isIPv6 = isIP(host) === 6;
+  const names = new KnownNames(!isIPv6 ? [4] : /^[0:]+$/.test(host) ? [4, 6] : [6]);
   const socket = createSocket({
     type: isIPv6 ? 'udp6' : 'udp4',
-    lookup: isIPv6 ? lookupForIPv6(/^[0:]+$/.test(host)) : lookupOf([4]),
+    lookup: isIPv6 ? lookupForIPv6(names) : lookupOf(names),
   });
   try {
     await new Promise<void>((bound, failed) => {
@@ -31,7 +32,7 @@ export async function bindDatagramSocket(
     throw error;
   }
   socket.removeAllListeners('error');
-  return new NodeDatagramSocket(socket, receive);
+  return new NodeDatagramSocket(socket, names, receive);
 }
 
 function ownAddress(name: string, doing: string): Promise<string> {
@@ -43,10 +44,12 @@ function ownAddress(name: string, doing: string): Promise<string> {
 class NodeDatagramSocket implements DatagramSocket {
   readonly address: Address;
   readonly #socket: Socket;
+  readonly #names: KnownNames;
   #closed = false;
 
-  constructor(socket: Socket, receive: (from: Address, payload: Uint8Array) => void) {
+  constructor(socket: Socket, names: KnownNames, receive: (from: Address, payload: Uint8Array) => void) {
     this.#socket = socket;
+    this.#names = names;
     const bound = socket.address();
     this.address = { host: bound.address, port: bound.port };
     socket.on('message', (payload: Uint8Array, from: RemoteInfo) => {
@@ -69,6 +72,8 @@ class NodeDatagramSocket implements DatagramSocket {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    // The last words to names have not left yet.
+    this.#names.hurry();
     this.#socket.close();
   }
 }
@@ -78,8 +83,7 @@ function ignore(): void {}
 type Lookup = (host: string, options: object, done: Resolved) => void;
 
 /** As `dns.lookup` is called. A literal address needs no thread of the pool. */
-function lookupOf(families: readonly [Family, ...Family[]]): Lookup {
-  const names = new KnownNames(families);
+function lookupOf(names: KnownNames): Lookup {
   return (host, _options, done) => {
     const family = isIP(host);
     if (family !== 0) done(null, host, family);
@@ -88,8 +92,8 @@ function lookupOf(families: readonly [Family, ...Family[]]): Lookup {
 }
 
 /** A socket for both families reaches IPv4 by addresses that are written as IPv6 ones. */
-function lookupForIPv6(isForBoth: boolean): Lookup {
-  const lookup = lookupOf(isForBoth ? [4, 6] : [6]);
+function lookupForIPv6(names: KnownNames): Lookup {
+  const lookup = lookupOf(names);
   return (host, options, done) =>
     lookup(host, options, (error, address, family) => done(error, family === 4 ? `::ffff:${address}` : address, 6));
 }

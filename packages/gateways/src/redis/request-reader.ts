@@ -20,6 +20,8 @@ export class ProtocolError extends Error {
 
 export class RequestReader {
   readonly #bytesMax: () => number;
+  readonly #mustWait: () => boolean;
+  #isHalted = false;
   #input: Uint8Array = new Uint8Array(0);
   /** Up to here it has been read. */
   #at = 0;
@@ -33,9 +35,15 @@ export class RequestReader {
   #arguments: Uint8Array[] = [];
   #argumentBytes = 0;
 
-  /** `bytesMax`: how large a command may be at this moment, with all its arguments. */
-  constructor(bytesMax: () => number) {
+  /** `bytesMax`: how large a command may be at this moment, with all its arguments. `mustWait`: that is not known yet of the next one. */
+  constructor(bytesMax: () => number, mustWait: () => boolean = () => false) {
     this.#bytesMax = bytesMax;
+    this.#mustWait = mustWait;
+  }
+
+  /** It had to wait, and goes on at the next `push`, which may be of nothing. */
+  get isHalted(): boolean {
+    return this.#isHalted;
   }
 
   /** What is kept of a command that is not complete. */
@@ -64,6 +72,8 @@ export class RequestReader {
   #next(): Uint8Array[] | undefined {
     if (this.#missing === 0) {
       if (this.#at === this.#input.length) return undefined;
+      this.#isHalted = this.#mustWait();
+      if (this.#isHalted) return undefined;
       if (this.#input[this.#at] !== ARRAY) {
         const line = this.#line();
         const words = line && wordsOf(line);

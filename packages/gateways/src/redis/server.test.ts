@@ -151,6 +151,18 @@ test('MONITOR ends with the permission for it, and a crowd at the login is no wr
   expect([heard.includes(String.raw`"public caf\xc3\xa9\x00\n\\"`), heard.includes('secret')]).toEqual([true, false]);
 });
 
+test.each([
+  ['AUTH root "of root"', '+OK\r\n:200000\r\n'],
+  ['AUTH root wrong', 'a command may have 65536 bytes here\r\n'],
+])('a large command right behind %s is judged after it', async (login, end) => {
+  await connected({ users: USERS });
+  const socket = connect(port, '127.0.0.1');
+  const rest = login.endsWith('wrong') ? '' : `${'x'.repeat(200_000)}\r\nSTRLEN a\r\n`;
+  socket.write(`PING\r\n${login}\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$200000\r\n${rest}`);
+  if (rest !== '') socket.end();
+  expect((await socket.toArray()).join('').slice(-end.length)).toBe(end);
+});
+
 test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', async () => {
   const client = await connected({ users: USERS });
   const root = await client.says('AUTH root "of root"', 'SET a 1', 'SET ann:1 1 EX 100', 'INFO');

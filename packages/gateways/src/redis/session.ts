@@ -80,6 +80,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   #next = 0;
   #queuedBytes = 0;
   #isWorking = false;
+  #willRead = false;
   /** The one before must be done first. */
   #isAwaited = false;
   #isLeaving = false;
@@ -107,10 +108,13 @@ export class Session implements ConnectionHandler, Caller, Client {
     this.#connection = connection;
     this.#ended = ended;
     this.#trail = port.audit && new Trail(port.audit, host, login);
-    this.#reader = new RequestReader(() =>
-      login.objection === undefined
-        ? Math.min(COMMAND_BYTES_MAX, STRANGER_BYTES_MAX + port.freeBytes)
-        : STRANGER_BYTES_MAX,
+    this.#reader = new RequestReader(
+      () =>
+        login.objection === undefined
+          ? Math.min(COMMAND_BYTES_MAX, STRANGER_BYTES_MAX + port.freeBytes)
+          : STRANGER_BYTES_MAX,
+      // What has come before may be his login.
+      () => (this.queued > 0 || this.#isAwaited) && login.objection !== undefined,
     );
     this.subscriptions = new Subscriptions(port.channels, this);
     if (!login.isLoading) return;
@@ -263,10 +267,25 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#commands = [];
       this.#next = 0;
       this.#queuedBytes = 0;
-      if (this.#hasEnded && !this.#isLeaving) return this.leave();
+      if (this.#reader.isHalted) this.#readOn();
+      else if (this.#hasEnded && !this.#isLeaving) return this.leave();
     }
     if (!this.#isLeaving) this.#hold(this.#reader.heldBytes + this.#queuedBytes + this.transaction.bytes);
+    this.#hearUnlessBehind();
+  }
+
+  #readOn(): void {
+    if (!this.#isFree || this.#willRead) return;
+    this.#willRead = true;
+    this.port.env.tasks.defer(() => {
+      this.#willRead = false;
+      if (!this.#isLeaving) this.data(NOTHING);
+    });
+  }
+
+  #hearUnlessBehind(): void {
     const isBehind =
+      this.#reader.isHalted ||
       this.queued > QUEUED_MAX ||
       this.#queuedBytes > QUEUED_BYTES_MAX ||
       (this.queued > 0 && this.#connection.congested);

@@ -159,7 +159,8 @@ async function rename(keyspace: Keyspace, source: string, target: string): Promi
 
 async function copy([from, to, ...options]: readonly Uint8Array[], { keyspace }: Caller): Promise<Reply> {
   const words = options.map((option) => nameOf(option).toUpperCase());
-  if (words[0] === 'DB' && words[1] === '0') words.splice(0, 2);
+  const database = words.indexOf('DB');
+  if (database >= 0 && words[database + 1] === '0') words.splice(database, 2);
   if (words.some((word) => word !== 'REPLACE')) throw syntaxError();
   const [source, target] = [nameOf(from!), nameOf(to!)];
   if (source === target) throw new Refusal('ERR source and destination objects are the same');
