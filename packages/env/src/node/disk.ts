@@ -116,7 +116,9 @@ const OWNER_ALONE = 0o600;
 
 function openDescriptor(path: string, flags: number): Promise<number> {
   const opened = (): Promise<number> =>
-    new Promise((done, failed) => open(path, flags, OWNER_ALONE, (cause, fd) => (cause === null ? done(fd) : failed(cause))));
+    new Promise((done, failed) =>
+      open(path, flags, OWNER_ALONE, (cause, fd) => (cause === null ? done(fd) : failed(cause))),
+    );
   return attempt('open', path, () => withDescriptor(opened));
 }
 

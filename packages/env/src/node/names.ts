@@ -53,7 +53,12 @@ function share(ask: Lookup, host: string, options: object, done: LookedUp): void
 }
 
 /** The first address of a name, of the first of these families that it has one of. */
-export function resolveName(host: string, [family, ...others]: readonly [Family, ...Family[]], done: Resolved, ask: Lookup = sharedLookup): void {
+export function resolveName(
+  host: string,
+  [family, ...others]: readonly [Family, ...Family[]],
+  done: Resolved,
+  ask: Lookup = sharedLookup,
+): void {
   const next = others as [Family, ...Family[]];
   ask(host, { family, all: false }, (error, address, found) => {
     if (error !== null && next.length > 0) resolveName(host, next, done, ask);
