@@ -2,6 +2,7 @@ import { decodeCrdt, encodeCrdt } from '@quorate/patterns/crdt';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { expect, test } from 'vitest';
 import { decoded } from './entry.ts';
+import { spentOf } from './gone.ts';
 import { viewOf } from './inspection/show.ts';
 import type { KindName, States } from './kinds.ts';
 import { marksType } from './marks.ts';
@@ -66,14 +67,15 @@ test('a key that comes and goes gathers no names from one who never finds it gon
   }
 });
 
-test.each(Array.from({ length: 40 }, (_, seed) => seed))(
-  'replicas that drop keys come to what one has that keeps them all: seed %i',
+test.each(Array.from({ length: 80 }, (_, seed) => seed))(
+  'replicas that drop keys and former writers come to what one has that keeps them all: seed %i',
   async (seed) => {
     const random = new SeededStream(parseSeed(BigInt(seed)), 'steps');
     const options = { levels: 1, openMax: 3 };
     const replicas = ['a', 'b', 'c'].map((run) => new Replica(run, options));
     const model = new Records();
     const sent: Change[] = [];
+    const noticed: [Replica, Parameters<Records['retire']>[0][number]][] = [];
     const copies: Change[][] = [[]];
     const edit = (replica: Replica, kind: (typeof KINDS)[number], key: string): Change => {
       const item = random.pick(['tea', 'milk']);
@@ -91,6 +93,12 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
       for (const each of replicas) if (random.chance(0.7)) each.take([change]);
       if (random.chance(0.3)) other.take([random.pick(sent)]);
       if (random.chance(0.3)) void other.records.tree;
+      const entry = other.records.find(random.pick(sent));
+      if (seed % 2 === 1 && entry !== undefined) {
+        noticed.push([other, { namespace: entry.namespace, key: entry.key, spent: spentOf(entry) }]);
+        const [{ records }, crowded] = random.pick(noticed.slice(-10));
+        records.retire([crowded]);
+      }
       if (random.chance(0.05) && other !== replica) await replica.compareWith(other);
       if (random.chance(0.03)) copies.push(other.all);
       if (random.chance(0.01)) {

@@ -8,6 +8,7 @@
  */
 import type { Causal, CausalType } from '@quorate/patterns/crdt';
 import { DotContext, VectorClock } from '@quorate/patterns/time';
+import type { Entry } from './entry.ts';
 import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 import { MARKS_PER_PAGE, type Marks } from './marks.ts';
 
@@ -42,6 +43,24 @@ export class Writers {
 /** Whether marks can say all that this says: none of its writes is missing, and all have such names. */
 export function mayBeMarked(context: DotContext): boolean {
   return context.actors.every((actor) => isNumbered(actor) && isUnbroken(context.runsOf(actor)));
+}
+
+type OfKind = Pick<Entry, 'kind' | 'state'>;
+
+/** None of a kind that knows no marks. */
+export function writersOf({ kind, state }: OfKind): readonly string[] {
+  return isCausal(kind) ? (state as Causal<unknown>).context.actors : [];
+}
+
+/** The writes of those names of which none counts any more, as far as marks can say so. Of a key that has `writersOf`. */
+export function spentOf({ kind, state }: OfKind): DotContext {
+  const { store, context } = state as Causal<unknown>;
+  const counting = new Set<string>();
+  (kinds[kind].crdt as unknown as CausalType<unknown>).store.forEachDot(store, ({ actor }) => counting.add(actor));
+  const spent = context.actors.filter(
+    (actor) => !counting.has(actor) && isNumbered(actor) && isUnbroken(context.runsOf(actor)),
+  );
+  return DotContext.fromClock(VectorClock.of(spent.map((actor) => [actor, context.last(actor)])));
 }
 
 /** By page: all these writes are gone. */

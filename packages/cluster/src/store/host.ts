@@ -9,6 +9,7 @@ import { Contact } from './contact.ts';
 import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { Feed } from './feed.ts';
+import { FormerWriters } from './former-writers.ts';
 import { Writers } from './gone.ts';
 import { Heat } from './inspection/heat.ts';
 import { CoreLine, type OwnCore } from './partitions/core-line.ts';
@@ -103,6 +104,10 @@ export class Host implements StoreHost {
       connections: () => this.replicator.heard.size,
       hasPast: disk?.isNew === false,
     });
+    this.whileThere(
+      '\0former writers',
+      () => new FormerWriters(env, { records: this.records, members, contact: this.contact }),
+    );
     const core = new CoreLine(transport, own, env.log);
     this.core = core;
     this.#makePartitions = () =>

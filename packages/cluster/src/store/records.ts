@@ -9,7 +9,7 @@ import { listOf } from '@quorate/patterns/crdt';
 import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
 import type { DotContext } from '@quorate/patterns/time';
 import { decoded, type Entry, fingerprintOf, nameOf, type OpenEntry, pack, type RecordName, stateOf } from './entry.ts';
-import { Gone, marksOf, mayBeMarked } from './gone.ts';
+import { Gone, marksOf, mayBeMarked, writersOf } from './gone.ts';
 import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 import type { Marks } from './marks.ts';
 import { Namespace } from './namespace.ts';
@@ -86,6 +86,8 @@ export class Records {
   readonly gone: Gone = new Gone((page) => this.#marks(page));
   /** Hears every change that says something new, before anybody else does. */
   keep: ((change: Change) => void) | undefined;
+  /** Hears of a key that has got one more. It must not change anything. */
+  onWriter: ((entry: Entry) => void) | undefined;
 
   constructor({ levels = TREE_LEVELS, openMax = OPEN_MAX }: RecordsOptions = {}) {
     this.#openMax = openMax;
@@ -142,6 +144,7 @@ export class Records {
     if (entry.isOpen) this.#stale.add(entry);
     else this.#putBack(entry);
     const { name, kind } = namespace;
+    if (writersOf(entry).length > writersOf({ kind, state: before }).length) this.onWriter?.(entry);
     this.keep?.({ namespace: name, kind, key, state: bytes ?? stateOf({ kind, state: change }) });
     for (const listener of this.#listeners.get(namespace.name) ?? []) listener(key, before, change);
     if (isNothing(merged as never) && this.#emptied.push({ namespace: name, key }) > EMPTIED_MAX) this.#dropEmptied();
@@ -165,6 +168,15 @@ export class Records {
     for (const page of lacked) this.#correct({ namespace: GONE, key: page }, 'marks');
     if (lacked.length > 0) this.#correct({ namespace, key }, kind);
     return isNew;
+  }
+
+  /** Keeps marks in place of what `spentOf` has said of these keys, however long ago. */
+  retire(keys: readonly (RecordName & { readonly spent: DotContext })[]): void {
+    this.#mark(keys.map(({ spent }) => spent));
+    for (const { namespace: name, key } of keys) {
+      const namespace = this.#namespaces.get(name)!;
+      this.take(namespace, key, kinds[namespace.kind].crdt.empty);
+    }
   }
 
   /** Whether there are marks that may say something about keys of that kind. */
@@ -275,6 +287,10 @@ export class Records {
       if (entry.fingerprint !== undefined) this.#tree.remove(entry.bucket, entry.fingerprint);
       namespace.drop(entry);
     }
+    this.#mark(contexts);
+  }
+
+  #mark(contexts: readonly DotContext[]): void {
     for (const [page, marks] of marksOf(contexts)) this.merge(this.namespace(GONE, 'marks'), page, marks);
   }
 

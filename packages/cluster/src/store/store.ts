@@ -1,10 +1,10 @@
 /** Data that processes of an application share: what stores of all types have in common. */
 import { wellFormedKey } from '@quorate/patterns/base';
-import { frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
+import { type Causal, frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
 import { catchUp, hasCome } from './catch-up.ts';
 import { authorOf, deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
-import { type KindName, kinds, type States } from './kinds.ts';
+import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 import type { Namespace } from './namespace.ts';
 import { type ChangeListener, type Merged, PRESENCE } from './records.ts';
 import type { CopyPlace } from './replicator.ts';
@@ -86,7 +86,7 @@ export abstract class Store<K extends KindName> {
     const changed = (key: string): void => feed.push({ key }, key.length);
     const listening =
       this.#spread === undefined
-        ? this.listen(changed)
+        ? this.listen((key, before) => (this.#holdsTheSame(key, before) ? undefined : changed(key)))
         : this.#spread.follow({ changed, failed: (error) => feed.fail(error) });
     return feed;
   }
@@ -209,6 +209,13 @@ export abstract class Store<K extends KindName> {
     if (options?.session === undefined) return undefined;
     expectSeeable(this.name, this.#namespace.kind);
     return sightOf(options, this.name, key);
+  }
+
+  /** Only what is known of its writers has changed. */
+  #holdsTheSame(key: string, before: States[K]): boolean {
+    return (
+      isCausal(this.#namespace.kind) && (before as Causal<unknown>).store === (this.state(key) as Causal<unknown>).store
+    );
   }
 
   #isDeleted({ wanted, is }: FollowedKey): boolean {
