@@ -165,3 +165,28 @@ test.each(['length', 'clear'] as const)('the process does other things during %s
   await done((callback) => new Sessions({ ...asked().values, keys })[name](callback));
   expect(turns).toEqual([true]);
 });
+
+test('of two saves the later one stays, whichever has first heard that the session lives', async () => {
+  const held = new Map<string, unknown>();
+  const delays = [20, 0];
+  const sessions = new Sessions({
+    ...asked().values,
+    get: () => new Promise((resolve) => setTimeout(resolve, delays.shift())),
+    set: async (key, value) => void held.set(key, value),
+  });
+  await Promise.all([1, 2].map((step) => done((callback) => sessions.set('a', { step } as object, callback))));
+  expect(held.get('a')).toEqual({ step: 2 });
+});
+
+test('a session that is saved with a longer life while another request puts off its end keeps that', async () => {
+  const lasting = (ms: number) => ({ cookie: { originalMaxAge: ms, expires: new Date(Date.now() + ms).toJSON() } });
+  const read = [lasting(60_000), { ...lasting(86_400_000), remember: true }];
+  const ends: unknown[] = [];
+  const sessions = new Sessions({
+    ...asked().values,
+    get: async () => read.shift(),
+    touch: async (_key, { ttlMs }) => ends.push(ttlMs) > 0,
+  });
+  await done((callback) => sessions.touch('a', lasting(60_000), callback));
+  expect(ends.at(-1)).toBeGreaterThan(80_000_000);
+});

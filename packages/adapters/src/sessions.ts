@@ -64,6 +64,8 @@ function unlessFull(error: unknown): void {
 export class Sessions {
   readonly #values: ExpiringValues;
   readonly #ttlMs: number;
+  /** By id: what the last write waits for before it begins. */
+  readonly #preparing = new Map<string, Promise<unknown>>();
 
   constructor(values: ExpiringValues, { ttlMs = DAY_MS }: SessionOptions = {}) {
     this.#values = values;
@@ -77,10 +79,10 @@ export class Sessions {
   set(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     const ttlMs = this.#leftOf(session);
     const write = async (): Promise<unknown> => {
-      if (ttlMs <= 0) return this.#values.delete(id);
+      if (ttlMs <= 0) return this.#expire(id);
       const value = asWritten(session);
       if (session.isModified?.() === false && (await this.#putOff(id, value, ttlMs))) return undefined;
-      if ((await this.#values.get(endOf(id))) !== undefined) return undefined;
+      if (await this.#inOrder(id, this.#values.get(endOf(id)))) return undefined;
       return Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
     };
     tell(write(), (error) => callback?.(error));
@@ -88,7 +90,7 @@ export class Sessions {
 
   touch(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     const ttlMs = this.#leftOf(session);
-    const write = async () => (ttlMs > 0 ? this.#putOff(id, asWritten(session), ttlMs) : this.#values.delete(id));
+    const write = async () => (ttlMs > 0 ? this.#putOff(id, asWritten(session), ttlMs) : this.#expire(id));
     tell(write(), (error) => callback?.(error));
   }
 
@@ -147,13 +149,33 @@ export class Sessions {
     await this.#values.delete(id).catch(() => {});
   }
 
+  /** Gives what `read` gives, after those before it: reads may end in any order, and the store keeps that in which writes begin. */
+  #inOrder<T>(id: string, read: Promise<T>): Promise<T> {
+    const ready = Promise.allSettled([this.#preparing.get(id), read]).then(() => read);
+    const forget = (): unknown => this.#preparing.get(id) === ready && this.#preparing.delete(id);
+    this.#preparing.set(id, ready);
+    ready.then(forget, forget);
+    return ready;
+  }
+
+  async #expire(id: string): Promise<boolean> {
+    await this.#inOrder(id, Promise.resolve());
+    return this.#values.delete(id);
+  }
+
   /** With its cookie: whoever saves it next goes by the end that this says. False when there is no such session. */
   async #putOff(id: string, value: Written, ttlMs: number): Promise<boolean> {
-    const kept = (await this.#values.get(id)) as Written | undefined;
-    if (kept !== undefined && isOutdated(noteOf(value), kept)) return true;
-    const isThere = await this.#values.touch(id, { ttlMs });
-    if (isThere) await this.#noteCookie(id, value, ttlMs).catch(unlessFull);
-    return isThere;
+    const note = noteOf(value);
+    const newer = async (): Promise<Written | undefined> => {
+      const kept = (await this.#values.get(id)) as Written | undefined;
+      return kept !== undefined && isOutdated(note, kept) ? kept : undefined;
+    };
+    if ((await this.#inOrder(id, newer())) !== undefined) return true;
+    if (!(await this.#values.touch(id, { ttlMs }))) return false;
+    const [since] = await Promise.all([newer(), this.#noteCookie(id, value, ttlMs).catch(unlessFull)]);
+    // It was saved in between, and gets its own end back.
+    if (since !== undefined) await this.#values.touch(id, { ttlMs: Math.max(1, this.#leftOf(since)) });
+    return true;
   }
 
   #noteCookie(id: string, value: Written, ttlMs: number): Promise<void> {

@@ -29,6 +29,11 @@ export class Cells {
     this.#state = state;
   }
 
+  /** @internal */
+  get state(): States['cells'] {
+    return this.#state;
+  }
+
   /** Their names, in no order that means anything. */
   get names(): string[] {
     return cellsType.keys(this.#state);

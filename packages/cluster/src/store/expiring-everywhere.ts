@@ -10,7 +10,7 @@ import { sameBytes } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
 import { catchUp, hasCome } from './catch-up.ts';
 import { type CellEdit, CellStore, type Cells } from './cell-store.ts';
-import { excerptOf } from './expiring-record.ts';
+import { excerptOf, isOver } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 import type { States } from './kinds.ts';
 import type { Follower } from './partitions/following.ts';
@@ -62,7 +62,7 @@ export class ExpiringEverywhere implements ExpiringValues {
   get(key: string, options?: ReadOptions): Promise<Json | undefined> {
     return this.#inSession('read', key, options, async () => {
       const cells = this.#cells.read(recordOf(key));
-      const bytes = isOver(cells, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
+      const bytes = isOver(cells.state, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
       return bytes && JSON.parse(decoder.decode(bytes));
     });
   }
@@ -80,7 +80,7 @@ export class ExpiringEverywhere implements ExpiringValues {
     return this.#inSession('write', key, options, async () => {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
-      if (isOver(cells, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
+      if (isOver(cells.state, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
       await this.#cells.edit(record, (edit) => edit.set(END + key, endOf(endMs)), options);
       return true;
     });
@@ -95,7 +95,7 @@ export class ExpiringEverywhere implements ExpiringValues {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
       const isKept = cells.has(VALUE + key);
-      const wasThere = isKept && !isOver(cells, key, this.#host.wallMs());
+      const wasThere = isKept && !isOver(cells.state, key, this.#host.wallMs());
       // It may be gone by a deletion that too few have: said again, that must not succeed by this process alone.
       await this.#cells.edit(record, isKept ? remove : () => {}, options);
       return wasThere;
@@ -129,7 +129,7 @@ export class ExpiringEverywhere implements ExpiringValues {
       if (found.length >= enough) return this.#host.nextTurn().then(() => this.#keys(atOnce, records.slice(at), found));
       const cells = this.#cells.read(record);
       for (const name of cells.names)
-        if (name.startsWith(VALUE) && !isOver(cells, name.slice(1), nowMs)) found.push(name.slice(1));
+        if (name.startsWith(VALUE) && !isOver(cells.state, name.slice(1), nowMs)) found.push(name.slice(1));
     }
     return found;
   }
@@ -193,7 +193,7 @@ class Sweep implements Disposable {
 
   #look(record: string, untilMs: number): void {
     const cells = this.#cells.read(record);
-    const over = cells.names.filter((name) => isOver(cells, name.slice(1), untilMs));
+    const over = cells.names.filter((name) => isOver(cells.state, name.slice(1), untilMs));
     if (over.length === 0) return;
     const edited = this.#cells.edit(record, (edit) => {
       for (const name of over) edit.remove(name);
@@ -204,8 +204,3 @@ class Sweep implements Disposable {
 }
 
 export const recordOf = (key: string): string => String(hashKey(wellFormedKey(key, 'a key')) % RECORDS);
-
-function isOver(cells: Cells, key: string, nowMs: number): boolean {
-  const end = cells.get(END + key);
-  return end !== undefined && end.length > 0 && Number(decoder.decode(end)) <= nowMs;
-}

@@ -84,12 +84,19 @@ function write(state: State, actor: string, atMs: number, name: string, value: U
   return cellsType.update(state, name, (held) => cellType.set(held, { atMs, value }, actor));
 }
 
-function isOver(state: State, key: string, nowMs: number): boolean {
-  const end = cellOf(state, END + key);
-  return end !== undefined && end.length > 0 && Number(decoder.decode(end)) <= nowMs;
+/** By the latest end; but who has not seen a value does not cut short the time that came with it. */
+export function isOver(state: State, key: string, nowMs: number): boolean {
+  const hasPassed = (end: Uint8Array): boolean => end.length > 0 && Number(decoder.decode(end)) <= nowMs;
+  const ends = cellsOf(state, END + key);
+  if (ends.length === 0 || !hasPassed(latestFirst(ends)[0]!)) return false;
+  const setAtMs = Math.max(...cellsOf(state, VALUE + key).map(({ atMs }) => atMs));
+  const isTouched = ends.some(({ atMs }) => atMs > setAtMs);
+  return !isTouched || ends.every(({ atMs, value }) => atMs !== setAtMs || hasPassed(value));
 }
 
-function cellOf(state: State, name: string): Uint8Array | undefined {
+const cellOf = (state: State, name: string): Uint8Array | undefined => latestFirst(cellsOf(state, name))[0];
+
+function cellsOf(state: State, name: string): ReturnType<typeof cellType.value> {
   const found = cellsType.get(state, name);
-  return found && latestFirst(cellType.value(found))[0];
+  return found === undefined ? [] : cellType.value(found);
 }
