@@ -1,6 +1,5 @@
 /** A process that shares data with others of its kind, and needs none that keeps a log. */
 import { isIPv6 } from 'node:net';
-import { resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { findAddress, formatAddress, isLoopback } from '@quorate/cluster/client';
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
@@ -8,6 +7,7 @@ import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
+import { isAnyFree, noteUse, placesIn } from './places.ts';
 import { isWildcard, reachableHost, warnOfNoAddress } from './reachable.ts';
 import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
@@ -16,8 +16,6 @@ import { type Sharing, sharingOf } from './sharing.ts';
 /** Where processes on one machine look for each other when nothing else is said: the first takes the first port that is free. */
 const FIRST_PORT = 7600;
 const PORTS = 16;
-/** Processes on one machine that may have the same data directory. */
-const PLACES = 64;
 
 export interface SharingNodeSettings
   extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'replaceMs' | 'logLevel' | 'logFormat'>> {
@@ -85,12 +83,17 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
   try {
-    disk = await openDisk(env, cluster, given.dataDir);
+    const directories = await placesOf(env, given.dataDir);
+    if (directories.length > 0) disk = await StoreDisk.open(env, { cluster, directories });
     const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
-    return sharing(node, env);
+    if (disk !== undefined && (await hasMissedPlace(env, node, disk, directories))) {
+      await sharing(node, env).stop();
+      return startWithoutCore(given);
+    }
+    return sharing(node, env, disk && (await noteUse(env, disk.path, node)));
   } catch (error) {
     await disk?.close();
     env[Symbol.dispose]();
@@ -115,13 +118,21 @@ function checkPlace({ port, advertise }: SharingNodeSettings): void {
 
 const isTaken = (error: unknown): error is NetError => error instanceof NetError && error.code === 'address-in-use';
 
-/** Each process has a place of its own in there: any, since all have the same data. */
-async function openDisk(env: Env, cluster: string, dataDir: string | undefined): Promise<StoreDisk | undefined> {
-  if (dataDir === undefined) return undefined;
+async function placesOf(env: Env, dataDir: string | undefined): Promise<string[]> {
+  if (dataDir === undefined) return [];
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new SettingsError(`dataDir: expected the name of a directory, got ${JSON.stringify(dataDir)}`);
-  const directories = Array.from({ length: PLACES }, (_, at) => resolve(dataDir, String(at + 1)));
-  return StoreDisk.open(env, { cluster, directories });
+  return placesIn(env.disk, dataDir);
+}
+
+/** It has met nobody, and who had a later place has ended meanwhile. */
+async function hasMissedPlace(
+  env: Env,
+  node: DataNode,
+  { path }: StoreDisk,
+  places: readonly string[],
+): Promise<boolean> {
+  return node.members.length === 1 && isAnyFree(env.disk, places.slice(0, places.indexOf(path)));
 }
 
 /** Under the port that it had, a process has its partitions at once. */
@@ -175,9 +186,10 @@ function advertised({ advertise }: SharingNodeSettings, host: string, port: numb
   return given ?? { host: reachableHost({ name: '', host, advertise, initialCluster: {}, join: [] }), port };
 }
 
-function sharing(node: DataNode, env: Disposable): SharingNode {
+function sharing(node: DataNode, env: Disposable, use?: AsyncDisposable): SharingNode {
   let stopping: Promise<void> | undefined;
-  const stop = (): Promise<void> => (stopping ??= node.stop().finally(() => env[Symbol.dispose]()));
+  const end = async (): Promise<void> => void (await Promise.all([use?.[Symbol.asyncDispose](), node.stop()]));
+  const stop = (): Promise<void> => (stopping ??= end().finally(() => env[Symbol.dispose]()));
   return {
     address: node.address,
     get members() {

@@ -159,6 +159,11 @@ export class DataNode implements AsyncDisposable {
     if (signal?.aborted === true || this.#stopping !== undefined) await this.#gathering.until(options);
   }
 
+  /** Calls `listener` when the connection to another process has ended. */
+  onAway(listener: () => void): Disposable {
+    return this.#transport.onReachable((_peer, isReachable) => (isReachable ? undefined : listener()));
+  }
+
   /** It has not yet had the data of all that it reaches: `start` does not wait for very much. */
   get isArriving(): boolean {
     return this.#filling.isArriving;

@@ -9,8 +9,6 @@ test('an answer that comes after a read has ended does not lose what it has more
   expect(valueOf(cellsType.merge(newer, correctionOf(read, [read, late])), 'ann', 0)).toBe('newer');
 });
 
-
-
 test('a touch cuts short the time of a value only when it has seen that value', () => {
   const { merge, empty } = cellsType;
   const old = merge(empty, put(empty, 'a', 1, 'k', 'old', 100));

@@ -69,7 +69,7 @@ export class StoreDisk implements AsyncDisposable {
     env: DiskEnv,
     { cluster, directories, logBytes = LOG_BYTES }: StoreDiskOptions,
   ): Promise<StoreDisk> {
-    // Any process may go on with the data of any other: all have the same.
+    // Any process may go on with the data of any other.
     const owner = { clusterId: idOf('data', cluster), nodeId: 1 };
     const directory = await firstFree(env, directories, owner, cluster);
     let log: LogStore | undefined;
@@ -97,6 +97,11 @@ export class StoreDisk implements AsyncDisposable {
       if (!(error instanceof BytesError || error instanceof TypeError)) throw error;
       throw new StorageError('version', `${directory.path} cannot be read: ${error.message}`, { cause: error });
     }
+  }
+
+  /** That of `directories` which was taken. */
+  get path(): string {
+    return this.#opened.directory.path;
   }
 
   /** Nothing was there: it is the first start of this process, or its disk was replaced. */

@@ -1,0 +1,50 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { StoreDisk } from '@quorate/cluster/store';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type SharingNodeSettings, startWithoutCore } from './start-without-core.ts';
+
+async function firstOfDirectory() {
+  const root = mkdtempSync(join(tmpdir(), 'quorate-places-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const dataDir = join(root, 'data');
+  const start = (more?: Partial<SharingNodeSettings>) =>
+    startWithoutCore({ core: false, dataDir, port: 0, seeds: [], ...more });
+  const old = await start();
+  onTestFinished(() => old.stop());
+  await old.store('s').set('old', 1);
+  return { dataDir, start, old };
+}
+
+test('a process that is restarted after a deployment with overlap has what was written since', async () => {
+  const { start, old } = await firstOfDirectory();
+  const next = await start({ seeds: [old.address] });
+  await next.ready({ members: 2 });
+  await old.stop();
+  await next.store('s').delete('old');
+  await next.store('s').set('new', 1);
+  await next.stop();
+  await using again = await start();
+  expect(await again.store('s').keys()).toEqual(['new']);
+});
+
+test('the place of a start that has failed is not the latest, also after a crash', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  await expect(start({ port: Number(old.address.split(':')[1]) })).rejects.toMatchObject({ code: 'address-in-use' });
+  cpSync(dataDir, `${dataDir}-crashed`, { recursive: true, filter: (path) => !basename(path).includes('lock') });
+  await using again = await start({ dataDir: `${dataDir}-crashed` });
+  expect(await again.store('s').keys()).toEqual(['old']);
+});
+
+test('who finds its place taken by one that ends before they meet gets it after all', async () => {
+  const { start, old } = await firstOfDirectory();
+  const { open } = StoreDisk;
+  using _ = vi.spyOn(StoreDisk, 'open').mockImplementationOnce(async (...given) => {
+    const disk = await open(...given);
+    await old.stop();
+    return disk;
+  });
+  await using next = await start();
+  expect(await next.store('s').keys()).toEqual(['old']);
+});
