@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { mysql } from './mysql/index.ts';
+import { ownEnv } from './own-env.ts';
 import { PostgresTransactions } from './postgres/transactions.ts';
 
 /** A pool of one connection, as `pg` has it. */
@@ -18,7 +19,9 @@ const poolOf = (asked: string[]) => {
 
 test('a query that nobody awaited is refused once its transaction has ended, since the connection is somebody else’s by then', async () => {
   const asked: string[] = [];
-  const transactions = new PostgresTransactions(poolOf(asked), 'record', () => expect.fail('nothing is stored'));
+  const transactions = new PostgresTransactions(ownEnv(), poolOf(asked), 'record', () =>
+    expect.fail('nothing is stored'),
+  );
   const tx = await transactions.run(async (own) => {
     await (own as ReturnType<typeof poolOf>).query('in time');
     return own as ReturnType<typeof poolOf>;

@@ -93,3 +93,12 @@ test('an answer that was written past Hono is not repeated as a success', async 
   await post();
   expect((await post()).status).toBe(500);
 });
+
+test('an answer whose clone is itself reaches the first client too', async () => {
+  const app = new Hono().use(idempotency(memory())).post('/', () => {
+    const answer = new Response('paid');
+    return Object.assign(answer, { clone: () => answer });
+  });
+  const ask = async () => (await app.request('/', { method: 'POST', headers: { 'idempotency-key': 'a' } })).text();
+  expect([await ask(), await ask()]).toEqual(['paid', 'paid']);
+});

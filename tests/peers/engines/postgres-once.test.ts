@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { postgres } from '@quorate/engines/postgres';
+import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import postgresJs from 'postgres';
 import postgresJs3 from 'postgres-3';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const programs = postgresPrograms();
@@ -24,6 +24,74 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
   afterAll(async () => {
     await pool?.end();
     await server?.stop();
+  });
+
+  test.each(['pg', 3, 4])(
+    'is not called done when a query that nobody awaits fails just before the commit: %s',
+    async (client) => {
+      const sql = client === 'pg' ? undefined : client === 3 ? postgresJs3(settings()) : postgresJs(settings());
+      onTestFinished(() => sql?.end());
+      const shared = postgres((sql ?? pool) as PostgresClient);
+      for (const n of [1, 2, 3, 4]) {
+        const done = shared.once(`order ${n}`, async (tx) => {
+          const ask = async (text: string) => ('unsafe' in tx ? tx.unsafe(text) : tx.query(text));
+          await ask(`insert into t values (${n})`);
+          const late = async () => {
+            for (let left = 5 - n; ; left--) await ask(`select 1 / ${left}`);
+          };
+          late().catch(() => {});
+          return true;
+        });
+        expect(await done.catch(() => false)).toBe((await kept()).includes(n));
+      }
+    },
+  );
+
+  test('rejects with its error though it has left something open', async () => {
+    const failed = postgres(pool).once('import', (tx) => {
+      tx.query({ submit() {}, handleError() {} });
+      throw new Error('bad row');
+    });
+    await expect(failed).rejects.toThrow('bad row');
+    expect(await kept()).toEqual([]);
+  });
+
+  const widePool = (level: string): pg.Pool => {
+    const wide = new pg.Pool({
+      ...settings(),
+      max: 3,
+      options: `-c default_transaction_isolation=${level.replace(' ', '\\ ')}`,
+    });
+    onTestFinished(() => wide.end());
+    return wide;
+  };
+
+  test('does not fail in repeatable read because another has removed old answers', async () => {
+    const shared = postgres(widePool('repeatable read'));
+    const month = { keepMs: 2_600_000_000 };
+    await shared.once('yesterday', () => 1, { keepMs: 1 });
+    await pause(20);
+    const work = async () => {
+      await shared.once('ben', () => 1, month);
+      await expect.poll(() => shared.engine.records.get('once/yesterday'), { timeout: 30_000 }).toBeUndefined();
+      return 'done';
+    };
+    expect(await shared.once('ann', work, month)).toBe('done');
+  });
+
+  test('is not passed over for an old answer that an open transaction is removing', async () => {
+    const wide = widePool('read committed');
+    const shared = postgres(wide);
+    const remind = (answer: string) => shared.once('remind', () => answer, { keepMs: 1 }).catch(({ code }) => code);
+    await remind('old');
+    await pause(20);
+    const tx = await wide.connect();
+    await tx.query('begin');
+    await shared.once('other', () => 1, { tx, keepMs: 1 });
+    const during = await remind('new');
+    await tx.query('commit');
+    tx.release();
+    expect([during, await remind('new')]).toEqual(['in-progress', 'new']);
   });
 
   test('leaves no transaction open in a pool of postgres.js 3 whose pipelines are full', async () => {

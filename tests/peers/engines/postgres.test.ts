@@ -301,7 +301,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const explaining = {
         async query(question: string | { text: string; values?: unknown[] }, values?: unknown[]) {
           const { text, values: given = values } = typeof question === 'string' ? { text: question } : question;
-          if (text.startsWith('with free')) plan = (await client.query(`explain (format json) ${text}`, given)).rows;
+          if (text.includes('with free')) plan = (await client.query(`explain (format json) ${text}`, given)).rows;
           return client.query(question as string, values);
         },
       };

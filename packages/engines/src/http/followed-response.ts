@@ -9,6 +9,8 @@ export interface Client {
 /** A `Response` of a handler, read to its end for whoever asks again. Something was done also for one that breaks off, or was written past Hono. */
 export class FollowedResponse {
   readonly answer: Promise<Answer>;
+  /** Some packages have a `Response` of their own, whose clone is itself. */
+  isUsedUp = false;
   readonly #response: Response;
   /** For the client, once it is streamed. */
   #passing: ReadableStreamDefaultReader<Uint8Array> | undefined;
@@ -23,7 +25,7 @@ export class FollowedResponse {
   get isStreamed(): boolean {
     const { headers, body } = this.#response;
     const isEvents = headers.get('content-type')?.startsWith('text/event-stream') === true;
-    return (isEvents || headers.has('transfer-encoding')) && body !== null && !body.locked;
+    return (isEvents || headers.has('transfer-encoding')) && body !== null && !body.locked && !this.isUsedUp;
   }
 
   /** One that leaves as it comes, and ends when it is kept. */
@@ -47,7 +49,9 @@ export class FollowedResponse {
     const response = this.#response;
     if (response.headers.has('x-hono-already-sent')) return BROKEN_OFF;
     const head = { status: response.status, headers: [...response.headers] };
-    const reader = response.clone().body?.getReader();
+    const copy = response.clone();
+    this.isUsedUp = copy === response;
+    const reader = copy.body?.getReader();
     if (reader === undefined) return { ...head, body: new Uint8Array(0) };
     const chunks: Uint8Array[] = [];
     /** How many there were when the client left. */

@@ -50,12 +50,7 @@ export async function answerHono<Tx>(
     request: context,
   };
   const verdict = await judge(shared, asked, options);
-  if (verdict !== undefined && 'answer' in verdict) {
-    // Otherwise the headers that were set so far replace those of the answer, its cookies among them.
-    context.res = undefined;
-    context.res = responseOf(verdict.answer);
-    return context.res;
-  }
+  if (verdict !== undefined && 'answer' in verdict) return give(context, verdict.answer);
   const client = verdict && clientOf(req.raw);
   try {
     await next();
@@ -69,7 +64,14 @@ export async function answerHono<Tx>(
   const kept = following.answer.then((answer) => keepAnswer(verdict.claim, answer));
   if (following.isStreamed) context.res = following.endingAfter(kept);
   else await kept;
-  return undefined;
+  return following.isUsedUp ? give(context, await following.answer) : undefined;
+}
+
+function give(context: HonoContext, answer: Answer): Response {
+  // Otherwise the headers that were set so far replace those of the answer, its cookies among them.
+  context.res = undefined;
+  context.res = responseOf(answer);
+  return context.res;
 }
 
 function clientOf(request: Request): Client {

@@ -274,3 +274,13 @@ test('a silence that is over before their turn fails none who stand in line', ()
     await expect(limit.tryTake()).rejects.toMatchObject({ code: 'timed-out' });
     await expect(calls).resolves.toHaveLength(3);
   }));
+
+test('a signal of older packages ends the wait of a fetch', () =>
+  simulated(async (shared) => {
+    const call = limitFetch(async () => 'sent', shared.limit('x', { max: 1, windowMs: 60_000 }));
+    const signal = Object.assign(new EventTarget(), { aborted: false });
+    expect(await call('a', { signal })).toBe('sent');
+    const waiting = call('b', { signal });
+    signal.dispatchEvent(new Event('abort'));
+    await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
+  }));

@@ -37,5 +37,19 @@ export function limitFetch<Input, Init extends object, Answer>(
 export function signalOf(value: unknown): AbortSignal | undefined {
   const { signal } = (value ?? {}) as { signal?: AbortSignal | null };
   // That of a browser in tests is of another class, and undici also takes emitters.
-  return typeof signal?.throwIfAborted === 'function' ? signal : undefined;
+  if (typeof signal?.throwIfAborted === 'function') return signal;
+  return typeof signal?.addEventListener === 'function' ? followerOf(signal) : undefined;
+}
+
+const followers = new WeakMap<object, AbortSignal>();
+
+/** Of a signal of the package `abort-controller`, which has no reason. */
+function followerOf(older: AbortSignal): AbortSignal {
+  if (older.aborted) return AbortSignal.abort();
+  if (!followers.has(older)) {
+    const own = new AbortController();
+    older.addEventListener('abort', () => own.abort());
+    followers.set(older, own.signal);
+  }
+  return followers.get(older)!;
 }

@@ -6,7 +6,7 @@ import type { OperationKind } from '../operations/operation.ts';
 const NAMED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
 
 /** Alarms hang on their failures. */
-const ALARMING: readonly OperationKind[] = ['lock.hold', 'job.run'];
+const ALARMING: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run'];
 const zeroed = new WeakMap<Histogram, Set<string>>();
 
 /** What a registry has now: it may have been cleared since it was first measured into. */

@@ -6,7 +6,7 @@ import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { limited, pause } from '../world.ts';
-import { begunBy, encodeAnswer } from './answers.ts';
+import { begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { againMs, mayPass, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
@@ -32,7 +32,10 @@ export class Begun<Tx> {
     const { records } = this.#place.engine;
     const write = async (): Promise<void> => {
       const mark = encodeAnswer(fingerprint, unfinished, token);
-      this.#revision = (await records.put(name, mark, 0n, this.#held)).revision;
+      const { stored, revision } = await records.put(name, mark, 0n, this.#held);
+      // A proxy has let a replica say that there is none.
+      if (!stored && begunBy(await records.get(name)) !== token) throw inProgress(name);
+      this.#revision = revision;
       if (this.#keepMs !== undefined) await records.expire!(name, this.#keepMs);
     };
     const writing = write();

@@ -142,7 +142,7 @@ test('what means something only in a transaction is not written outside of one',
   let status = 'I';
   const asked: string[] = [];
   const query = async (text: string): Promise<{ rows: never[]; rowCount: null }> => {
-    asked.push(text.split(' ', 1)[0]!);
+    asked.push(/[a-z]+/.exec(text)![0]);
     return { rows: [], rowCount: null };
   };
   const tx = { query, getTransactionStatus: () => status } as PostgresClient;
@@ -180,4 +180,10 @@ test('a quota of the disk that is used up passes, like a full one', async () => 
   const error = Object.assign(new Error('could not extend file: Disk quota exceeded'), { code: 'XX000' });
   const { records } = postgres({ query: () => Promise.reject(error) }).engine;
   await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test('reads tell Pgpool-II to leave standbys alone', async () => {
+  const asked: string[] = [];
+  await postgres({ query: async (text: string) => ({ rows: [], rowCount: asked.push(text) }) }).engine.records.get('x');
+  expect(asked).toEqual([expect.stringMatching(/^\/\*NO LOAD BALANCE\*\/ select/)]);
 });

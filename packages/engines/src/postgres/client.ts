@@ -76,10 +76,13 @@ const unconnected = (): EngineError =>
 export const isShared = (client: PostgresClient): boolean =>
   'unsafe' in client ? !('savepoint' in client || 'release' in client) : 'totalCount' in client;
 
+/** Pgpool-II would send reads to a standby, which may be behind. */
+const atPrimary = (text: string): string => (/^(?:select|with)/.test(text) ? `/*NO LOAD BALANCE*/ ${text}` : text);
+
 const asking = (client: PostgresClient, ask: Query): Query =>
   isShared(client)
-    ? (text, params) => asked(() => untilDone(() => ask(text, params)))
-    : (text, params) => asked(() => ask(text, params));
+    ? (text, params) => asked(() => untilDone(() => ask(atPrimary(text), params)))
+    : (text, params) => asked(() => ask(atPrimary(text), params));
 
 /** Somebody else has changed the same row, which `repeatable read` and `serializable` do not forgive; or both waited for each other. */
 const UNDONE = new Set<unknown>(['40001', '40P01']);
@@ -184,6 +187,12 @@ function rowsOf(result: unknown): readonly Row[] {
     return rows;
   }
   throw invalid(`the client answers in another way than pg and postgres.js: is it one of PostgreSQL?${OF_AN_ORM}`);
+}
+
+/** To commit a transaction that has failed is no error: only the tag of the answer tells. */
+export function expectCommitted(answer: unknown): void {
+  if (Object(answer).command !== 'ROLLBACK') return;
+  throw new EngineError('refused', 'PostgreSQL: a statement has failed, so the transaction was rolled back');
 }
 
 /** With errors of the client as ours. */

@@ -1,7 +1,7 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
 import { EngineError } from '../engine-error.ts';
 import { type Ask, Loan } from '../lent.ts';
-import { asked, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
+import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
 
 export interface PostgresJs extends PostgresJsClient {
   readonly options?: { readonly max_pipeline?: number; readonly max?: number };
@@ -94,9 +94,7 @@ async function endStray(sql: PostgresJs): Promise<never> {
 
 /** That of version 3 is a prepared statement, which fails behind a pooler, and it takes the rollback that follows for success. The connection goes back to the pool by itself. */
 async function commit(tx: PostgresJsClient): Promise<void> {
-  const { command } = (await tx.unsafe('commit')) as { readonly command?: string };
-  if (command !== 'COMMIT')
-    throw new EngineError('refused', 'PostgreSQL: a statement has failed, so the transaction was rolled back');
+  expectCommitted(await tx.unsafe('commit'));
 }
 
 function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => unknown): Sql {

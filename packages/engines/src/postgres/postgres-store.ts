@@ -1,5 +1,6 @@
 /** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
 import { leaseLost } from '../engine-error.ts';
+import { inProgress } from '../once/answers.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import { bytesOf, isNull, type Query, type Row } from './client.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
@@ -30,17 +31,36 @@ export function hasEndsIn({ expiry }: Tables): HasEnds {
   };
 }
 
+/** Other transactions fail at a row that somebody has removed since they began to look. */
+const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
+
+/** Parts of a `with` that remove some whose time is up, but for `$1`. Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`. */
+const swept = ({ record, lease, expiry }: Tables, condition: string): string => `due as materialized (
+  select key from ${expiry} where ${condition} and until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
+), old as materialized (
+  select key from ${record} where key in (select key from due) for update skip locked
+), over as materialized (
+  select name from ${lease} where name in (select key from due) and until < clock_timestamp() for update skip locked
+), removed as (delete from ${record} where key in (select key from old)
+), ended as (delete from ${lease} where name in (select name from over)
+), forgotten as (delete from ${expiry} where key in (select key from due)
+  and (key in (select key from old) or not exists (select from ${record} r where r.key = ${expiry}.key)))`;
+
 export class PostgresRecords implements Records {
   readonly #query: Query;
   readonly #record: string;
   readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
+  readonly #outside: PostgresRecords | undefined;
   readonly #expire: string;
+  readonly #sweep: string;
   readonly #removeIfOver: string;
   readonly #isOver: string;
   readonly #hasEnds: HasEnds;
 
-  /** `hasEnds`: one for all that are made of the same tables. */
-  constructor(query: Query, { record, lease, expiry }: Tables, hasEnds: HasEnds) {
+  /** `hasEnds`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
+  constructor(query: Query, tables: Tables, hasEnds: HasEnds, outside?: PostgresRecords) {
+    const { record, lease, expiry } = tables;
+    this.#outside = outside;
     this.#query = query;
     this.#record = record;
     this.#hasEnds = hasEnds;
@@ -69,28 +89,24 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
     };
     this.#removeIfOver = `with due as materialized (
   select key from ${expiry} where key = $1 and until < clock_timestamp() for update skip locked
-), ended as (delete from ${expiry} where key in (select key from due))
-delete from ${record} where key in (select key from due) returning 1 as done`;
+), ended as (delete from ${expiry} where key in (select key from due)
+), removed as (delete from ${record} where key in (select key from due) returning 1)
+select exists (select from removed) as done, not exists (select from due)
+  and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
-    // Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`.
+    this.#sweep = `with ${swept(tables, 'true')} select`;
+    const sweeps = outside === undefined ? 'true' : SEES_ANEW;
     this.#expire = `with noted as (
   insert into ${expiry} (key, until) values ($1, ${END('$2')})
   on conflict (key) do update set until = excluded.until
-), due as materialized (
-  select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
-), old as materialized (
-  select key from ${record} where key in (select key from due) for update skip locked
-), over as materialized (
-  select name from ${lease} where name in (select key from due) and until < clock_timestamp() for update skip locked
-), removed as (delete from ${record} where key in (select key from old)
-), ended as (delete from ${lease} where name in (select name from over)
-)
-delete from ${expiry} where key in (select key from due)
-  and (key in (select key from old) or not exists (select from ${record} r where r.key = ${expiry}.key))`;
+), ${swept(tables, sweeps)} select ${sweeps} as done`;
   }
 
+  /** Rejects with `in-progress` while another transaction is removing it. */
   async removeIfOver(key: string): Promise<boolean> {
-    return (await this.#query(this.#removeIfOver, [key])).length > 0;
+    const [row] = await this.#query(this.#removeIfOver, [key]);
+    if (row?.['busy'] === true) throw inProgress(key);
+    return row?.['done'] === true;
   }
 
   async isOver(key: string): Promise<boolean> {
@@ -99,7 +115,9 @@ delete from ${expiry} where key in (select key from due)
 
   /** Who adds one takes some away whose time is up, so that there is never much to do. */
   async expire(key: string, afterMs: number): Promise<void> {
-    await this.#query(this.#expire, [key, afterMs]);
+    const [row] = await this.#query(this.#expire, [key, afterMs]);
+    // Not awaited: its connection may be this one, once that is free. What it fails to remove is left to the next.
+    if (row?.['done'] === false) this.#outside!.#query(this.#sweep, [key]).catch(() => {});
   }
 
   async get(key: string): Promise<Stored | undefined> {

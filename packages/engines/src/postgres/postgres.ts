@@ -75,7 +75,10 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     const query = queryOf(client, 'client', prepares);
     const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client) ? FORGETFUL : DURABLE);
     const hasEnds = hasEndsIn(tables);
-    const recordsIn = (tx: PostgresClient): PostgresRecords => new PostgresRecords(queryWithin(tx), tables, hasEnds);
+    const records = new PostgresRecords(query, tables, hasEnds);
+    const outside = isShared(client) ? records : undefined;
+    const recordsIn = (tx: PostgresClient): PostgresRecords =>
+      new PostgresRecords(queryWithin(tx), tables, hasEnds, outside);
     this.#query = query;
     this.migration = migrationOf(schema, tables);
     this.#created = createdBy(schema, this.migration).filter(
@@ -85,10 +88,10 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     const channel = `quorate_${drawId(env)}`;
     const line = subscriber && new PostgresLine(query, tables, new Turns(subscribeBy(subscriber, channel)), channel);
     this.leases = new PostgresLeases(query, tables, line, client);
-    this.records = new PostgresRecords(query, tables, hasEnds);
+    this.records = records;
     this.logs = new PostgresLogs(query, tables);
     this.meters = new PostgresMeters(query, tables, () => env.random.stream('engine places').float());
-    this.transactions = new PostgresTransactions(client, tables.record, recordsIn);
+    this.transactions = new PostgresTransactions(env, client, tables.record, recordsIn);
     this.outboxes = new PostgresOutboxes(query, tables);
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),

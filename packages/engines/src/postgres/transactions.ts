@@ -2,7 +2,16 @@
 import { EngineError, invalid } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
 import type { Transactions } from '../once/transactions.ts';
-import { asked, type PgClient, type PostgresClient, queryOf, queryWithin, saysReadOnly } from './client.ts';
+import { type EngineEnv, limited } from '../world.ts';
+import {
+  asked,
+  expectCommitted,
+  type PgClient,
+  type PostgresClient,
+  queryOf,
+  queryWithin,
+  saysReadOnly,
+} from './client.ts';
 import { BEGUN } from './expressions.ts';
 import { type PostgresJs, withPostgresJs } from './postgres-js-transaction.ts';
 import type { PostgresRecords } from './postgres-store.ts';
@@ -16,12 +25,16 @@ interface PgPool extends PgClient {
   connect(): Promise<PgPoolClient>;
 }
 
+/** It waits behind whatever the work has left open, as a cursor. To end the connection rolls back too. */
+const ROLLBACK_MS = 5000;
+
 const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)).schema`;
 /** Locks are of the whole database: so that of a name is called after the schema in which the table is, whether that was said or is found by `search_path`. Earlier builds spelled it so. */
 const CLAIMED = `concat('"' || btrim(nullif(${SCHEMA}, 'public'), '"') || '".', 'quorate_record ', $1::text)`;
 
 export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly client: PostgresClient;
+  readonly #env: EngineEnv;
   readonly #record: string;
   /** Those that may not be let write an answer: they only read, lack the right, or see for ever what there was when they began to look. */
   readonly #doubtful = new WeakSet<PostgresClient>();
@@ -30,7 +43,13 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly #recordsIn: (tx: PostgresClient) => PostgresRecords;
 
   /** `record`: the table. Names in one are not those in another. */
-  constructor(client: PostgresClient, record: string, recordsIn: (tx: PostgresClient) => PostgresRecords) {
+  constructor(
+    env: EngineEnv,
+    client: PostgresClient,
+    record: string,
+    recordsIn: (tx: PostgresClient) => PostgresRecords,
+  ) {
+    this.#env = env;
     this.#recordsIn = recordsIn;
     this.client = client;
     this.#record = record;
@@ -39,7 +58,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   run<T>(work: (tx: PostgresClient) => Promise<T>): Promise<T> {
     const { client } = this;
     if ('begin' in client) return withPostgresJs(client as PostgresJs, work);
-    if ('totalCount' in client) return withPool(client as unknown as PgPool, work);
+    if ('totalCount' in client) return withPool(this.#env, client as unknown as PgPool, work);
     const message = 'a single connection has one transaction at a time: give postgres() a pool, or hand on yours as tx';
     throw new EngineError('unsupported', message);
   }
@@ -71,7 +90,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   }
 }
 
-async function withPool<T>(pool: PgPool, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
+async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
   const client = await asked(() => pool.connect());
   const query = queryOf(client, 'client');
   const loan = new Loan();
@@ -82,12 +101,12 @@ async function withPool<T>(pool: PgPool, work: (tx: PostgresClient) => Promise<T
   try {
     await query('begin');
     const result = await work(lend(loan, client, ['query'])).finally(loan.end);
-    await query('commit');
+    expectCommitted(await asked(() => client.query('commit')));
     return result;
   } catch (error) {
     // A connection that only reads, or cannot even roll back, is of no use to the next one.
     if (saysReadOnly(error)) broken = error;
-    await query('rollback').catch((problem: unknown) => {
+    await limited(env, ROLLBACK_MS, 'rolling back', () => query('rollback')).catch((problem: unknown) => {
       broken = problem;
     });
     throw error;
