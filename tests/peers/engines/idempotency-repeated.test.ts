@@ -1,4 +1,6 @@
 /** What of a repetition is its own: the headers of earlier middleware, and a body that is still to be read. */
+import { once } from 'node:events';
+import { request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -254,3 +256,20 @@ test.each(['throws', 'destroys'])(
     expect(await answer.text()).toBe('paid 1000');
   },
 );
+
+test('what Fastify says in place of a stream that it has cut off is not given as the answer', async () => {
+  const app = fastify();
+  onTestFinished(() => app.close());
+  await app.register(idempotency(memory()));
+  app.post('/', async (_request, reply) => {
+    first.destroy();
+    await once(reply.raw, 'close');
+    reply.code(402);
+    return new Readable({ read() {} });
+  });
+  const url = await app.listen({ port: 0, host: '127.0.0.1' });
+  const post = { ...POST, headers: { ...POST.headers, 'content-type': 'application/json' }, body: '{}' };
+  const first = request(url, post).end(post.body);
+  await once(first, 'error');
+  await expect.poll(async () => (await fetch(url, post)).status, { timeout: 30_000 }).toBe(500);
+});

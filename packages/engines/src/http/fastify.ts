@@ -51,8 +51,11 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     };
     unwrapped(payload, reply).then(goOn, done);
   });
-  instance.addHook('onError', async (request, _reply, error) => {
-    if ((error as { code?: unknown } | undefined)?.code === 'FST_ERR_HANDLER_TIMEOUT') timedOut.add(request.raw);
+  instance.addHook('onError', async (request, reply, error) => {
+    const { code } = Object(error) as { code?: unknown };
+    if (code === 'FST_ERR_HANDLER_TIMEOUT') timedOut.add(request.raw);
+    // Fastify has cut a stream off for a client that has left, and would answer in its place.
+    if (code === 'ERR_STREAM_PREMATURE_CLOSE' && hasLeft(reply.raw)) followed.get(reply)?.();
   });
   const hook = async (request: Request, reply: Reply): Promise<unknown> => {
     const { method, url, headers } = request;

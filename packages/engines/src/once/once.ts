@@ -215,7 +215,7 @@ const endedItself =
   (key: string) =>
   (error: unknown): never => {
     if (!(error instanceof EngineError) || error.code !== 'invalid-argument') throw error;
-    const message = `the work for ${key} has ended its transaction, so its answer is not kept: leave out commit and rollback, and throw to undo it`;
+    const message = `the work for ${key} has ended its transaction, so its answer is not kept: leave out commit and rollback, and throw to undo it; let errors through, such as a deadlock`;
     throw new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
   };
 
