@@ -157,12 +157,13 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
   test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
     const cwd = await applicationWith(name);
     const cluster = await RedisCluster.start(redisProgram!);
-    const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }]);
+    const keyPrefix = name === 'ioredis' ? 'app:' : '';
+    const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }], { keyPrefix });
     try {
       const shared = redis(client);
       await shared.lock('door').take();
       for (const { host, port } of cluster.nodes) {
-        const ended = await quorate(['locks', '--json', '--engine', `redis://${host}:${port}`], { cwd });
+        const ended = await quorate(['locks', '--json', '--engine', `redis://${host}:${port}?keyPrefix=${keyPrefix}`], { cwd });
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
       await shared.close({ timeoutMs: 1 });

@@ -17,7 +17,7 @@ async function askEviction(
   } catch (error) {
     const { retryable, message } = error as EngineError;
     // These say nothing of what the user may do, once the client is connected and let in.
-    if (retryable || /^Redis: (WRONGPASS|NOAUTH) |call connect\(\)/.test(message)) throw error;
+    if (retryable || /^Redis: (WRONGPASS|NOAUTH|MOVED) |call connect\(\)/.test(message)) throw error;
     return askEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';

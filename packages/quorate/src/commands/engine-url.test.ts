@@ -53,3 +53,6 @@ test('an address of Valkey is one of Redis, and keeps its TLS', () => {
     'rediss://host',
   ]);
 });
+
+test('of Redis one address is asked for', () =>
+  expect(openEngine({ url: parseEngineUrl('redis://a:1,b:2'), prefix: undefined, timeoutMs: 1 })).rejects.toThrow('any node'));

@@ -23,12 +23,12 @@ export async function withIoredis(library: Module, url: URL, timeoutMs: number):
   );
   if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
-  const { host, port, username, password, tls, connectTimeout } = one.client.options;
+  const { host, port, username, password, tls, connectTimeout, keyPrefix } = one.client.options;
   const redisOptions = { username, password, connectTimeout, ...(tls && { tls: {} }) };
   // Certificates are made out to names, which it would otherwise replace by their addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
   // The ready check asks any node, also one that is down and has nothing of ours.
-  const options = { redisOptions, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: () => null };
+  const options = { redisOptions, keyPrefix, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: () => null };
   return ready(new library.Cluster([{ host, port }], options), timeoutMs);
 }
 
