@@ -190,3 +190,9 @@ test('a session that is saved with a longer life while another request puts off 
   await done((callback) => sessions.touch('a', lasting(60_000), callback));
   expect(ends.at(-1)).toBeGreaterThan(80_000_000);
 });
+
+test('a session that is found beside the note of its end is deleted', async () => {
+  const { calls, values } = asked();
+  await done((callback) => new Sessions({ ...values, get: async () => ({}) }).get('a', callback));
+  expect(calls).toEqual([['delete', 'a']]);
+});

@@ -185,7 +185,9 @@ export class Sessions {
   protected async read(id: string): Promise<unknown> {
     const keys = [id, endOf(id), cookieOf(id)];
     const [session, end, noted] = await Promise.all(keys.map((key) => this.#values.get(key)));
-    if (session === undefined || end !== undefined) return undefined;
+    if (session === undefined) return undefined;
+    // It was saved while it was destroyed, perhaps for longer than that is known.
+    if (end !== undefined) return void this.#values.delete(id).catch(() => {});
     if (!noted) return session;
     const { of: _, ...cookie } = noted as Note;
     return isOutdated(noted as Note, session as Written) ? session : { ...(session as Written), cookie };

@@ -48,3 +48,11 @@ test('who finds its place taken by one that ends before they meet gets it after 
   await using next = await start();
   expect(await next.store('s').keys()).toEqual(['old']);
 });
+
+test('and waits for one that does not answer', async () => {
+  const { start, old } = await firstOfDirectory();
+  await using deaf = await start({ dataDir: undefined, cluster: 'other' });
+  setTimeout(() => void old.stop(), 2500);
+  await using next = await start({ seeds: [deaf.address] });
+  expect(await next.store('s').keys()).toEqual(['old']);
+});

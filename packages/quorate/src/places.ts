@@ -10,6 +10,8 @@ import { Instant } from '@quorate/patterns/base';
 
 /** Processes on one machine that may have the same data directory. */
 const PLACES = 64;
+const MEET_MS = 10_000;
+const LOOK_MS = 100;
 const NOTE_MS = 10_000;
 /** Always as many, so that a note takes the place of the last one. */
 const DIGITS = 16;
@@ -34,7 +36,30 @@ async function lastUseOf(disk: Disk, place: string): Promise<number> {
   }
 }
 
-export async function isAnyFree(disk: Disk, places: readonly string[]): Promise<boolean> {
+/** Whether one of the `later` places, which others had, has become free before `node` has met anybody. Who has one may be busy, or about to end: so that is waited for. */
+export async function hasMissedPlace(
+  { clock, timers, disk, log }: Env,
+  node: DataNode,
+  later: readonly string[],
+  seeds: readonly string[],
+): Promise<boolean> {
+  if (later.length === 0) return false;
+  const until = clock.monotonic() + (seeds.some((seed) => seed !== node.address) ? MEET_MS : 0);
+  while (!node.hasHeard && !node.isFilling) {
+    if (await isAnyFree(disk, later)) return true;
+    if (clock.monotonic() >= until) {
+      log.warn(
+        'another process has later data in this directory, and has not given it: should that end, start one more beside this one',
+        { at: later[0]! },
+      );
+      break;
+    }
+    await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));
+  }
+  return false;
+}
+
+async function isAnyFree(disk: Disk, places: readonly string[]): Promise<boolean> {
   for (const place of places) {
     const lock = await lockDataDirectory(disk, place).catch(() => undefined);
     if (lock === undefined) continue;

@@ -7,7 +7,7 @@ import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
-import { isAnyFree, noteUse, placesIn } from './places.ts';
+import { hasMissedPlace, noteUse, placesIn } from './places.ts';
 import { isWildcard, reachableHost, warnOfNoAddress } from './reachable.ts';
 import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
@@ -89,7 +89,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
-    if (disk !== undefined && (await hasMissedPlace(env, node, disk, directories))) {
+    const later = directories.slice(0, disk && directories.indexOf(disk.path));
+    if (await hasMissedPlace(env, node, later, seeds)) {
       await sharing(node, env).stop();
       return startWithoutCore(given);
     }
@@ -123,16 +124,6 @@ async function placesOf(env: Env, dataDir: string | undefined): Promise<string[]
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new SettingsError(`dataDir: expected the name of a directory, got ${JSON.stringify(dataDir)}`);
   return placesIn(env.disk, dataDir);
-}
-
-/** It has met nobody, and who had a later place has ended meanwhile. */
-async function hasMissedPlace(
-  env: Env,
-  node: DataNode,
-  { path }: StoreDisk,
-  places: readonly string[],
-): Promise<boolean> {
-  return node.members.length === 1 && isAnyFree(env.disk, places.slice(0, places.indexOf(path)));
 }
 
 /** Under the port that it had, a process has its partitions at once. */

@@ -163,7 +163,9 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
       const shared = redis(client);
       await shared.lock('door').take();
       for (const { host, port } of cluster.nodes) {
-        const ended = await quorate(['locks', '--json', '--engine', `redis://${host}:${port}?keyPrefix=${keyPrefix}`], { cwd });
+        const ended = await quorate(['locks', '--json', '--engine', `redis://${host}:${port}?keyPrefix=${keyPrefix}`], {
+          cwd,
+        });
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
       await shared.close({ timeoutMs: 1 });

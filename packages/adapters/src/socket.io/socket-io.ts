@@ -244,7 +244,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         for await (const item of items) {
           hasHeard = true;
           // What a listener of the application throws ends no other's message.
-          queueMicrotask(() => hear(item));
+          queueMicrotask(() => this.#unlessTooDeep(() => hear(item)));
         }
         return;
       } catch (error) {
@@ -256,6 +256,16 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         void items?.return?.();
       }
       if (!hasHeard) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS).unref());
+    }
+  }
+
+  /** What a client has sent may just have fitted the stack of its own server. */
+  #unlessTooDeep(hear: () => void): void {
+    try {
+      hear();
+    } catch (error) {
+      if (!(error instanceof RangeError && error.message.includes('call stack'))) throw error;
+      this.#warn('a message of another server of Socket.IO is nested too deeply, and is dropped', error);
     }
   }
 

@@ -164,6 +164,11 @@ export class DataNode implements AsyncDisposable {
     return this.#transport.onReachable((_peer, isReachable) => (isReachable ? undefined : listener()));
   }
 
+  /** It has the data of another process that is there. */
+  get hasHeard(): boolean {
+    return this.#host.replicator.heard.size > 0;
+  }
+
   /** It has not yet had the data of all that it reaches: `start` does not wait for very much. */
   get isArriving(): boolean {
     return this.#filling.isArriving;

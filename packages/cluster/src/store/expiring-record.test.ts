@@ -15,5 +15,10 @@ test('a touch cuts short the time of a value only when it has seen that value', 
   const saved = merge(old, put(old, 'a', 2, 'k', 'new', 1000));
   const [blind, knowing] = [old, saved].map((seen) => merge(saved, putOff(seen, 'b', 3, 'k', 200)));
   expect([valueOf(blind!, 'k', 999), valueOf(blind!, 'k', 1000)]).toEqual(['new', undefined]);
+  const touched = merge(saved, putOff(saved, 'a', 3, 'k', 1000));
+  for (const actor of ['A', 'b'])
+    for (const atMs of [2, 4])
+      for (const state of [saved, touched])
+        expect(valueOf(merge(state, putOff(old, actor, atMs, 'k', 200)), 'k', 999)).toBe('new');
   expect([valueOf(knowing!, 'k', 199), valueOf(knowing!, 'k', 200)]).toEqual(['new', undefined]);
 });

@@ -84,14 +84,16 @@ function write(state: State, actor: string, atMs: number, name: string, value: U
   return cellsType.update(state, name, (held) => cellType.set(held, { atMs, value }, actor));
 }
 
-/** By the latest end; but who has not seen a value does not cut short the time that came with it. */
+/** Of ends that were given at once, the furthest counts; none that was given before the value was set. */
 export function isOver(state: State, key: string, nowMs: number): boolean {
   const hasPassed = (end: Uint8Array): boolean => end.length > 0 && Number(decoder.decode(end)) <= nowMs;
   const ends = cellsOf(state, END + key);
   if (ends.length === 0 || !hasPassed(latestFirst(ends)[0]!)) return false;
-  const setAtMs = Math.max(...cellsOf(state, VALUE + key).map(({ atMs }) => atMs));
-  const isTouched = ends.some(({ atMs }) => atMs > setAtMs);
-  return !isTouched || ends.every(({ atMs, value }) => atMs !== setAtMs || hasPassed(value));
+  const [setAtMs = 0, otherAtMs] = cellsOf(state, VALUE + key)
+    .map(({ atMs }) => atMs)
+    .sort((a, b) => b - a);
+  // A tie between values is decided as that between their ends.
+  return setAtMs === otherAtMs || ends.every(({ atMs, value }) => atMs < setAtMs || hasPassed(value));
 }
 
 const cellOf = (state: State, name: string): Uint8Array | undefined => latestFirst(cellsOf(state, name))[0];

@@ -1,6 +1,6 @@
 /** What is published goes once to every process that can be reached, and is kept nowhere. */
-import { ByteReader, BytesError, Instant } from '@quorate/patterns/base';
-import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { ByteReader, BytesError, Instant, InvariantError } from '@quorate/patterns/base';
+import { frozenJson, type Json, parseFrozen } from '@quorate/patterns/crdt';
 import { CoreError } from '../protocol/errors.ts';
 import { BULK_QUEUED_BYTES_MAX } from '../transport/index.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast/broadcast.ts';
@@ -98,10 +98,10 @@ export class Publications implements Disposable {
       const json = reader.bytes();
       const spelling = spellingIn(reader);
       let message: Json | undefined;
-      const parsed = (): Json => (message ??= frozenJson(JSON.parse(decoder.decode(json)), 'a message'));
+      const parsed = (): Json => (message ??= parseFrozen(decoder.decode(json)));
       this.#tell(channel, parsed, spelling, payload.length);
     } catch (error) {
-      if (!(error instanceof BytesError || error instanceof SyntaxError)) throw error;
+      if (!(error instanceof BytesError || error instanceof InvariantError)) throw error;
     }
   }
 

@@ -2,6 +2,7 @@
  * Connections between processes that have a key in common: TLS with that key and no certificates, which both sides have to show that they know (RFC 4279, RFC 7905).
  * Version 1.2, since with 1.3 a wrong key ends as a fault of something else; what was recorded stays secret all the same when the key becomes known.
  */
+import { constants } from 'node:crypto';
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { CallerIdentity } from '../net.ts';
@@ -20,13 +21,16 @@ const PLAIN_REFUSED: CallerIdentity = { ...IN_PLAIN, objection: NOT_PLAIN, nodeO
 const KNOWN: CallerIdentity = { ...IN_PLAIN, isEncrypted: true };
 
 export function dialWithKey(keys: SharedKeys, to: TcpNetConnectOpts): TLSSocket {
-  return connect({
+  const key = keys.forConnections;
+  const socket = connect({
     ...to,
     ...WITH_KEY,
     // There is no certificate to be looked at.
     checkServerIdentity: () => undefined,
-    pskCallback: () => keys.forConnections,
+    pskCallback: () => key,
   });
+  keys.follow(socket, key.identity);
+  return socket;
 }
 
 export class KeyedPort implements Disposable {
@@ -37,7 +41,12 @@ export class KeyedPort implements Disposable {
       ...WITH_KEY,
       allowHalfOpen: true,
       handshakeTimeout: HANDSHAKE_MS,
-      pskCallback: (_socket, identity) => keys.ofConnection(identity) ?? null,
+      // With a ticket of before, nobody would be asked for a key.
+      secureOptions: constants.SSL_OP_NO_TICKET,
+      pskCallback(socket, identity) {
+        keys.follow(socket, identity);
+        return keys.ofConnection(identity) ?? null;
+      },
     });
     this.#entrance = new Entrance(server, { identityOf: () => KNOWN, plain: PLAIN_REFUSED, take });
   }

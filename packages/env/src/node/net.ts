@@ -4,7 +4,7 @@ import type { Credentials } from './credentials.ts';
 import { hasDescriptorFor } from './descriptors.ts';
 import { callerOf } from './entrance.ts';
 import { dialWithKey, KeyedPort } from './keyed-port.ts';
-import { allAddresses, plainAddress } from './names.ts';
+import { allAddresses, plainAddress, sharedLookup } from './names.ts';
 import { native } from './native-timers.ts';
 import { netError } from './net-errors.ts';
 import { dialSecurely } from './secure-dial.ts';
@@ -42,6 +42,8 @@ export class NodeNet implements Net {
       host: to.host,
       port: to.port,
       allowHalfOpen: true,
+      // Who gives up before a slow name server has answered gets that answer at the next attempt.
+      lookup: sharedLookup,
       autoSelectFamily: true,
       autoSelectFamilyAttemptTimeout: ATTEMPT_MS,
     };

@@ -116,3 +116,24 @@ test('a relative name means the file that it meant at the start', async () => {
   using keys = await SharedKeys.open({ file: 'relative.key' });
   expect(keys).toBeInstanceOf(SharedKeys);
 });
+
+test.each(['has called', 'was called'])('who %s ends the connection when its key is taken out', async (side) => {
+  const file = join(directory, 'changed.key');
+  writeFileSync(file, `${one}\n${other}`);
+  using changing = await SharedKeys.open({ file });
+  const both = [env.secured(changing), env.secured(await keysOf(one))];
+  const [caller, server] = side === 'has called' ? both : both.reverse();
+  const [data, closed] = [vi.fn(), vi.fn()];
+  const listener = await server!.net.listen({ host: '127.0.0.1', port: 0 }, () => ({ data, closed }));
+  const connection = caller!.net.connect(listener.address, { data, closed });
+  connection.write(Uint8Array.of(1));
+  await vi.waitFor(() => expect(data).toHaveBeenCalledTimes(1), 30_000);
+  writeFileSync(file, `${other}\n${one}`);
+  await changing.refresh();
+  connection.write(Uint8Array.of(2));
+  await vi.waitFor(() => expect(data).toHaveBeenCalledTimes(2), 30_000);
+  writeFileSync(file, other);
+  await changing.refresh();
+  await vi.waitFor(() => expect(closed).toHaveBeenCalledTimes(2), 30_000);
+  await listener.close();
+});

@@ -46,6 +46,11 @@ interface Key {
   readonly ofRuns: Map<string, Uint8Array>;
 }
 
+interface KeyedSocket {
+  once(event: 'close', listener: () => void): unknown;
+  destroy(): unknown;
+}
+
 export class SharedKeys implements Disposable {
   /** Whoever can seal a packet has the key. */
   readonly isSecret = true;
@@ -53,6 +58,8 @@ export class SharedKeys implements Disposable {
   readonly #options: SharedKeyOptions;
   readonly #run: Buffer = randomBytes(RUN_BYTES);
   readonly #timer: ReturnType<typeof setInterval> | undefined;
+  /** With the name of the key that each was made with. */
+  readonly #connections = new Map<KeyedSocket, string>();
   #count = 0;
   #text: string;
   #keys: readonly [Key, ...Key[]];
@@ -84,6 +91,8 @@ export class SharedKeys implements Disposable {
       if (text === this.#text) return;
       this.#keys = keysIn(text, this.#options);
       this.#text = text;
+      for (const [socket, identity] of this.#connections)
+        if (!this.#keys.some(({ name }) => name === identity)) socket.destroy();
       log?.info('keys read anew', { inUse: this.#keys[0].name, accepted: this.#keys.map(({ name }) => name).join() });
     } catch (error) {
       const { message } = error as Error;
@@ -103,6 +112,12 @@ export class SharedKeys implements Disposable {
   ofConnection(identity: string): Uint8Array | undefined {
     const found = this.#keys.find(({ name }) => name === identity);
     return found && derived(found.secret, '', 'connections');
+  }
+
+  /** Ends a connection when the key of that name is taken out. @internal */
+  follow(socket: KeyedSocket, identity: string): void {
+    this.#connections.set(socket, identity);
+    socket.once('close', () => this.#connections.delete(socket));
   }
 
   seal(packet: Uint8Array): Uint8Array {

@@ -14,7 +14,7 @@ export { type Embedded, type EmbeddedType, embedded } from './embedded.ts';
 export { type EnableWinsFlag, type EnableWinsFlagType, enableWinsFlag } from './enable-wins-flag.ts';
 export { type GCounter, type GCounterType, gCounter } from './g-counter.ts';
 export { type GSet, type GSetType, gSet } from './g-set.ts';
-export { frozenJson, type Json, jsonCodec } from './json.ts';
+export { frozenJson, type Json, jsonCodec, parseFrozen } from './json.ts';
 export { checkLaws, type LawSubject } from './laws.ts';
 export { type LwwRegister, type LwwRegisterType, lwwRegister } from './lww-register.ts';
 export { type MvRegister, type MvRegisterType, mvRegister } from './mv-register.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Json, jsonCodec } from './index.ts';
+import { parseFrozen } from './json.ts';
 import { StateReader, StateWriter } from './state-bytes.ts';
 
 const writtenAndRead = (value: Json): Json => {
@@ -50,4 +51,12 @@ test('bytes that hold no JSON are refused', () => {
 
 test('a hole in a list is null for who writes it, as for all who get it', () => {
   expect(jsonCodec.keep!(new Array(2))).toStrictEqual([null, null]);
+});
+
+test('what is nested deeper than any stack is read, and frozen all the way', () => {
+  let depth = 0;
+  let value: unknown = parseFrozen(`${'{"a":'.repeat(50_000)}null${'}'.repeat(50_000)}`);
+  for (; value !== null && Object.isFrozen(value); depth++) value = (value as { a: unknown }).a;
+  expect(depth).toBe(50_000);
+  expect(() => parseFrozen('[1e999]')).toThrow('a value must be what JSON can hold, not Infinity');
 });

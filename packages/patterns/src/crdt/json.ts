@@ -23,9 +23,19 @@ export function frozenJson(value: unknown, where: string): Json {
 /** Anything that JSON can hold, as its text. */
 export const jsonCodec: Codec<Json> = {
   write: (value, writer) => writer.text(JSON.stringify(value)),
-  read: (reader) => frozenJson(parsed(reader.text()), 'a value'),
+  read: (reader) => parseFrozen(reader.text()),
   keep: (value) => frozenJson(value, 'a value'),
 };
+
+/** Without recursion: what one process could write, another must be able to read, however much of its stack is left. Throws `InvariantError` for what is no JSON. */
+export function parseFrozen(text: string): Json {
+  const all = [parsed(text)];
+  for (const value of all) {
+    if (typeof value !== 'object' || value === null) frozenJson(value, 'a value');
+    else for (const part of Object.values(Object.freeze(value))) all.push(part);
+  }
+  return all[0] as Json;
+}
 
 function parsed(text: string): unknown {
   try {

@@ -55,4 +55,6 @@ test('an address of Valkey is one of Redis, and keeps its TLS', () => {
 });
 
 test('of Redis one address is asked for', () =>
-  expect(openEngine({ url: parseEngineUrl('redis://a:1,b:2'), prefix: undefined, timeoutMs: 1 })).rejects.toThrow('any node'));
+  expect(openEngine({ url: parseEngineUrl('redis://a:1,b:2'), prefix: undefined, timeoutMs: 1 })).rejects.toThrow(
+    'any node',
+  ));

@@ -60,7 +60,8 @@ async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<O
 }
 
 async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
-  if (url.host.includes(',')) throw new SettingsError('--engine takes one address of Redis: of a cluster, that of any node');
+  if (url.host.includes(','))
+    throw new SettingsError('--engine takes one address of Redis: of a cluster, that of any node');
   const { redis } = await import('@quorate/engines/redis');
   const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
   const [name, library] = await installed(['ioredis', 'redis']);

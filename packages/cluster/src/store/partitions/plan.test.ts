@@ -76,3 +76,16 @@ test('a move that is under way is left alone, unless somebody is gone that it ne
   const again = planStep({ ...request, members: nodes('abe'), gone: new Set('cd'), present: new Set('abe') });
   expect(again).toEqual([[0, { owners: ['a', 'b'], next: ['a', 'b', 'e'] }]]);
 });
+
+test('a partition is in all zones at each step, while all of them grow', () => {
+  const members = [...'abcABC'].map((id) => ({ id, zone: id.toLowerCase() }));
+  const current = Array.from({ length: 128 }, () => stable('cab'));
+  const none = new Set<string>();
+  const step = () => planStep({ replicas: 3, members, gone: none, givenUp: none, present: new Set('abcABC'), current });
+  expect.hasAssertions();
+  for (let changes = step(); changes.length > 0; changes = step())
+    for (const [partition, { next }] of changes) {
+      expect(new Set(next.join('').toLowerCase()).size).toBe(3);
+      current[partition] = { owners: next, next };
+    }
+});

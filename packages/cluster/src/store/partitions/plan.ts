@@ -33,7 +33,7 @@ export function planStep({
 }: PlanRequest): [partition: number, to: Owners][] {
   // So that one that is cut off from all others does not make a plan of its own.
   if (members.filter(({ id }) => present.has(id)).length < majority(replicas)) return [];
-  const known = new Set(members.map(({ id }) => id));
+  const known = new Map(members.map(({ id, zone }) => [id, zone]));
   const target = targetOf({ replicas, members, current });
   return current.flatMap((placed, partition): [number, Owners][] => {
     const wanted = target[partition]!;
@@ -49,7 +49,7 @@ export function planStep({
     const staying = awaited.filter((owner) => !gone.has(owner));
     const isUnderWay = !sameNames(placed.owners, placed.next) && placed.next.every((owner) => known.has(owner));
     if (isUnderWay && staying.length === placed.owners.length) return [];
-    const next = stepTo(staying, wanted);
+    const next = stepTo(staying, wanted, known);
     if (sameNames(staying, placed.owners) && sameNames(next, placed.next)) return [];
     return [[partition, { owners: staying, next }]];
   });
@@ -68,10 +68,16 @@ export function targetOf({
   }).replicas;
 }
 
-/** Replaces one of them, or adds or drops one. */
-function stepTo(owners: readonly string[], wanted: readonly string[]): readonly string[] {
+/** Replaces one of them, or adds or drops one. Within a zone where it can: else two copies would be in one for a while. */
+function stepTo(
+  owners: readonly string[],
+  wanted: readonly string[],
+  zones: ReadonlyMap<string, string | undefined>,
+): readonly string[] {
   const [added] = wanted.filter((owner) => !owners.includes(owner));
-  const [dropped] = owners.filter((owner) => !wanted.includes(owner));
+  const going = owners.filter((owner) => !wanted.includes(owner));
+  const zone = added && zones.get(added);
+  const dropped = going.find((owner) => zone !== undefined && zones.get(owner) === zone) ?? going[0];
   if (added === undefined && dropped === undefined) return owners;
   const isShort = added !== undefined && owners.length < wanted.length;
   const kept = isShort ? owners : owners.filter((owner) => owner !== dropped);
