@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ExpiringValues } from './expiring-values.ts';
+import { SessionStore } from './fastify-session/session-store.ts';
 import { Sessions } from './sessions.ts';
 
 /** What was asked of a store. */
@@ -166,17 +167,20 @@ test.each(['length', 'clear'] as const)('the process does other things during %s
   expect(turns).toEqual([true]);
 });
 
-test('of two saves the later one stays, whichever has first heard that the session lives', async () => {
-  const held = new Map<string, unknown>();
-  const delays = [20, 0];
-  const sessions = new Sessions({
-    ...asked().values,
-    get: () => new Promise((resolve) => setTimeout(resolve, delays.shift())),
-    set: async (key, value) => void held.set(key, value),
-  });
-  await Promise.all([1, 2].map((step) => done((callback) => sessions.set('a', { step } as object, callback))));
-  expect(held.get('a')).toEqual({ step: 2 });
-});
+test.each([Sessions, SessionStore])(
+  'of two saves the later one stays, whichever read ends first: %o',
+  async (Store) => {
+    const held = new Map<string, unknown>();
+    const delays = [50];
+    const sessions = new Store({
+      ...asked().values,
+      get: () => new Promise((resolve) => setTimeout(resolve, delays.shift())),
+      set: async (key, value) => void held.set(key, value),
+    });
+    await Promise.all([1, 2].map((step) => done((callback) => sessions.set('a', { step } as object, callback))));
+    expect(held.get('a')).toEqual({ step: 2 });
+  },
+);
 
 test('a session that is saved with a longer life while another request puts off its end keeps that', async () => {
   const lasting = (ms: number) => ({ cookie: { originalMaxAge: ms, expires: new Date(Date.now() + ms).toJSON() } });

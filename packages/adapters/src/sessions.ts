@@ -82,7 +82,7 @@ export class Sessions {
       if (ttlMs <= 0) return this.#expire(id);
       const value = asWritten(session);
       if (session.isModified?.() === false && (await this.#putOff(id, value, ttlMs))) return undefined;
-      if (await this.#inOrder(id, this.#values.get(endOf(id)))) return undefined;
+      if (await this.inOrder(id, this.#values.get(endOf(id)))) return undefined;
       return Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
     };
     tell(write(), (error) => callback?.(error));
@@ -150,7 +150,7 @@ export class Sessions {
   }
 
   /** Gives what `read` gives, after those before it: reads may end in any order, and the store keeps that in which writes begin. */
-  #inOrder<T>(id: string, read: Promise<T>): Promise<T> {
+  protected inOrder<T>(id: string, read: Promise<T>): Promise<T> {
     const ready = Promise.allSettled([this.#preparing.get(id), read]).then(() => read);
     const forget = (): unknown => this.#preparing.get(id) === ready && this.#preparing.delete(id);
     this.#preparing.set(id, ready);
@@ -159,7 +159,7 @@ export class Sessions {
   }
 
   async #expire(id: string): Promise<boolean> {
-    await this.#inOrder(id, Promise.resolve());
+    await this.inOrder(id, Promise.resolve());
     return this.#values.delete(id);
   }
 
@@ -170,7 +170,7 @@ export class Sessions {
       const kept = (await this.#values.get(id)) as Written | undefined;
       return kept !== undefined && isOutdated(note, kept) ? kept : undefined;
     };
-    if ((await this.#inOrder(id, newer())) !== undefined) return true;
+    if ((await this.inOrder(id, newer())) !== undefined) return true;
     if (!(await this.#values.touch(id, { ttlMs }))) return false;
     const [since] = await Promise.all([newer(), this.#noteCookie(id, value, ttlMs).catch(unlessFull)]);
     // It was saved in between, and gets its own end back.

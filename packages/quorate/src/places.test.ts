@@ -17,11 +17,12 @@ async function firstOfDirectory() {
   return { dataDir, start, old };
 }
 
-test('a process that is restarted after a deployment with overlap has what was written since', async () => {
+test('a process that is restarted after a deployment with overlap has what was written since, whatever the clock', async () => {
   const { start, old } = await firstOfDirectory();
   const next = await start({ seeds: [old.address] });
   await next.ready({ members: 2 });
   await old.stop();
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 3_600_000);
   await next.store('s').delete('old');
   await next.store('s').set('new', 1);
   await next.stop();

@@ -36,14 +36,14 @@ export class SessionStore extends Sessions {
 
   override set(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     tell(
-      this.#find(id).then((found) => this.#save('set', found, session)),
+      this.#findInOrder(id).then((found) => this.#save('set', found, session)),
       (error) => callback?.(error),
     );
   }
 
   override touch(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     tell(
-      this.#find(id).then((found) => this.#save('touch', found, session)),
+      this.#findInOrder(id).then((found) => this.#save('touch', found, session)),
       (error) => callback?.(error),
     );
   }
@@ -71,7 +71,7 @@ export class SessionStore extends Sessions {
   }
 
   async #replace(id: string, expected: string, session: WithCookie): Promise<void> {
-    const found = await this.#find(id);
+    const found = await this.#findInOrder(id);
     if (found.kept === undefined || generationOf(found.kept, id) !== expected)
       throw Object.assign(new Error('the session has ended, or was regenerated'), { code: 'ENOENT' });
     const generation = generationOf(session, id);
@@ -86,6 +86,10 @@ export class SessionStore extends Sessions {
     const ttlMs = Math.max(this.longestOf(kept), this.longestOf(session));
     if (key !== id) await this.#values.touch(LATEST + id, { ttlMs });
     await told((done) => super[how](key, session, done));
+  }
+
+  #findInOrder(id: string): Promise<Found> {
+    return this.inOrder(LATEST + id, this.#find(id));
   }
 
   async #find(id: string): Promise<Found> {
