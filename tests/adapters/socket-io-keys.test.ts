@@ -98,3 +98,12 @@ test('a question to the clients of one server waits for no other', async () => {
   expect(await here!.local.timeout(5000).emitWithAck('closing')).toEqual([]);
   expect(await here!.adapter.serverCount()).toBe(2);
 });
+
+test('sockets that are asked for just before the server is closed are given', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const [here, other] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
+  await vi.waitFor(async () => expect(await here!.adapter.serverCount()).toBe(2), 20_000);
+  const [sockets] = await Promise.all([here!.fetchSockets(), here!.adapter.close()]);
+  expect(sockets).toEqual([]);
+  await other!.adapter.close();
+});

@@ -70,6 +70,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   /** The servers that are present. */
   readonly #there: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
+  readonly #fetching: Set<Promise<unknown>> = new Set();
   #isClosed = false;
   /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
   #hasAskedHere = false;
@@ -177,6 +178,12 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.#hasAskedHere = question[1].flags?.local === true;
   }
 
+  override fetchSockets(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
+    const fetched = super.fetchSockets(options);
+    this.#fetching.add(fetched);
+    return fetched.finally(() => this.#fetching.delete(fetched));
+  }
+
   override async serverCount(): Promise<number> {
     const isHere = this.#hasAskedHere;
     this.#hasAskedHere = false;
@@ -191,7 +198,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     return super.serverSideEmit(packet);
   }
 
-  override close(): void {
+  override async close(): Promise<void> {
+    // Handlers of `disconnect` have just asked.
+    if (this.#fetching.size > 0) await Promise.allSettled(this.#fetching);
     if (this.#isClosed) return;
     super.close();
     clearInterval(this.#looking);

@@ -27,6 +27,8 @@ import { within } from './within.ts';
 
 /** Of one round of a comparison. */
 const BUCKETS_AT_ONCE = 64;
+/** Some thousand small writes. */
+const TURN_BYTES = 256 * 1024;
 const ASK_MS = 5000;
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 5000;
@@ -100,6 +102,11 @@ export class Replicator implements Disposable {
   /** The others that there is a connection with. */
   get reachable(): ReadonlySet<NodeId> {
     return this.#reachable;
+  }
+
+  /** So much has been changed in this turn that it should end. */
+  get isTurnLong(): boolean {
+    return (this.#batch?.sizeBytes ?? 0) > TURN_BYTES;
   }
 
   /** Those of them whose data has come here since there is one. */

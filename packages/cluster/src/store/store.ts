@@ -201,7 +201,12 @@ export abstract class Store<K extends KindName> {
       this.copyPlace,
     );
     const written = waitForDisk ? this.#host.written() : undefined;
-    await (spread && written ? this.#both(spread, written) : (spread ?? written));
+    await (spread && written ? this.#both(spread, written) : (spread ?? written ?? this.#breath()));
+  }
+
+  /** A loop of writes that wait for nothing would keep the process from hearing the others. */
+  #breath(): Promise<void> | undefined {
+    return this.#host.replicator.isTurnLong ? this.nextTurn() : undefined;
   }
 
   #sight(key: string, options: ReadOptions | undefined, known: readonly string[]): Sight | undefined {
