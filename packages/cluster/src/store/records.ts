@@ -86,7 +86,7 @@ export class Records {
   readonly gone: Gone = new Gone((page) => this.#marks(page));
   /** Hears every change that says something new, before anybody else does. */
   keep: ((change: Change) => void) | undefined;
-  /** Hears of a key that has got one more. It must not change anything. */
+  /** Hears of a key that has got one more writer. It must not change anything. */
   onWriter: ((entry: Entry) => void) | undefined;
 
   constructor({ levels = TREE_LEVELS, openMax = OPEN_MAX }: RecordsOptions = {}) {

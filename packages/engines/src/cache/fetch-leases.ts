@@ -77,7 +77,7 @@ export class FetchLeases {
   /** Keeps the lease while `work` goes on. */
   async during<T>({ name, token }: Filler, work: Promise<T>): Promise<T> {
     const { ttlMs } = this;
-    // Also one that would just do: he must still have it when he says that his time is up.
+    // Also a lease of just `loadMs` is renewed: that the load has timed out is written under it.
     const isNearlyEnough = ttlMs >= this.#loadMs;
     const everyMs = isNearlyEnough ? ttlMs - ttlMs / RENEW_PART : ttlMs / RENEW_PART;
     const forMs = this.#goesByAge ? ttlMs : Math.max(this.#ttlMinMs, everyMs);

@@ -36,8 +36,8 @@ const STOPPING =
 const STALE = /invalid auth token|revision of auth store is old|user name is empty/;
 /** A member that does not vote yet serves nobody, and has done nothing. Since 3.6 it says so with the code of a request that is wrong. */
 const LEARNER = /rpc not supported for learner/i;
-/** Whoever changes many users may be quicker than a new token. */
 const NO_USERS = /authentication is not enabled/;
+/** Whoever changes many users may be quicker than a new token. */
 const ATTEMPTS_MAX = 3;
 
 /** What a member refused, with its words. */

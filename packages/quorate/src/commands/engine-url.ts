@@ -112,7 +112,7 @@ async function openZooKeeper({ url, prefix }: EngineAccess): Promise<OpenEngine>
 async function openQuorate({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
   const [{ quorate }, { connect }] = await Promise.all([import('@quorate/engines/quorate'), import('../connect.ts')]);
   const { username: user, password } = userOf(url);
-  const login = user === undefined ? {} : { user, password: password! };
+  const login = user && password ? { user, password } : {};
   const client = await connect({ endpoints: hostsOf(url, 7410), timeoutMs, ...login });
   return { shared: quorate(client, prefix === undefined ? {} : { prefix }), close: () => client.close() };
 }
