@@ -11,6 +11,8 @@ const AS_BUILT = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } }
 export default defineConfig({
   test: {
     pool: 'forks',
+    // Simulations make much garbage that is soon dead.
+    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
     // Projects do not hear of `--maxWorkers`.
     maxWorkers: Number(process.env['QUORATE_TEST_WORKERS'] ?? 2),
     sequence: { sequencer: SlowFirst },

@@ -1,4 +1,4 @@
-/** The command line. Each command is in `commands/`, and is loaded when it is asked for: the whole of it takes a second to load. */
+/** The command line. Each command is in `commands/`, and is loaded when it is asked for. */
 import { withoutPasswords } from '@quorate/patterns/base';
 import { Command } from 'commander';
 import { withRemedy } from './commands/remedies.ts';
