@@ -80,6 +80,8 @@ describe.skipIf(isMissing)('moving a live cluster', () => {
       expect(await quorate(['auth', 'enable', ...endpoints])).toMatchObject({ status: 0 });
       for (const environment of [{}, { QUORATE_USER: 'ann', QUORATE_PASSWORD: 'A' }])
         expect(await quorate(['health', ...endpoints], { environment })).toMatchObject({ status: 0 });
+      const locks = (login: string) => quorate(['locks', '--engine', `quorate://${login}@${own.endpoints.join()}`]);
+      expect([(await locks('root:R')).status, (await locks('root:wrong')).status]).toEqual([0, 1]);
       expect((await ctl(node!.etcdPort, '--user', 'ann:A', 'get', 'shop/a')).stdout).toBe('shop/a\n1\n');
       await expect(ctl(node!.etcdPort, '--user', 'ann:A', 'put', 'x', '1')).rejects.toThrow(/permission denied/);
 

@@ -160,6 +160,7 @@ test.each<[string, (bytes: Buffer) => object]>([
   ['a list', (buffer) => ({ files: [{ originalname: 'a', size: 2, buffer }] })],
   ['its field', (bytes) => ({ files: { [String(bytes)]: [{ originalname: 'a', size: 2 }] } })],
   ['its name, by formidable', (bytes) => ({ files: { f: [{ originalFilename: String(bytes), size: 2 }] } })],
+  ['a file alone', (data) => ({ body: undefined, files: { scan: { name: 'a', size: 2, data } } })],
   ['files by field', (data) => ({ files: { size: { name: 'a', size: 2, data } } })],
 ])('in Express, what middleware has taken out of a form is compared: %s', async (_what, filesOf) => {
   const app = express();

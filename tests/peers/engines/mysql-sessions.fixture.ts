@@ -59,6 +59,18 @@ export function testSessions(port: () => number): void {
     expect(await limit.left()).toBe(20);
   });
 
+  test('lists are whole with sql_select_limit', async () => {
+    const { shared, tx } = await opened('few', 'sql_select_limit = 1');
+    for (const name of 'ab') {
+      await shared.lock(name).take();
+      await shared.once(name, () => shared.outbox(name).send(tx, { key: 'k', body: 1 }));
+    }
+    await tx.commit();
+    const lists = [await shared.locks(), await shared.outboxes(), await shared.engine.records.list('once/')];
+    await shared.close({ timeoutMs: 0 });
+    expect(lists.map(({ length }) => length)).toEqual([2, 2, 2]);
+  });
+
   test('close waits for calls of once, also for those that wait for a connection', async () => {
     const { shared } = await opened('closing');
     let done = 0;

@@ -47,6 +47,29 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     },
   );
 
+  test('is called done, also to who asks again, only when a synchronous standby has it', async () => {
+    const own = new pg.Pool(settings());
+    onTestFinished(() => own.end());
+    const pay = () => postgres(own).once('pay', () => 'receipt');
+    const standbys = async (names: string): Promise<void> => {
+      await pool.query(`alter system set synchronous_standby_names = '${names}'`);
+      await pool.query('select pg_reload_conf()');
+    };
+    await pay();
+    await standbys('*');
+    const calls: Promise<string>[] = [];
+    const waiting = async (): Promise<unknown> => {
+      calls.push(pay());
+      return (await pool.query(`select from pg_stat_activity where wait_event = 'SyncRep'`)).rowCount;
+    };
+    try {
+      await expect.poll(waiting, { timeout: 20_000 }).toBe(1);
+    } finally {
+      await standbys('');
+    }
+    expect(new Set(await Promise.all(calls))).toEqual(new Set(['receipt']));
+  });
+
   test('rejects with its error though it has left something open', async () => {
     const failed = postgres(pool).once('import', (tx) => {
       tx.query({ submit() {}, handleError() {} });

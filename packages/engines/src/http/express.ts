@@ -26,12 +26,12 @@ export async function answerExpress<Tx>(
   if (!isConcerned(method)) return next();
   try {
     const key = headers['idempotency-key'] as string | undefined;
-    if (key !== undefined && body === undefined && hasBody(request)) throw unparsed(headers['content-type']);
+    const files = request.file ?? request.files;
+    if (key !== undefined && body === undefined && !files && hasBody(request)) throw unparsed(headers['content-type']);
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
     const type = headers['content-type'];
-    const parsed =
-      key === undefined ? undefined : await withFiles(withoutBoundary(body, type), request.file ?? request.files);
+    const parsed = key === undefined ? undefined : await withFiles(withoutBoundary(body, type), files);
     const asked = { method, url: originalUrl ?? url, key, accepted, body: parsed, preset, exchange: response, request };
     // Express 4 makes `{}` of what no parser has read: the route may do that.
     const isUnread = parsed === '{}' && hasBody(request) && !request.readableDidRead;

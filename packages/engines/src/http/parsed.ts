@@ -47,7 +47,15 @@ function asJson(value: unknown): unknown {
   const getters = Object.entries(Object.getOwnPropertyDescriptors(prototype)).filter(
     ([name, { get }]) => get && name !== '__proto__',
   );
+  if (getters.length === 0) return spelled(value);
   return Object.fromEntries(getters.map(([name]) => [name, value[name]]));
+}
+
+/** One that shows nothing else of itself may have a `valueOf` or a `toString`. */
+function spelled(value: object): unknown {
+  const plain: unknown = value.valueOf?.();
+  const text = String(plain === value ? value.toString() : plain);
+  return plain === undefined || text.startsWith('[object ') ? {} : text;
 }
 
 /** With the files that middleware of Express has taken out of it: one, a list, or those of each field. */

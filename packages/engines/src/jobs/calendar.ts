@@ -2,7 +2,7 @@
 import type { Cron } from 'croner';
 import { checkAbove } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
-import { Zone } from './zone.ts';
+import { checkZone, Zone } from './zone.ts';
 
 export interface ScheduleOptions {
   /** Minute, hour, day of the month, month and day of the week, as in a crontab; with a sixth field before them, seconds. */
@@ -51,11 +51,7 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   if (typeof cron !== 'string') throw invalid(`cron must be text as '0 3 * * *', not ${shown(cron)}`);
   // It stands for the moment at which the program was started.
   if (cron.includes('?')) throw invalid(`cron must not contain ?, which is another time on each instance: ${cron}`);
-  try {
-    new Intl.DateTimeFormat('en', { timeZone });
-  } catch {
-    throw invalid(`timeZone must be a name as 'Europe/Berlin', not ${shown(timeZone)}`);
-  }
+  checkZone(timeZone);
   const library = await import('croner');
   const domAndDow = needsBothDays(cron);
   const read = (pattern: string, timezone: string): Cron =>

@@ -1,6 +1,21 @@
 /** The clocks of a time zone. Local times are milliseconds as if that zone were UTC. */
+import { invalid, shown } from '../engine-error.ts';
 
 const DAY_MS = 86_400_000;
+/** `BST` is taken for Bangladesh, `AST` for Alaska, and `EST` has no summer. */
+const AMBIGUOUS = /^(?!UTC|UCT|GMT|[CEMW]ET)[a-z]{2}T$/i;
+
+export function checkZone(timeZone: string): void {
+  let meant: string;
+  try {
+    meant = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    throw invalid(`timeZone must be a name as 'Europe/Berlin', not ${shown(timeZone)}`);
+  }
+  if (!AMBIGUOUS.test(timeZone)) return;
+  const message = `the timeZone ${timeZone} is taken for ${meant}: give the name of your place, as 'Europe/London'`;
+  process.emitWarning(message, { code: 'QUORATE_JOB' });
+}
 
 export class Zone {
   readonly #format: Intl.DateTimeFormat;

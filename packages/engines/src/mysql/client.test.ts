@@ -120,3 +120,9 @@ test('what means something only in a transaction is not written outside of one',
   await send();
   expect(asked).toEqual(['select', 'select', 'insert']);
 });
+
+test('a connection that breaks under a large value names the limit that it may have met', async () => {
+  const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }).engine;
+  await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toThrow('max_allowed_packet is above 2000002');
+  await expect(records.put('x', new Uint8Array(1), 0n)).rejects.toThrow(/ECONNRESET$/);
+});

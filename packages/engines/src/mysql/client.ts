@@ -57,7 +57,7 @@ export function queryOf(client: MysqlClient, what: string): Query {
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.
   const isPool = 'getConnection' in (asking as object);
   return async (sql, values) => {
-    const [result] = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)));
+    const [result] = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
     if (Array.isArray(result)) return { rows: result as Row[], count: result.length, id: 0n };
     const { affectedRows = 0, insertId = 0 } = result as { affectedRows?: number; insertId?: number | string };
     return { rows: [], count: affectedRows, id: BigInt(insertId) };
@@ -107,11 +107,11 @@ function isOutside(tx: MysqlClient): boolean {
   return typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
 }
 
-export async function asked<T>(call: () => Promise<T>): Promise<T> {
+export async function asked<T>(call: () => Promise<T>, values: readonly unknown[] = []): Promise<T> {
   try {
     return await call();
   } catch (error) {
-    throw error instanceof EngineError ? error : translated(error);
+    throw error instanceof EngineError ? error : translated(error, values);
   }
 }
 
@@ -149,7 +149,16 @@ export function saysReadOnly(error: unknown): boolean {
   return ONLY_READS.has((told as { errno?: unknown } | undefined)?.errno);
 }
 
-function translated(error: unknown): EngineError {
+/** Half of the least `max_allowed_packet` that is usual: bytes are sent as digits. */
+const LARGE_BYTES = 512 * 1024;
+
+/** The server hangs up on a statement that is too large, often before its reason is read. */
+function adviceOnSize(values: readonly unknown[]): string {
+  const size = values.reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0);
+  return size < LARGE_BYTES ? '' : `: should that come again, see that max_allowed_packet is above ${2 * size}`;
+}
+
+function translated(error: unknown, values: readonly unknown[]): EngineError {
   const { errno, sqlState, code } = (error ?? {}) as Readonly<Record<string, unknown>>;
   const message = messageOf(error);
   const details = { cause: error };
@@ -157,7 +166,8 @@ function translated(error: unknown): EngineError {
   if (fault !== undefined) return fault;
   if (code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED') return new EngineError('refused', `MySQL: ${message}`, details);
   // What is no answer of the server is a connection that broke, or was never made.
-  if (typeof sqlState !== 'string') return new EngineError('unavailable', `MySQL: ${message}`, details);
+  if (typeof sqlState !== 'string')
+    return new EngineError('unavailable', `MySQL: ${message}${adviceOnSize(values)}`, details);
   if (errno === 1146 || errno === 1049)
     return new EngineError(
       'not-prepared',

@@ -12,7 +12,7 @@ import type {
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
 import { untilDone } from './client.ts';
-import { bytes, unchecked } from './expressions.ts';
+import { ALL, bytes, unchecked } from './expressions.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 type Ask = (
@@ -152,7 +152,7 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
     const { tables, ask } = this.#parts;
     const wanted = new Set(positions);
     const sorted = positions.toSorted((a, b) => a - b);
-    const among = `select seq, pos, id from ${tables.outbox} force index (next) where name = ? and pos between ? and ?`;
+    const among = `select seq, pos, id from ${tables.outbox} force index (next) where name = ? and pos between ? and ? ${ALL}`;
     const { rows } = await ask(among, [bytes(outbox), sorted[0] ?? 0, sorted.at(-1) ?? 0]);
     return rows.filter(({ pos }) => wanted.has(Number(pos)));
   }
@@ -164,7 +164,7 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
   async list(): Promise<readonly OutboxStatus[]> {
     const { ask, tables } = this.#parts;
     const list = `select name, sum(why is null) as waiting, count(why) as parked, unix_timestamp(min(sent_at)) as since
-from ${tables.outbox} group by name order by name`;
+from ${tables.outbox} group by name order by name ${ALL}`;
     const { rows } = await ask(list);
     return rows.map((row) => ({
       name: String(row['name']),
@@ -190,15 +190,15 @@ from ${tables.outbox} group by name order by name`;
     const { tables, within, transactions } = this.#parts;
     const ofKey = `select seq from ${tables.outbox} where name = ? and word = ?`;
     const values = [bytes(outbox), bytes(key)];
-    const { rows: found } = await this.#parts.ask(`${ofKey} and why is not null`, values);
+    const { rows: found } = await this.#parts.ask(`${ofKey} and why is not null ${ALL}`, values);
     if (found.length === 0) return 0;
     return transactions.run(async (tx) => {
       const ask = within(tx);
-      const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null for update`;
+      const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null ${ALL} for update`;
       const aside = await this.#each(ask, found, lock);
       // Those behind what was held were numbered and not read: they are numbered again.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
-      const again = isHeld ? (await ask(`${ofKey} and pos is not null`, values)).rows : aside;
+      const again = isHeld ? (await ask(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;
       await this.#each(ask, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);
       if (drops) await this.#delete(ask, aside);
       return aside.length;

@@ -37,7 +37,7 @@ import {
   queryWithin,
   type Result,
 } from './client.ts';
-import { bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
+import { ALL, bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
@@ -150,7 +150,7 @@ from (select name from ${lease} where name > ? order by name limit ?) l`;
     if (last === null || last === undefined) return undefined;
     // Without a lock: one on a range would keep others from renewing and from adding names.
     const unused = `select f.name from ${fence} f join ${lease} l on l.name = f.name
-where l.name > ? and l.name <= ? and f.token < ? and l.until < ?`;
+where l.name > ? and l.name <= ? and f.token < ? and l.until < ? ${ALL}`;
     const names = (await this.#query(unused, [bytes(after), last, since, since])).rows.map(({ name }) => name);
     if (names.length > 0) await this.#remove(names, since);
     return Number(found) < LOOK_AT ? undefined : String(last);
@@ -186,7 +186,7 @@ where name = ? and token = ? and owner is not null and until > ${NOW}`;
 
   async held(prefix: string): Promise<readonly HeldLease[]> {
     const list = `select name, token, until - ${NOW} as time_left from ${this.#tables.lease}
-where name >= ? and name < ? and owner is not null and until > ${NOW} order by name`;
+where name >= ? and name < ? and owner is not null and until > ${NOW} order by name ${ALL}`;
     const { rows } = await this.#query(list, rangeOf(prefix));
     return rows.map(({ name, token, time_left }) => ({
       name: String(name),
@@ -264,7 +264,7 @@ class MysqlRecords implements Records {
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    const list = `select name, rev from ${this.#tables.record} where name >= ? and name < ? order by name`;
+    const list = `select name, rev from ${this.#tables.record} where name >= ? and name < ? order by name ${ALL}`;
     const { rows } = await this.#query(list, rangeOf(prefix));
     return rows.map(({ name, rev }) => ({ key: String(name), revision: BigInt(rev as number) }));
   }
@@ -385,7 +385,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     const tables = Object.values(this.#tables);
     const nameOf = (table: string): string => table.slice(table.lastIndexOf('quorate_'));
     const found = `select table_name as name from information_schema.tables
-where table_schema = ifnull(?, database()) and table_name in (?)`;
+where table_schema = ifnull(?, database()) and table_name in (?) ${ALL}`;
     const { rows } = await this.#query(found, [this.#database ?? null, tables.map(nameOf)]);
     const names = new Set(rows.map(({ name }) => String(name)));
     const missing = tables.filter((table) => !names.has(nameOf(table)));

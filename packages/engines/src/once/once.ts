@@ -194,7 +194,10 @@ async function onceWithin<Tx>(
     transactions.find?.(tx, name, { isMine, isNew }) ??
     inTime(records, name, keepMs, isMine ? 'removeIfOver' : 'isOver');
   const before = answerTo(key, fingerprint, await found);
-  if (before !== undefined) return before;
+  if (before !== undefined) {
+    await transactions.confirm?.(tx, name);
+    return before;
+  }
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));
   if (latest !== undefined) return latest;

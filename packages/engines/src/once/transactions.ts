@@ -22,6 +22,8 @@ export interface Transactions<Tx> {
    * nothing was looked at before the claim. Rejects when all that can be known is that there is another: then the transaction must begin anew.
    */
   latest?(tx: Tx, name: string, isNew: boolean): Promise<Stored | undefined>;
+  /** The record of that name was found, and is given as an answer: the commit is to wait for standbys as that of its writer had to, whom a restart may have cut short. */
+  confirm?(tx: Tx, name: string): Promise<void>;
   /** For one of `run`: stores the record of a claimed name, unless there is one. Rejects with `invalid-argument` when the work has ended it and begun another. Without it, `run` notices that. */
   add?(tx: Tx, name: string, value: Uint8Array): Promise<boolean>;
 }

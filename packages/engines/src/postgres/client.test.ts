@@ -187,3 +187,26 @@ test('reads tell Pgpool-II to leave standbys alone', async () => {
   await postgres({ query: async (text: string) => ({ rows: [], rowCount: asked.push(text) }) }).engine.records.get('x');
   expect(asked).toEqual([expect.stringMatching(/^\/\*NO LOAD BALANCE\*\/ select/)]);
 });
+
+test('bytes are handed to the client as a Buffer', async () => {
+  const given: unknown[] = [];
+  const query = async (_text: string, values: unknown[] = []) => ({
+    rows: [{ may: true, done: 1 }],
+    rowCount: given.push(...values),
+  });
+  await postgres({ query }).engine.logs.append('x', 0n, Uint8Array.of(1, 2, 3).subarray(1));
+  expect(given.filter(Buffer.isBuffer)).toEqual([Buffer.of(2, 3)]);
+});
+
+test.each([
+  ['GetNewTransactionId', 'unavailable'],
+  ['index_form_tuple', 'refused'],
+])('a limit that %s meets is %s', async (routine, code) => {
+  const query = () => Promise.reject(Object.assign(new Error('as it is'), { code: '54000', routine }));
+  await expect(postgres({ query }).prepare()).rejects.toMatchObject({ code });
+});
+
+test('columns that pg was made to rename are found', async () => {
+  const query = async () => ({ rows: [{ name: 'x', token: '1', since: 0, leftMs: 7 }], rowCount: 1 });
+  expect(await postgres({ query }).locks()).toMatchObject([{ leftMs: 7 }]);
+});

@@ -49,8 +49,9 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   }
   if (typeof query === 'function') {
     const pg = client as PreparingClient;
-    const ask: Query = async (text, params) => {
+    const ask: Query = async (text, given) => {
       if (isUnconnected(pg)) throw unconnected();
+      const params = given?.map(asBuffer);
       const isNamed = prepares && params !== undefined;
       return rowsOf(await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)));
     };
@@ -60,6 +61,10 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     `${what} must be a pg.Pool, a pg.Client or what postgres() of postgres.js gives, not ${shown(client)}${OF_AN_ORM}`,
   );
 }
+
+/** pg-native and pg-promise know no other bytes, and would store something else. */
+const asBuffer = (value: unknown): unknown =>
+  value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.length) : value;
 
 /** A `pg.Client` keeps what it is asked until somebody connects it: that may be never. Only its own fields tell. */
 const isUnconnected = (client: object): boolean => {
@@ -142,7 +147,7 @@ const statusOf = (tx: PostgresClient): unknown => (tx as { getTransactionStatus?
 const isOutside = (tx: PostgresClient): boolean => statusOf(tx) === 'I';
 export const isInTransaction = (client: PostgresClient): boolean => statusOf(client) === 'T';
 
-/** postgres.js may be told to rename columns, as `postgres.camel` does with `left_ms`. */
+/** Clients may be told to rename columns, as `postgres.camel` and pg-camelcase do with `left_ms`. */
 function namedAsAsked(rows: readonly Row[]): readonly Row[] {
   const given = Object.keys(rows[0] ?? {});
   if (!given.some((name) => /[A-Z-]/.test(name))) return rows;
@@ -184,7 +189,7 @@ function rowsOf(result: unknown): readonly Row[] {
     for (const { name, dataTypeID } of fields)
       if (dataTypeID === BOOLEAN)
         for (const row of rows) if (typeof row[name] === 'string') row[name] = row[name] === 't';
-    return rows;
+    return namedAsAsked(rows);
   }
   throw invalid(`the client answers in another way than pg and postgres.js: is it one of PostgreSQL?${OF_AN_ORM}`);
 }
@@ -227,6 +232,8 @@ function isPassing(state: string, error: unknown): boolean {
       (error as { routine?: unknown }).routine === 'CheckMyDatabase' ||
       message.includes('not currently accepting connections')
     );
+  // It has run out of numbers for transactions, until it is vacuumed. Other limits stay.
+  if (state === '54000') return /^GetNew(?:Transaction|MultiXact)Id$/.test(Object(error).routine);
   // The server has no state for a quota of its disk.
   if (DEFECT.test(state)) return PASSING_AT_POOLER.test(message) || /dis[kc] quota exceeded/i.test(message);
   return PASSING.test(state) && !(state === '08P01' && REFUSED_BY_PGBOUNCER.test(message));
@@ -289,6 +296,8 @@ function translated(error: unknown): EngineError {
 }
 
 const ADVICE: Readonly<Record<string, string>> = {
+  '23502':
+    ": if the sequence was dropped, alter table quorate_outbox alter seq set default nextval('quorate_outbox_number'), and set it above each seq and pos",
   '25P02': ': a statement before this one has failed, so the transaction can only be rolled back',
   '42501':
     ': let their owner run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*, and usage on the sequence quorate_outbox_number',

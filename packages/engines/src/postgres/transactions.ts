@@ -25,6 +25,14 @@ interface PgPool extends PgClient {
   connect(): Promise<PgPoolClient>;
 }
 
+interface Known {
+  readonly begun: string;
+  /** It may not be let write an answer: it only reads, lacks the right, or sees for ever what there was when it began to look. */
+  readonly isDoubtful: boolean;
+  /** It may lock a row, and its commit then waits for a standby. */
+  readonly isSynchronous: boolean;
+}
+
 /** It waits behind whatever the work has left open, as a cursor. To end the connection rolls back too. */
 const ROLLBACK_MS = 5000;
 
@@ -36,10 +44,8 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly client: PostgresClient;
   readonly #env: EngineEnv;
   readonly #record: string;
-  /** Those that may not be let write an answer: they only read, lack the right, or see for ever what there was when they began to look. */
-  readonly #doubtful = new WeakSet<PostgresClient>();
   /** As of their last claim. */
-  readonly #begun = new WeakMap<PostgresClient, string>();
+  readonly #known = new WeakMap<PostgresClient, Known>();
   readonly #recordsIn: (tx: PostgresClient) => PostgresRecords;
 
   /** `record`: the table. Names in one are not those in another. */
@@ -67,23 +73,30 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   async claim(tx: PostgresClient, name: string): Promise<boolean> {
     const statement = `select pg_try_advisory_xact_lock(hashtextextended(${CLAIMED}, 0)) as done, ${BEGUN} as begun,
   current_setting('transaction_isolation') in ('repeatable read', 'serializable')
-  or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful`;
+  or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful,
+  current_setting('synchronous_standby_names') <> ''
+  and not current_setting('transaction_read_only')::boolean and has_table_privilege($2::text, 'update') as synchronous`;
     const [row] = await queryWithin(tx)(statement, [name, this.#record]);
-    if (row?.['doubtful'] === true) this.#doubtful.add(tx);
-    else this.#doubtful.delete(tx);
-    this.#begun.set(tx, row?.['begun'] as string);
-    return row?.['done'] === true;
+    const { done, begun, doubtful, synchronous } = row ?? {};
+    this.#known.set(tx, { begun: begun as string, isDoubtful: doubtful === true, isSynchronous: synchronous === true });
+    return done === true;
+  }
+
+  /** The lock of a row is written to the server's log, behind that row. */
+  async confirm(tx: PostgresClient, name: string): Promise<void> {
+    if (!this.#known.get(tx)!.isSynchronous) return;
+    await queryWithin(tx)(`select 1 as done from ${this.#record} where key = $1 for key share skip locked`, [name]);
   }
 
   async add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
-    const isStored = await this.#recordsIn(tx).addWithin(this.#begun.get(tx)!, name, value);
+    const isStored = await this.#recordsIn(tx).addWithin(this.#known.get(tx)!.begun, name, value);
     if (isStored === undefined) throw invalid('the transaction has ended, and this is another one');
     return isStored;
   }
 
   /** Also for a new transaction: it looks while it claims. The server refuses to write where there is something that it must not show, and when it or the user may only read: before the work. */
   async latest(tx: PostgresClient, name: string): Promise<undefined> {
-    if (!this.#doubtful.has(tx)) return;
+    if (!this.#known.get(tx)!.isDoubtful) return;
     const query = queryWithin(tx);
     await query(`insert into ${this.#record} (key, value, rev) values ($1, '', 0) on conflict do nothing`, [name]);
     await query(`delete from ${this.#record} where key = $1`, [name]);

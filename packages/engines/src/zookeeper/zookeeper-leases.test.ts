@@ -142,3 +142,13 @@ test('who does not wait gets a lock of whose release a follower has not heard ye
   const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never);
   expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: false })).toMatchObject({ kind: 'taken' });
 });
+
+test('who came first has it, also when the count of the queue has overflowed', async () => {
+  const { nodes, state, take } = waitingBehindOther();
+  nodes.clear();
+  nodes.set('other--2147483648', 1n);
+  state.count = 2 ** 31 - 1;
+  expect(await take()).toMatchObject({ kind: 'busy' });
+  nodes.delete('other--2147483648');
+  expect(await take()).toMatchObject({ kind: 'taken' });
+});

@@ -31,6 +31,8 @@ const ASKING_MS = 10_000;
 /** When a session ends, the paths of all its nodes are one entry of the servers' log. With one beyond `jute.maxbuffer`, 1 MB, they may start no more (ZOOKEEPER-4306). */
 const PATHS_BYTES_MAX = 1_000_000;
 const LOOKS_AT_ONCE = 200;
+/** The count of a queue that is never empty ends at 2³¹: from there on numbers come twice, or with a minus. */
+const NUMBERS_MAX = 2_000_000_000;
 const LENGTH_BYTES = 4;
 /** Of a node, beside the path of its queue: the attempt and its number. */
 const NODE_BYTES = LENGTH_BYTES + 36;
@@ -100,7 +102,7 @@ export class ZooKeeperLeases implements Leases {
     if (place === undefined) return { ...busy, retryAfterMs: 0 };
     place.until = this.#clock.monotonic() + ttlMs;
     if (node === undefined) queue = (await session.children(line)) ?? [];
-    if (place.path === `${line}/${firstOf(queue)}`) {
+    if (place.path === `${line}/${await firstOf(session, line, queue)}`) {
       // The lease counts from this call, which has only read so far.
       if (node !== undefined) await session.confirm(place.path);
       place.hasWon = true;
@@ -238,7 +240,7 @@ export class ZooKeeperLeases implements Leases {
   async #first(session: Session, name: string): Promise<Pick<Place, 'path' | 'token'> | undefined> {
     const line = this.#line(name);
     await session.sync();
-    const first = firstOf((await session.children(line)) ?? []);
+    const first = await firstOf(session, line, (await session.children(line)) ?? []);
     const path = `${line}/${first}`;
     const stat = first === undefined ? undefined : await session.stat(path);
     return stat && { path, token: stat.createdBy };
@@ -264,7 +266,7 @@ export class ZooKeeperLeases implements Leases {
       const names = ((await session.children(`${this.#prefix}/lock`)) ?? []).map(nameOf);
       const look = async (name: string): Promise<HeldLease[]> => {
         const queue = (await session.children(this.#line(name))) ?? [];
-        const first = firstOf(queue);
+        const first = await firstOf(session, this.#line(name), queue);
         const stat = first === undefined ? undefined : await session.stat(`${this.#line(name)}/${first}`);
         // Queues stay for a while when they are empty.
         if (stat === undefined) return [];
@@ -282,11 +284,13 @@ export class ZooKeeperLeases implements Leases {
   }
 }
 
-/** By the number that the server put after each name; it lists them in any order. */
-function firstOf(queue: readonly string[]): string | undefined {
-  const numberOf = (node: string): number => Number(node.slice(node.lastIndexOf('-') + 1));
-  return queue.reduce<string | undefined>(
-    (first, node) => (first === undefined || numberOf(node) < numberOf(first) ? node : first),
-    undefined,
-  );
+/** By the number that the server put after each name, or else by when they were made; it lists them in any order. */
+async function firstOf(session: Session, line: string, queue: readonly string[]): Promise<string | undefined> {
+  const numbers = queue.map((node) => Number(node.slice(node.lastIndexOf('-') + 1)));
+  const madeBy = async (node: string): Promise<bigint | number> =>
+    (await session.stat(`${line}/${node}`))?.createdBy ?? Number.POSITIVE_INFINITY;
+  const ranks = numbers.every((number) => number < NUMBERS_MAX) ? numbers : await Promise.all(queue.map(madeBy));
+  let first = 0;
+  for (const [at, rank] of ranks.entries()) if (rank < ranks[first]!) first = at;
+  return queue[first];
 }

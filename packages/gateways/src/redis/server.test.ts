@@ -392,3 +392,17 @@ test.each(['DEL a', 'PERSIST a', 'EXPIRE a 500 GT'])('%s fails again while no se
   const client = await connected({ copies: 2 });
   expect(await client.says('SET a 1 EX 1000', command, command)).toMatch(/^(-ERR 1 of 2 processes.*\r\n){3}$/);
 });
+
+test('COPY may name the only database that there is', async () => {
+  const client = await connected();
+  expect(await client.says('SET a 1', 'COPY a b DB 0', 'COPY a b DB 0', 'COPY a b DB 0 REPLACE')).toBe(
+    '+OK\r\n:1\r\n:0\r\n:1\r\n',
+  );
+  expect(await client.says('COPY a c DB 1')).toMatch(/^-ERR/);
+});
+
+test('CLIENT INFO has the numbers that clients expect, also those that are not kept', async () => {
+  const info = await (await connected()).says('CLIENT INFO');
+  for (const name of ['age', 'db', 'sub', 'multi', 'qbuf', 'qbuf-free', 'obl', 'oll', 'omem', 'tot-mem'])
+    expect(info).toMatch(new RegExp(` ${name}=-?\\d+`));
+});
