@@ -118,3 +118,21 @@ test('two failures twelve seconds apart are no outage', () =>
         .catch(() => pause(env, ms));
     expect(warn).not.toHaveBeenCalled();
   }));
+
+test.each([0, 5000])('limits whose names never come again tell of each outage, with failures after %i ms', (ms) =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    const spend = engine.meters.spend.bind(engine.meters);
+    const fail = () => pause(env, ms).then(() => Promise.reject(new EngineError('unavailable', 'away')));
+    for (const [turn, answer] of [fail, spend, fail].entries()) {
+      engine.meters.spend = answer;
+      for (let user = 0; user < 60; user++) {
+        const limit = shared.limit(`${turn} ${user}`, { perSecond: 1 });
+        limit.tryTake().catch(() => {});
+        await pause(env, 200);
+      }
+    }
+    expect(warn).toHaveBeenCalledTimes(2);
+  }),
+);

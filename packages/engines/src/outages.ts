@@ -65,6 +65,7 @@ function questionOf(method: PropertyKey, subject: unknown): string {
 /** A renewal is no sign of that: a server that is full still takes it. */
 function hasWritten(method: PropertyKey, answer: unknown): boolean {
   if (method === 'append') return answer === true;
+  if (method === 'spend' || method === 'spendWithin') return Object(answer).waitMs === 0;
   const { token, stored } = Object(answer) as { readonly token?: unknown; readonly stored?: unknown };
   return (method === 'take' && token !== undefined) || stored === true;
 }
@@ -145,12 +146,14 @@ class Outage {
   }
 
   #failed(question: string, error: unknown): void {
+    const silentMs = this.#silence?.lastedMs ?? 0;
     this.#silence = undefined;
     if (!(error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out'))) return;
     const now = this.#env.clock.monotonic();
     if (this.#failing.size < FAILING_MAX || this.#failing.has(question)) this.#failing.set(question, now);
     const before = this.#failures;
-    const { since, count } = before !== undefined && now - before.last <= GAP_MS ? before : { since: now, count: 0 };
+    const { since, count } =
+      before !== undefined && now - before.last <= GAP_MS ? before : { since: now - silentMs, count: 0 };
     this.#failures = { since, last: now, count: count + 1 };
     if (now - since >= LASTING_MS && count + 1 >= FAILURES_MIN) this.#tell(error.message);
   }

@@ -109,6 +109,8 @@ export interface Records {
   ): Promise<{ readonly stored: boolean; readonly revision: bigint }>;
   /** All keys that begin so, in the order of their UTF-8 bytes. */
   list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
+  /** The least that is not below `from`, by their bytes: for who would pass over millions. */
+  firstKey?(from: string): Promise<string | undefined>;
   /**
    * Removes the record, and a lease of the same name that is over, some time after `afterMs`, unless it is asked again to. Without it, records stay until they are removed.
    */

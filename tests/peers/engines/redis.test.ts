@@ -289,6 +289,15 @@ function testServer(program: string): void {
       close();
     });
 
+    test('a list of several pages is whole', async () => {
+      const { client, close } = await clusterDrivers['ioredis']!(cluster.nodes[0]!.port);
+      const { records } = redis(client, { prefix: 'pages' }).engine;
+      const keys = Array.from({ length: 5001 }, (_, i) => `k${i}`).sort();
+      await Promise.all(keys.map((key) => records.put(key, bytes('1'), 0n)));
+      expect((await records.list('k')).map(({ key }) => key)).toEqual(keys);
+      close();
+    });
+
     test('a client of one server is told that it needs another one', async () => {
       const answers = cluster.nodes.map(async (node) => {
         const { client, close } = await drivers['ioredis']!(node.port);

@@ -17,6 +17,7 @@ import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
+import { tellingErrors } from './unseen-errors.ts';
 
 const GET: Names<CacheGetOptions> = { signal: true };
 
@@ -31,7 +32,7 @@ export interface CacheOptions {
   readonly loadMs?: number;
   /** Keys that each process keeps by itself. Default 1,000. */
   readonly entriesMax?: number;
-  /** Told of errors that no caller sees, because the old value was given. */
+  /** Told of errors that no caller sees, because the old value was given. Default: one warning when the engine refuses. */
   readonly onError?: (key: string, error: unknown) => void;
 }
 
@@ -119,12 +120,7 @@ export class Cache<V> {
     this.#time = new EngineClock(place.env, place.engine);
     this.#load = load;
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
-    const { closing } = place.lines;
-    this.#onError = (key, error) => {
-      // No news to who closes it.
-      const isClosing = closing.aborted && [error, (error as Error | undefined)?.cause].includes(closing.reason);
-      if (!isClosing) told(() => onError?.(key, error));
-    };
+    this.#onError = tellingErrors(name, onError, place.lines.closing);
     const { env } = place;
     this.#own = new StaleWhileRevalidate(env, {
       freshMs,
@@ -484,16 +480,4 @@ function failureOf({ name, message }: Failure): Error {
   const error = new Error(message);
   error.name = name;
   return error;
-}
-
-/** The application's own listener, which may be async. A cache must not be what a program fails for. */
-function told(listener: () => unknown): void {
-  const warn = (thrown: unknown): void =>
-    globalThis.process?.emitWarning?.(`onError of a cache failed: ${reasonOf(thrown)}`, { code: 'QUORATE_CACHE' });
-  try {
-    const telling = listener();
-    if (telling instanceof Promise) telling.catch(warn);
-  } catch (thrown) {
-    warn(thrown);
-  }
 }

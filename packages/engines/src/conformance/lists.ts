@@ -72,6 +72,14 @@ export const listCases: readonly EngineCase[] = [
         await reached;
         const shown = (await second!.shared.openSagas('lists')).map(({ id, state, step }) => [id, state, step]);
         expectEqual(shown, [['7', 'running', 'pay']], 'what is under way');
+        for (const name of ['list', 'lists-2'])
+          await first!.shared.sagas(name, [{ name: 'end', run() {} }]).run('7', {});
+        const names = (await second!.shared.openSagas()).map(({ name }) => name);
+        expectEqual(
+          names.filter((name) => name.startsWith('list')),
+          ['lists'],
+          'what is under way, of any name',
+        );
         go();
         await end;
         expectEqual(await second!.shared.openSagas('lists'), [], 'what is under way at the end');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { calendarOf } from './calendar.ts';
-import { dueAt, type JobRules, register } from './job-record.ts';
+import { askFor, claim, dueAt, type End, finish, type JobRules, register, withPause } from './job-record.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -20,3 +20,29 @@ test.each([
     expect(dueAt(register(record, rules, 2.5 * HOUR_MS), rules, 2.5 * HOUR_MS)).toBe(due);
   },
 );
+
+const hourly: JobRules = {
+  calendar: await calendarOf({ everyMs: HOUR_MS }),
+  missed: 'none',
+  attemptsMax: 3,
+  historyMax: 1,
+};
+const paused = withPause(register(undefined, hourly, 1), true, 1);
+
+test.each<[End, number | undefined]>([
+  [{ kind: 'interrupted' }, 4],
+  [{ kind: 'not-begun' }, 4],
+  [{ kind: 'failed', error: 'no', retryAfterMs: 0 }, undefined],
+])('what was asked for in a pause and ends with %j is due at %s', (end, due) => {
+  const { record } = claim(askFor(paused, hourly, 2), hourly, 3, 'mine');
+  expect(dueAt(finish(record, 'mine', end, 4, hourly), hourly, 5)).toBe(due);
+});
+
+test.each([
+  [HOUR_MS - 1, 'running'],
+  [HOUR_MS + 1, 'missed'],
+])('after a pause until %i the first hour is %s', (end, outcome) => {
+  expect(claim(withPause(paused, undefined, end), hourly, HOUR_MS + 2, 'mine').record.runs).toMatchObject([
+    { outcome },
+  ]);
+});

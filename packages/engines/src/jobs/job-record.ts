@@ -31,6 +31,8 @@ export interface JobRecord {
   /** The oldest first. */
   readonly runs: readonly KeptRun[];
   readonly isPaused?: true | undefined;
+  /** The end of the last pause. */
+  readonly resumedAt?: number | undefined;
 }
 
 /** What to do about times at which no instance ran the job, or the run before was not over: run the last of them, all one after another, or none. */
@@ -62,7 +64,7 @@ export function register(record: JobRecord | undefined, { calendar }: JobRules, 
 /** When there is something to do next; not after `now` when there is already. Undefined: never. */
 export function dueAt(record: JobRecord, { calendar }: JobRules, now: number): number | undefined {
   const open = openRun(record);
-  if (record.isPaused === true && open?.isAskedFor !== true) return undefined;
+  if (record.isPaused === true && (open?.isAskedFor !== true || open.outcome === 'running')) return undefined;
   if (open !== undefined) return open.retryAt ?? now;
   return calendar.next(handledUntil(record, calendar, now));
 }
@@ -88,7 +90,7 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
       return { record: replace(record, open, givenUp), givenUp };
     }
     const { scheduledAt, missedSince, error, attempts } = open;
-    const again = { scheduledAt, missedSince, error, attempts: attempts + 1 };
+    const again = { scheduledAt, missedSince, error, attempts: attempts + 1, isAskedFor: record.isPaused };
     const run: KeptRun = { ...again, startedAt: now, outcome: 'running', token };
     return { record: replace(record, open, run), run };
   }
@@ -131,9 +133,14 @@ export function withoutOrphan(record: JobRecord, rules: JobRules, now: number): 
     : finish(record, token, { kind: 'failed', error: GONE, retryAfterMs: 0 }, now, rules);
 }
 
-/** While the run before was not over. */
-function cameMeanwhile({ runs }: JobRecord, at: number): boolean {
-  return at < (runs.at(-1)?.endedAt ?? Number.NEGATIVE_INFINITY);
+/** Another record in any case. */
+export function withPause(record: JobRecord, isPaused: true | undefined, now: number): JobRecord {
+  return { ...record, isPaused, ...(record.isPaused && !isPaused && { resumedAt: now }) };
+}
+
+/** While the run before was not over, or the job was paused. */
+function cameMeanwhile({ runs, resumedAt }: JobRecord, at: number): boolean {
+  return [runs.at(-1)?.endedAt, resumedAt].some((end) => end !== undefined && at < end);
 }
 
 export type End =
@@ -155,7 +162,7 @@ function ended(run: KeptRun, end: End, now: number, attemptsMax: number): KeptRu
   const { token: _, ...rest } = run;
   switch (end.kind) {
     case 'done':
-      return { ...rest, endedAt: now, outcome: 'done', error: undefined };
+      return { ...rest, endedAt: now, outcome: 'done', error: undefined, isAskedFor: undefined };
     case 'interrupted':
       return { ...rest, endedAt: now, outcome: 'retrying', attempts: run.attempts - 1, retryAt: now };
     case 'not-begun':
@@ -173,7 +180,7 @@ function isUsedUp({ attempts, startedAt }: KeptRun, { attemptsMax }: JobRules): 
 }
 
 function failed({ token: _, ...run }: KeptRun, now: number, error: string): KeptRun {
-  return { ...run, endedAt: now, outcome: 'failed', error };
+  return { ...run, endedAt: now, outcome: 'failed', error, isAskedFor: undefined };
 }
 
 export function textOf(error: unknown): string {

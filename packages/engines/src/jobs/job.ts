@@ -30,6 +30,7 @@ import {
   reserve,
   textOf,
   withoutOrphan,
+  withPause,
 } from './job-record.ts';
 import type { Room } from './running.ts';
 
@@ -189,7 +190,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #setPaused(isPaused: true | undefined): Promise<void> {
     const now = await this.#now();
     // Also when it is so already: the opposite may have timed out, and still be on its way.
-    await this.#change((record) => ({ ...register(record, this.#rules, now), isPaused }));
+    await this.#change((record) => withPause(register(record, this.#rules, now), isPaused, now));
   }
 
   /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end. */

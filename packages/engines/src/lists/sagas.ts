@@ -1,6 +1,6 @@
 import type { SagaRecord } from '@quorate/patterns/transactions';
 import { inTime } from '../in-time.ts';
-import type { Engine } from '../ports.ts';
+import type { Engine, Records } from '../ports.ts';
 import { type Begun, decode } from '../saga/journal.ts';
 import type { EngineEnv } from '../world.ts';
 
@@ -28,8 +28,8 @@ type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
 
 export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: string): Promise<readonly SagaStatus[]> {
   const [records, logs] = [inTime(env, engine.records), inTime(env, engine.logs)];
-  // Names have no slash.
-  const prefixes = only === undefined ? ['saga/'] : [`saga/${only}/open/`, `saga/${only}/stuck/`];
+  const names = only === undefined ? await namesIn(records) : [only];
+  const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
   const keys = (await Promise.all(prefixes.map((prefix) => records.list(prefix)))).flat().map(({ key }) => key);
   const ids = new Map<string, readonly [name: string, id: string]>();
   for (const key of keys) {
@@ -45,6 +45,17 @@ export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: st
     if (journal.length > 0) sagas.push({ name, id, ...progressOf(journal.map((entry) => decode<Entry>(entry))) });
   }
   return sagas;
+}
+
+/** Undefined where only a list of all that have ended would tell. Names have no slash, and `0` is the sign after it. */
+async function namesIn(records: Records): Promise<string[] | undefined> {
+  if (records.firstKey === undefined) return undefined;
+  const names: string[] = [];
+  for (let from = 'saga/'; ; from = `saga/${names.at(-1)}0`) {
+    const key = await records.firstKey(from);
+    if (key?.startsWith('saga/') !== true) return names;
+    names.push(key.split('/')[1]!);
+  }
 }
 
 function progressOf(entries: readonly Entry[]): Omit<SagaStatus, 'name' | 'id'> {

@@ -263,6 +263,11 @@ class MysqlRecords implements Records {
     return { stored: data === undefined && isNew && revision === 0n, revision };
   }
 
+  async firstKey(from: string): Promise<string | undefined> {
+    const first = `select name from ${this.#tables.record} where name >= ? order by name limit 1`;
+    return (await this.#query(first, [bytes(from)])).rows.map(({ name }) => String(name))[0];
+  }
+
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     const list = `select name, rev from ${this.#tables.record} where name >= ? and name < ? order by name ${ALL}`;
     const { rows } = await this.#query(list, rangeOf(prefix));

@@ -188,14 +188,14 @@ test('reads tell Pgpool-II to leave standbys alone', async () => {
   expect(asked).toEqual([expect.stringMatching(/^\/\*NO LOAD BALANCE\*\/ select/)]);
 });
 
-test('bytes are handed to the client as a Buffer', async () => {
+test('bytes are handed to the client as digits', async () => {
   const given: unknown[] = [];
   const query = async (_text: string, values: unknown[] = []) => ({
     rows: [{ may: true, done: 1 }],
     rowCount: given.push(...values),
   });
   await postgres({ query }).engine.logs.append('x', 0n, Uint8Array.of(1, 2, 3).subarray(1));
-  expect(given.filter(Buffer.isBuffer)).toEqual([Buffer.of(2, 3)]);
+  expect(given).toContain('\\x0203');
 });
 
 test.each([

@@ -51,7 +51,7 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     const pg = client as PreparingClient;
     const ask: Query = async (text, given) => {
       if (isUnconnected(pg)) throw unconnected();
-      const params = given?.map(asBuffer);
+      const params = given?.map(spelled);
       const isNamed = prepares && params !== undefined;
       return rowsOf(await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)));
     };
@@ -62,9 +62,9 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   );
 }
 
-/** pg-native and pg-promise know no other bytes, and would store something else. */
-const asBuffer = (value: unknown): unknown =>
-  value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.length) : value;
+/** Bytes go as digits: pg-native and pg-promise would store something else. */
+const spelled = (value: unknown): unknown =>
+  value instanceof Uint8Array ? `\\x${Buffer.from(value).toString('hex')}` : value;
 
 /** A `pg.Client` keeps what it is asked until somebody connects it: that may be never. Only its own fields tell. */
 const isUnconnected = (client: object): boolean => {

@@ -152,6 +152,11 @@ select exists (select from removed) as done, not exists (select from due)
     return row?.['may'] === true ? typeof row['rev'] === 'string' : undefined;
   }
 
+  async firstKey(from: string): Promise<string | undefined> {
+    const [row] = await this.#query(`select key from ${this.#record} where key >= $1 order by key limit 1`, [from]);
+    return row?.['key'] as string | undefined;
+  }
+
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     const [begins, bounds] = beginning('key', prefix);
     const rows = await this.#query(

@@ -178,8 +178,9 @@ function translated(error: unknown): EngineError {
   const details = { cause: error, ...(outcome && { outcome }) };
   if ((code as string) === 'stopped')
     return new EngineError('refused', `Quorate: ${message}: connect again, and make a new engine`, details);
-  // Between the grant and the key.
-  const isPassing = retryable === true || ['timed-out', 'lease-not-found', 'no-space'].includes(code as string);
+  // A lease may end between the grant and the key, and the client opens a new session by itself.
+  const isPassing =
+    retryable === true || ['timed-out', 'lease-not-found', 'no-space', 'session-expired'].includes(code as string);
   return new EngineError(isPassing ? 'unavailable' : 'refused', `Quorate: ${message}`, details);
 }
 

@@ -26,7 +26,7 @@ async function askEviction(
   return { loses: isBounded && policy.startsWith('volatile-') ? 'leases' : 'nothing', policy };
 }
 
-const UNCHECKED = `Redis: this user may not ask INFO whether the server deletes keys when it is full: see that its maxmemory-policy is noeviction, and give { eviction: 'accept' }`;
+const UNCHECKED = `Redis: this user may not ask INFO whether the server deletes keys when it is full, or has no right to our keys: see that its maxmemory-policy is noeviction, and give { eviction: 'accept' }`;
 
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 

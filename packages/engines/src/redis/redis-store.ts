@@ -84,14 +84,20 @@ const GET = scriptOf(`
 local revision = redis.call('hget', KEYS[1], ARGV[1])
 return revision and {string.match(revision, '^%d+'), redis.call('hget', KEYS[2], ARGV[1])}`);
 
-/** KEYS revisions, index; ARGV prefix. No UTF-8 contains the byte 255. Gives key, revision, key, revision, … */
+/** The server does nothing else while a script runs. */
+const PAGE = 5000;
+
+/** KEYS revisions, index; ARGV prefix, lower bound. No UTF-8 contains the byte 255. Gives key, revision, key, revision, … */
 const LIST = scriptOf(`
 local found = {}
-for _, key in ipairs(redis.call('zrangebylex', KEYS[2], '[' .. ARGV[1], '(' .. ARGV[1] .. '\\255')) do
+for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] .. '\\255', 'limit', 0, ${PAGE})) do
   found[#found + 1] = key
   found[#found + 1] = string.match(redis.call('hget', KEYS[1], key), '^%d+')
 end
 return found`);
+
+/** KEYS index; ARGV key. */
+const FIRST = scriptOf(`return redis.call('zrangebylex', KEYS[1], '[' .. ARGV[1], '+', 'limit', 0, 1)`);
 
 /** KEYS lease, log; ARGV token, position, id and entry. */
 const APPEND = scriptOf(`
@@ -163,11 +169,17 @@ export class RedisRecords implements Records {
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     const { revisions, index } = this.#keys;
-    const found = (await this.#run(LIST, [revisions, index], [prefix])) as unknown[];
-    return Array.from({ length: found.length / 2 }, (_, i) => ({
-      key: String(found[2 * i]),
-      revision: BigInt(String(found[2 * i + 1])),
-    }));
+    const listed: { key: string; revision: bigint }[] = [];
+    for (let from = `[${prefix}`; ; from = `(${listed.at(-1)!.key}`) {
+      const found = (await this.#run(LIST, [revisions, index], [prefix, from])) as unknown[];
+      for (let at = 0; at < found.length; at += 2)
+        listed.push({ key: String(found[at]), revision: BigInt(String(found[at + 1])) });
+      if (found.length < 2 * PAGE) return listed;
+    }
+  }
+
+  async firstKey(from: string): Promise<string | undefined> {
+    return ((await this.#run(FIRST, [this.#keys.index], [from])) as unknown[]).map(String)[0];
   }
 }
 

@@ -53,3 +53,11 @@ export function tell<T>(listener: ((value: T) => void) | undefined, value: T): v
     void Promise.reject(error);
   }
 }
+
+/** A look may be under way when one of `closing` aborts. */
+export function untilClosed<T>(
+  listener: ((news: T) => void) | undefined,
+  ...closing: readonly AbortSignal[]
+): (news: T) => void {
+  return (news) => (closing.some(({ aborted }) => aborted) ? undefined : listener?.(news));
+}

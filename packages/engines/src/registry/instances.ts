@@ -7,11 +7,11 @@ import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
 import { type EngineEnv, rest } from '../world.ts';
-import { follow, tell } from './follow.ts';
+import { follow, tell, untilClosed } from './follow.ts';
 import { checkService, type Registered, signsOf, valuesOf } from './registration.ts';
 
 export interface InstancesOptions<V> {
-  /** Told of all that there are after each change. */
+  /** Told of all that there are after each change; and before `instances()` resolves, where there are any. */
   readonly onChange?: ((all: readonly Instance<V>[]) => void) | undefined;
   /** How often changes are looked for. Default 1,000. */
   readonly pollMs?: number;
@@ -48,7 +48,7 @@ export class Instances<V> implements AsyncDisposable {
   readonly service: string;
   readonly #env: EngineEnv;
   readonly #records: Records;
-  readonly #options: InstancesOptions<V>;
+  readonly #onChange: InstancesOptions<V>['onChange'];
   readonly #pollMs: number;
   readonly #closing = new AbortController();
   readonly #seen = new Map<string, Seen<V>>();
@@ -84,7 +84,7 @@ export class Instances<V> implements AsyncDisposable {
     this.service = checkService(service);
     this.#env = place.env;
     this.#records = inTime(place.env, place.engine.records);
-    this.#options = options;
+    this.#onChange = untilClosed(options.onChange, this.#closing.signal, place.lines.closing);
     this.#pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     this.#registry.watch(service, 0, ({ kind }) => {
       if (kind === 'events') this.#hasNews = true;
@@ -205,7 +205,7 @@ export class Instances<V> implements AsyncDisposable {
     // One that was lost and has shown itself again before anybody was told.
     if (all.length === this.#all.length && all.every((instance, i) => instance === this.#all[i])) return;
     this.#all = Object.freeze(all);
-    tell(this.#options.onChange, this.#all);
+    tell(this.#onChange, this.#all);
   }
 }
 

@@ -6,10 +6,10 @@ import { partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
-import { follow, tell } from './follow.ts';
+import { follow, tell, untilClosed } from './follow.ts';
 
 export interface SettingsOptions<T> {
-  /** Told of the values after each change, by whomever. */
+  /** Told of the values after each change, by whomever; and before `settings()` resolves, where they are not the defaults. */
   readonly onChange?: ((values: Readonly<T>) => void) | undefined;
   /** How often changes are looked for. Default 1,000. */
   readonly pollMs?: number;
@@ -58,7 +58,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     checkObject('the defaults', defaults);
     this.#records = inTime(place.env, place.engine.records);
     this.#defaults = copyOf({ ...defaults });
-    this.#onChange = onChange;
+    this.#onChange = untilClosed(onChange, this.#closing.signal, place.lines.closing);
     this.#values = Object.freeze(copyOf(this.#defaults));
   }
 

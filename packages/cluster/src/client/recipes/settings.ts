@@ -12,7 +12,7 @@ import { put, remove } from '../operations.ts';
 import { isCompacted, persist } from './persistence.ts';
 
 export interface SettingsOptions<T> extends CallOptions {
-  /** Told of the values after each change, by whomever. */
+  /** Told of the values after each change, by whomever; and before `settings()` resolves, where they are not the defaults. */
   readonly onChange?: ((values: Readonly<T>) => void) | undefined;
 }
 

@@ -1,0 +1,31 @@
+/** Errors that no caller sees. A cache must not be what a program fails for. */
+import { reasonOf } from '@quorate/patterns/base';
+import { EngineError } from '../engine-error.ts';
+
+type Listener = (key: string, error: unknown) => unknown;
+
+const warn = (message: string): void => globalThis.process?.emitWarning?.(message, { code: 'QUORATE_CACHE' });
+
+/** `onError`: the application's own, which may be async. */
+export function tellingErrors(
+  name: string,
+  onError: Listener | undefined,
+  closing: AbortSignal,
+): (key: string, error: unknown) => void {
+  const listener = onError ?? warningOfRefusal(name);
+  return (key, error) => {
+    // No news to who closes it.
+    if (closing.aborted && [error, (error as Error | undefined)?.cause].includes(closing.reason)) return;
+    const tell = async (): Promise<unknown> => listener(key, error);
+    tell().catch((thrown: unknown) => warn(`onError of a cache failed: ${reasonOf(thrown)}`));
+  };
+}
+
+function warningOfRefusal(name: string): Listener {
+  let hasWarned = false;
+  return (_key, error) => {
+    if (hasWarned || !(error instanceof EngineError && ['refused', 'not-prepared'].includes(error.code))) return;
+    hasWarned = true;
+    warn(`the cache ${name} was refused by its engine, so each instance fetches for itself: ${error.message}`);
+  };
+}

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('onChange is told of what was set before, and of nothing that is found after close', () =>
+  simulated(async (shared, env, { records }) => {
+    const other = await shared.settings('shop', { n: 0 });
+    await other.set({ n: 1 });
+    const told: number[] = [];
+    const shop = await shared.settings('shop', { n: 0 }, { onChange: ({ n }) => told.push(n) });
+    const get = records.get.bind(records);
+    records.get = (key) => pause(env, 3000).then(() => get(key));
+    await other.set({ n: 2 });
+    await pause(env, 2000);
+    shop.close();
+    await pause(env, 5000);
+    expect(told).toEqual([1]);
+    await shared.close();
+  }));
