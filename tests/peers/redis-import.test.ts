@@ -148,3 +148,10 @@ test.skipIf(redis === undefined)('a node with certificates is reached with --tls
   await Promise.all([server.stop(), node.stop()]);
   await rm(folder, { recursive: true });
 });
+
+test.skipIf(redis === undefined)('a replica that lacks the data of its master is said to', async () => {
+  const server = await OwnRedis.start('--replicaof', '127.0.0.1', String((await freePorts(1))[0]));
+  const { stdout } = await imported(`redis://127.0.0.1:${server.port}`, '--dry-run');
+  await server.stop();
+  expect(stdout).toContain('import from the master');
+});

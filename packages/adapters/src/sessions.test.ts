@@ -200,3 +200,14 @@ test('a session that is found beside the note of its end is deleted', async () =
   await done((callback) => new Sessions({ ...values, get: async () => ({}) }).get('a', callback));
   expect(calls).toEqual([['delete', 'a']]);
 });
+
+test('what is set during a save is written by the next, though the session calls itself unchanged', async () => {
+  const { calls, values } = asked();
+  const sessions = new Sessions({ ...values, touch: async () => true });
+  const session = { cart: '', isModified: () => false };
+  const saving = done((callback) => sessions.set('a', session, callback));
+  session.cart = 'tea';
+  await saving;
+  await done((callback) => sessions.set('a', session, callback));
+  expect(calls).toContainEqual(['set', 'a', { cart: 'tea' }, expect.anything()]);
+});

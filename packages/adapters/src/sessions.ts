@@ -66,6 +66,8 @@ export class Sessions {
   readonly #ttlMs: number;
   /** By id: what the last write waits for before it begins. */
   readonly #preparing = new Map<string, Promise<unknown>>();
+  /** The digest with which each was saved last: to `isModified`, what has changed during a save is saved too. */
+  readonly #saved = new WeakMap<WithCookie, number>();
 
   constructor(values: ExpiringValues, { ttlMs = DAY_MS }: SessionOptions = {}) {
     this.#values = values;
@@ -81,9 +83,10 @@ export class Sessions {
     const write = async (): Promise<unknown> => {
       if (ttlMs <= 0) return this.#expire(id);
       const value = asWritten(session);
-      if (session.isModified?.() === false && (await this.#putOff(id, value, ttlMs))) return undefined;
-      if (await this.inOrder(id, this.#values.get(endOf(id)))) return undefined;
-      return Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
+      const digest = digestOf(value);
+      const isSame = session.isModified?.() === false && (this.#saved.get(session) ?? digest) === digest;
+      if (!(isSame && (await this.#putOff(id, value, ttlMs)))) await this.#put(id, value, ttlMs);
+      return this.#saved.set(session, digest);
     };
     tell(write(), (error) => callback?.(error));
   }
@@ -156,6 +159,11 @@ export class Sessions {
     this.#preparing.set(id, ready);
     ready.then(forget, forget);
     return ready;
+  }
+
+  async #put(id: string, value: Written, ttlMs: number): Promise<void> {
+    if (await this.inOrder(id, this.#values.get(endOf(id)))) return;
+    await Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
   }
 
   async #expire(id: string): Promise<boolean> {

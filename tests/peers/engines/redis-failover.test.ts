@@ -28,6 +28,9 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       const early = await a.lock('early').take();
       await a.once('early', () => 'once');
       while (!(await replica.ask('hexists', '{quorate}:values', 'once/early')).startsWith(':1')) await pause(20);
+      const astray = new Redis(replica.port, replica.host);
+      await expect(redis(astray).channel('news').publish(1)).rejects.toThrow('reconnectOnError');
+      astray.disconnect();
       // As when a master is cut off from those who elect another: it goes on for a while.
       await replica.ask('replicaof', 'no', 'one');
       const late = await a.lock('late', { ttlMs: 2000 }).take();

@@ -43,5 +43,5 @@ function read(bytes: Uint8Array): number {
   const text = binaryFromBytes(bytes).toLowerCase();
   const infinite = /^([+-]?)inf(inity)?$/.exec(text);
   if (infinite !== null) return infinite[1] === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
-  return /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/.test(text) ? Number(text) : Number.NaN;
+  return /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/.test(text) ? Number(text) : Number.NaN;
 }

@@ -4,6 +4,7 @@ import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterEach, expect, test, vi } from 'vitest';
 import { Client } from './client.fixture.ts';
+import { isNumber } from './numbers.ts';
 import { type RedisGatewayOptions, startRedisGateway } from './server.ts';
 
 let port = 0;
@@ -405,4 +406,8 @@ test('CLIENT INFO has the numbers that clients expect, also those that are not k
   const info = await (await connected()).says('CLIENT INFO');
   for (const name of ['age', 'db', 'sub', 'multi', 'qbuf', 'qbuf-free', 'obl', 'oll', 'omem', 'tot-mem'])
     expect(info).toMatch(new RegExp(` ${name}=-?\\d+`));
+});
+
+test('millions of digits before a letter are no number, which takes no time by their square', () => {
+  expect(isNumber(Buffer.from(`${'1'.repeat(3_000_000)}x`))).toBe(false);
 });

@@ -48,7 +48,10 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
 const jsonOf = ({ left, databases, ...counts }: RedisCopied): string =>
   JSON.stringify({ ...counts, left: Object.fromEntries(left), databases: Object.fromEntries(databases) });
 
-function textOf({ keys, bytes, left, tooLarge, databases, isOfCluster }: RedisCopied, isDryRun: boolean): string {
+function textOf(
+  { keys, bytes, left, tooLarge, databases, isOfCluster, isBehind }: RedisCopied,
+  isDryRun: boolean,
+): string {
   const others = [...left].map(([type, count]) => `${count} of type ${type}`).join(', ');
   const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
   return [
@@ -59,5 +62,6 @@ function textOf({ keys, bytes, left, tooLarge, databases, isOfCluster }: RedisCo
         `not ${counted(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,
     ),
     ...(isOfCluster ? ['not the keys of the other nodes of that cluster: import from each of its masters'] : []),
+    ...(isBehind ? ['not what that replica lacks, which is not in step with its master: import from the master'] : []),
   ].join('\n');
 }

@@ -55,6 +55,8 @@ export interface RedisCopied {
   readonly databases: ReadonlyMap<string, number>;
   /** The source is one node of a cluster, and has only its own keys. */
   readonly isOfCluster: boolean;
+  /** The source is a replica that does not hear its master, or has not got its data yet. */
+  readonly isBehind: boolean;
 }
 
 /** What is written to the source meanwhile may be missing. A key that is there already is replaced. */
@@ -190,12 +192,13 @@ function partsOf(type: string, elements: readonly Buffer[]): Buffer[][] {
 const bytesOf = (elements: readonly Buffer[]): number => elements.reduce((sum, { length }) => sum + length, 0);
 
 /** What a scan of this connection does not come to. A server need not tell: some forbid `INFO`. */
-async function unseenOf(source: RedisConnection): Promise<Pick<RedisCopied, 'databases' | 'isOfCluster'>> {
+async function unseenOf(source: RedisConnection): Promise<Pick<RedisCopied, 'databases' | 'isOfCluster' | 'isBehind'>> {
   const info = String(await source.ask('INFO').catch(() => ''));
   const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, number]) => number !== source.database);
   return {
     databases: new Map(databases.map(([, number, keys]) => [number!, Number(keys)])),
     isOfCluster: /^cluster_enabled:1/m.test(info),
+    isBehind: /^master_link_status:down/m.test(info),
   };
 }
 

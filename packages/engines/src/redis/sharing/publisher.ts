@@ -4,9 +4,14 @@ import type { Places } from './places.ts';
 import type { StoreParts } from './stores.ts';
 import { onceOnly } from './writer.ts';
 
-/** KEYS the writer's numbers, which choose, in a cluster, the node that tells the others. ARGV channel, messages. */
+/** KEYS the writer's numbers, which choose, in a cluster, the node that tells the others. ARGV channel, messages. A replica would publish, to its own clients alone: only a write shows that it is one. */
 const PUBLISH = orderedScriptOf(
-  onceOnly(`for message = 2, #ARGV - 2 do redis.call('publish', ARGV[1], ARGV[message]) end`, 'pcall'),
+  onceOnly(
+    `local tried = redis.pcall('zrem', KEYS[1], '')
+if type(tried) == 'table' and string.find(tried.err, 'READONLY') then return tried end
+for message = 2, #ARGV - 2 do redis.call('publish', ARGV[1], ARGV[message]) end`,
+    'pcall',
+  ),
 );
 
 /** A command takes no further message with so many, or with so many characters. */

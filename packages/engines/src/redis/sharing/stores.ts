@@ -1,6 +1,6 @@
 /** Data that all processes find on one server: each key under one of Redis's own, and an index of those that there are. */
 
-import { textKey, wellFormedKey } from '@quorate/patterns/base';
+import { objectionToNames, textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
@@ -76,6 +76,10 @@ const MAP_GET = orderedScriptOf(`return redis.call('hgetall', KEYS[1])`);
 const KEYS = orderedScriptOf(`
 local time = redis.call('time')
 return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
+
+/** With those that mean something only in the processes themselves. */
+const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk'];
+const warned = new WeakSet<Writer>();
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
@@ -178,9 +182,22 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
 
   /** What was asked for stays in its line, and may still be done. */
   protected inTime<R>(options: SessionOption | undefined, call: () => Promise<R>): Promise<R> {
+    if (options !== undefined) this.#warnOfUnused(options);
     const timeoutMs = options?.timeoutMs;
     if (timeoutMs === undefined) return call();
     return limited(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
+  }
+
+  /** A value with `{ ttl }` would stay for ever without a word. */
+  #warnOfUnused(options: object): void {
+    if (warned.has(this.writer)) return;
+    const objection =
+      typeof options === 'object'
+        ? objectionToNames(Object.keys(options ?? {}), this.hasEnds ? [...OPTIONS, 'ttlMs'] : OPTIONS)
+        : `options must be an object, not ${shown(options)}`;
+    if (objection === undefined) return;
+    warned.add(this.writer);
+    process.emitWarning(`store "${this.name}": ${objection}`, { code: 'QUORATE_OPTIONS' });
   }
 
   protected async ask(

@@ -100,7 +100,8 @@ export function lengthOf(table: Table): number {
 }
 
 /** Counted from 1, or from the end when below 0. */
-function part(text: string, from: number, to: number): string {
+function part(text: string, first: number, last: number): string {
+  const [from, to] = [Math.trunc(first), Math.trunc(last)];
   const start = from < 0 ? Math.max(0, text.length + from) : Math.max(0, from - 1);
   return text.slice(start, to < 0 ? Math.max(0, text.length + to + 1) : to);
 }

@@ -30,6 +30,7 @@ test.each([
   ['return {tonumber("10", 16), tonumber("0xff", 16), tonumber("z", 36), tonumber("2", 2) == nil}', [16, 255, 35, 1]],
   ['return redis.call("del", unpack({"a", "b", "c", "d"}, 2, 3))', ['del', 'b', 'c']],
   ['return redis.call("del", unpack(KEYS, 2))', ['del', 'b']],
+  ['return string.sub("hello", -5 / 2)', 'lo'],
   ['return string.sub("hello", 1, -9)', ''],
   ['return math.min(math.huge, 3)', 3],
   ['return {math.max(0, 0/0), math.min(100, 0/0), math.max(1, 3, 2)}', [0, 100, 3]],

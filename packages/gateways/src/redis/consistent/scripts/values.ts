@@ -43,7 +43,7 @@ export function toNumber(value: ScriptValue): number | undefined {
   if (typeof value === 'number') return value;
   if (value === 'inf' || value === '+inf') return Number.POSITIVE_INFINITY;
   if (value === '-inf') return Number.NEGATIVE_INFINITY;
-  if (typeof value !== 'string' || !/^\s*[-+]?(\d+\.?\d*(e[-+]?\d+)?|\.\d+(e[-+]?\d+)?|0x[\da-f]+)\s*$/i.test(value))
+  if (typeof value !== 'string' || !/^\s*[-+]?(\d+(\.\d*)?(e[-+]?\d+)?|\.\d+(e[-+]?\d+)?|0x[\da-f]+)\s*$/i.test(value))
     return undefined;
   // JavaScript knows no sign before `0x`.
   return (/^\s*-/.test(value) ? -1 : 1) * Number(value.replace(/^\s*[-+]/, ''));

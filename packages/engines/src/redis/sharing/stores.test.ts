@@ -1,0 +1,13 @@
+import { expect, test, vi } from 'vitest';
+import { redis } from '../index.ts';
+
+test.each([
+  [{ ttl: 5000 }, 1],
+  [5000, 1],
+  [{ ttlMs: 5000, copies: 2 }, 0],
+])('calls with the options %j are warned of %i times', async (options, times) => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const store = redis({ call: async () => 1 }).store('codes', { type: 'expiring' });
+  for (const key of 'ab') await store.set(key, 1, options as never);
+  expect(warn).toHaveBeenCalledTimes(times);
+});
