@@ -107,3 +107,17 @@ test('sockets that are asked for just before the server is closed are given', as
   expect(sockets).toEqual([]);
   await other!.adapter.close();
 });
+
+test('a question that a socket does not answer is forgotten after its time, also at another server', async () => {
+  await using node = await startNode({ core: false, port: 0, seeds: [] });
+  const [here, there] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
+  const socket = { acks: new Map(), client: { writeToEngine: vi.fn() } };
+  there!.sockets.set('ann', socket as never);
+  await there!.adapter.addAll('ann', new Set(['ann']));
+  await expect(here!.timeout(50).emitWithAck('there?')).rejects.toThrow('timed out');
+  await vi.waitFor(
+    () => expect([socket.client.writeToEngine.mock.calls.length, socket.acks.size]).toEqual([1, 0]),
+    20_000,
+  );
+  await Promise.all([here!.adapter.close(), there!.adapter.close()]);
+});

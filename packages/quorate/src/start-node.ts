@@ -161,7 +161,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
         live,
         metrics,
         isStarting,
-        objections: () => failures,
+        objections: () => (sharing?.node.isDiskSilent === true ? [...failures, SILENT_DISK] : failures),
         warnings: () => [
           ...(hasOthers() && sharing?.node.members.length === 1 ? [ALONE] : []),
           ...(sharing?.node.meetsAnotherCore === true ? [TWO_CORES] : []),
@@ -209,6 +209,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
 }
 
 const ALONE = 'it reaches no other process that shares data, and lacks what they have';
+const SILENT_DISK = 'the disk of shared data has not answered for half a minute';
 const TWO_CORES = 'it shares data with a node of another cluster, which gives out locks of its own';
 
 /** As the cluster is when it is asked, whatever the node was started with. While it knows no members it is not alone: it is joining some. */

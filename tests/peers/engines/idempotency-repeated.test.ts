@@ -161,6 +161,7 @@ test.each<[string, (bytes: Buffer) => object]>([
   ['its field', (bytes) => ({ files: { [String(bytes)]: [{ originalname: 'a', size: 2 }] } })],
   ['its name, by formidable', (bytes) => ({ files: { f: [{ originalFilename: String(bytes), size: 2 }] } })],
   ['a file alone', (data) => ({ body: undefined, files: { scan: { name: 'a', size: 2, data } } })],
+  ['fields beside the body', (bytes) => ({ files: {}, fields: { amount: String(bytes) } })],
   ['files by field', (data) => ({ files: { size: { name: 'a', size: 2, data } } })],
 ])('in Express, what middleware has taken out of a form is compared: %s', async (_what, filesOf) => {
   const app = express();

@@ -212,6 +212,15 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       expect(await kept()).toEqual([2]);
     });
 
+    test('keeps its answer through an object that only has a query', async () => {
+      const pay = (answer: string) =>
+        sql.begin((own) => {
+          const query = async (text: string, values: never[]) => ({ rows: await own.unsafe(text, values) });
+          return postgres(pool).once('pay', () => answer, { tx: { query } as never });
+        });
+      expect([await pay('a\\b'), await pay('twice')]).toEqual(['a\\b', 'a\\b']);
+    });
+
     test('may be a list of queries, with fragments and savepoints', async () => {
       await postgres(sql).once('pay', (tx) => [
         tx`insert into ${tx('t')} ${tx`values (1)`}`,

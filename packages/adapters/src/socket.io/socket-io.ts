@@ -108,6 +108,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       const message = fromText(text) as ClusterMessage;
       if (message.type === MessageType.ADAPTER_CLOSE) this.#there.delete(message.uid);
       this.onMessage(message);
+      if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined && message.uid !== this.uid)
+        this.#forgetLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
       text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
@@ -212,6 +214,14 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   #tell({ flags }: BroadcastOptions, message: Parameters<SharedAdapter['publish']>[0]): void {
     if (flags?.local !== true) this.publish(message);
+  }
+
+  /** Socket.IO does so only at the server that asks: here sockets would keep each question that they do not answer. */
+  #forgetLater(question: number, afterMs: number | undefined): void {
+    const forget = (): void => {
+      for (const socket of this.nsp.sockets.values()) socket.acks.delete(question);
+    };
+    if (afterMs !== undefined) setTimeout(forget, afterMs).unref();
   }
 
   /** On Redis, listening begins a moment after the loop does: the answers to a first question would be lost. */

@@ -10,6 +10,7 @@ import { NodeTransport, type TransportOptions } from '../transport/index.ts';
 import { arrive } from './arrival.ts';
 import { CellStore } from './cell-store.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
+import { DISK_MS } from './disk-in-time.ts';
 import { ExpiringStore } from './expiring-store.ts';
 import { Filling } from './filling.ts';
 import { Host, type HostConfig } from './host.ts';
@@ -136,6 +137,11 @@ export class DataNode implements AsyncDisposable {
   /** Resolves with the reason when the disk has failed: writes are refused from then on, and the process should end. */
   get fatal(): Promise<Error> {
     return this.#disk?.failed ?? new Promise(() => {});
+  }
+
+  /** Its disk has neither failed nor answered for as long as a write waits. */
+  get isDiskSilent(): boolean {
+    return (this.#disk?.waitingMs ?? 0) >= DISK_MS;
   }
 
   /** `host:port`: what others call this process. */

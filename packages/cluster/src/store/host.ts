@@ -195,7 +195,8 @@ export class Host implements StoreHost {
     const until = this.monotonic() + FLUSH_MS;
     const ends: boolean[] = [];
     const compared = this.replicator.compareWithEach().map((each) => each.then((isDone) => ends.push(isDone)));
-    await Promise.all([within(this.#env, FLUSH_MS, Promise.all(compared)), this.#partitions?.flush(FLUSH_MS)]);
+    const given = Promise.all([...compared, this.replicator.answered()]);
+    await Promise.all([within(this.#env, FLUSH_MS, given), this.#partitions?.flush(FLUSH_MS)]);
     await this.#partitions?.answered(until - this.monotonic());
     if (ends.length < compared.length && !ends.includes(true))
       this.#env.log.warn(

@@ -78,6 +78,8 @@ export class Replicator implements Disposable {
   #wake: (() => void) | undefined;
   /** What was changed in this turn. */
   #batch: Batch | undefined;
+  /** What writes wait for that want copies. */
+  readonly #awaited: Set<Promise<void>> = new Set();
   #closed = false;
   /** Under way, or ended well: this process is not to be counted on. */
   drains = 0;
@@ -136,7 +138,18 @@ export class Replicator implements Disposable {
       this.#options.env.tasks.defer(() => this.#send());
     }
     this.#batch.needsDisks ||= where === 'on disks' && copies > 1 && this.#options.hasDisk === true;
-    return this.#batch.add(change, copies - 1);
+    const copied = this.#batch.add(change, copies - 1);
+    if (copied !== undefined && !this.#awaited.has(copied)) {
+      const forget = (): boolean => this.#awaited.delete(copied);
+      this.#awaited.add(copied);
+      copied.then(forget, forget);
+    }
+    return copied;
+  }
+
+  /** Resolves when each write so far has its copies, or has failed. */
+  answered(): Promise<unknown> {
+    return Promise.allSettled(this.#awaited);
   }
 
   /** Resolves when this process has all that those have whom it reaches; with false when it ended before it reached anybody. */

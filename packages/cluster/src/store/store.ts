@@ -2,6 +2,7 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type Causal, frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
 import { catchUp, hasCome } from './catch-up.ts';
+import { DISK_MS, diskInTime } from './disk-in-time.ts';
 import { authorOf, deltaOf, type Edit } from './edits.ts';
 import { stateOf } from './entry.ts';
 import { isCausal, type KindName, kinds, type States } from './kinds.ts';
@@ -15,6 +16,7 @@ import { describeEverywhere, expectCount, Spread } from './spread.ts';
 import type { StoreHost } from './store-host.ts';
 import {
   CALLS,
+  carryingMs,
   expectCallOptions,
   expectCarriable,
   type ListOptions,
@@ -200,7 +202,8 @@ export abstract class Store<K extends KindName> {
       timeoutMs,
       this.copyPlace,
     );
-    const written = waitForDisk ? this.#host.written() : undefined;
+    const writing = waitForDisk ? this.#host.written() : undefined;
+    const written = writing && diskInTime(this.#host, writing, timeoutMs ?? DISK_MS + carryingMs(bytes.length));
     await (spread && written ? this.#both(spread, written) : (spread ?? written ?? this.#breath()));
   }
 

@@ -9,6 +9,7 @@ import { Upload, withoutBoundary } from './uploads.ts';
 
 export type ExpressRequest = IncomingMessage & {
   readonly body?: unknown;
+  readonly fields?: unknown;
   readonly file?: unknown;
   readonly files?: unknown;
   readonly originalUrl?: string;
@@ -22,12 +23,15 @@ export async function answerExpress<Tx>(
   response: ServerResponse,
   next: Next,
 ): Promise<void> {
-  const { method = 'GET', headers, originalUrl, url = '', body } = request;
+  const { method = 'GET', headers, originalUrl, url = '' } = request;
   if (!isConcerned(method)) return next();
   try {
     const key = headers['idempotency-key'] as string | undefined;
     const files = request.file ?? request.files;
-    if (key !== undefined && body === undefined && !files && hasBody(request)) throw unparsed(headers['content-type']);
+    // express-formidable keeps them apart.
+    const body = files && request.fields ? [request.body, request.fields] : request.body;
+    const isParsed = body !== undefined || Object.keys(files ?? {}).length > 0;
+    if (key !== undefined && !isParsed && hasBody(request)) throw unparsed(headers['content-type']);
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
     const type = headers['content-type'];

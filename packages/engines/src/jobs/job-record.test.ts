@@ -46,3 +46,10 @@ test.each([
     { outcome },
   ]);
 });
+
+test('who finds his own claim has the same to write again', () => {
+  const first = claim(askFor(paused, hourly, 2), hourly, 3, 'mine');
+  const again = claim(first.record, hourly, 4, 'mine');
+  expect(again).toEqual(first);
+  expect(again.record).not.toBe(first.record);
+});

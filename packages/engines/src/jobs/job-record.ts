@@ -79,7 +79,8 @@ export interface Claim {
 /** What the holder of the lease has to run, if anything, and the record that says so. Asked again with the same token, it gives the same. `waitedMs`: so long he has been there. */
 export function claim(record: JobRecord, rules: JobRules, now: number, token: string, waitedMs: number = 0): Claim {
   const open = openRun(record);
-  if (open?.token === token) return { record, run: open };
+  // To be written again: a server that has restarted shows what no standby has yet.
+  if (open?.token === token) return { record: { ...record }, run: open };
   const due = dueAt(record, rules, now);
   if (due === undefined || due > now) return { record };
   if (open !== undefined) {

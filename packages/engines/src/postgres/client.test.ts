@@ -195,7 +195,7 @@ test('bytes are handed to the client as digits', async () => {
     rowCount: given.push(...values),
   });
   await postgres({ query }).engine.logs.append('x', 0n, Uint8Array.of(1, 2, 3).subarray(1));
-  expect(given).toContain('\\x0203');
+  expect(given).toContain('0203');
 });
 
 test.each([
@@ -210,3 +210,12 @@ test('columns that pg was made to rename are found', async () => {
   const query = async () => ({ rows: [{ name: 'x', token: '1', since: 0, leftMs: 7 }], rowCount: 1 });
   expect(await postgres({ query }).locks()).toMatchObject([{ leftMs: 7 }]);
 });
+
+test.each([{ driverAdapterError: { cause: { originalCode: '40001' } } }, { code: '40001' }])(
+  "the server's code is found within an error of Prisma: %j",
+  async (meta) => {
+    const tx = { query: () => Promise.reject(Object.assign(new Error('as it is'), { code: 'P2010', meta })) };
+    await expect(postgres(tx).once('x', () => 1, { tx })).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(postgres(tx).engine.joined!.guard(tx, 'x', 1n)).rejects.toMatchObject({ code: 'lease-lost' });
+  },
+);

@@ -49,9 +49,8 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   }
   if (typeof query === 'function') {
     const pg = client as PreparingClient;
-    const ask: Query = async (text, given) => {
+    const ask: Query = async (text, params) => {
       if (isUnconnected(pg)) throw unconnected();
-      const params = given?.map(spelled);
       const isNamed = prepares && params !== undefined;
       return rowsOf(await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)));
     };
@@ -61,10 +60,6 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     `${what} must be a pg.Pool, a pg.Client or what postgres() of postgres.js gives, not ${shown(client)}${OF_AN_ORM}`,
   );
 }
-
-/** Bytes go as digits: pg-native and pg-promise would store something else. */
-const spelled = (value: unknown): unknown =>
-  value instanceof Uint8Array ? `\\x${Buffer.from(value).toString('hex')}` : value;
 
 /** A `pg.Client` keeps what it is asked until somebody connects it: that may be never. Only its own fields tell. */
 const isUnconnected = (client: object): boolean => {
@@ -163,6 +158,9 @@ function namedAsAsked(rows: readonly Row[]): readonly Row[] {
 /** postgres.js may be told to give `undefined` for it. */
 export const isNull = (value: unknown): boolean => value === null || value === undefined;
 
+/** For `decode($1::text, 'hex')`. Clients do not agree on how bytes are handed over, and some would store something else. */
+export const digitsOf = (value: Uint8Array): string => Buffer.from(value).toString('hex');
+
 /** A column of bytes. An application may have told its client to leave these as text. */
 export function bytesOf(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return new Uint8Array(value);
@@ -259,10 +257,15 @@ const READ_ONLY =
 const LOCK_TABLE =
   ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
 
+/** Bun's client and Prisma put codes of their own before the server's. */
+export function codeOf(error: unknown): unknown {
+  const { code, errno, meta } = Object(error);
+  if (code === 'ERR_POSTGRES_SERVER_ERROR') return errno;
+  return meta?.driverAdapterError?.cause?.originalCode ?? meta?.code ?? code;
+}
+
 function translated(error: unknown): EngineError {
-  const { code: said, errno } = (error ?? {}) as { code?: unknown; errno?: unknown };
-  // The client of Bun has the shape of postgres.js, and codes of its own.
-  const code = said === 'ERR_POSTGRES_SERVER_ERROR' ? errno : said;
+  const code = codeOf(error);
   const message = messageOf(error);
   const details = { cause: error };
   // So does postgres.js call it.

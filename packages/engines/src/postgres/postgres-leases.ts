@@ -11,7 +11,7 @@ import { obstacleOf, takesMaxOn } from '../pool.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { TURN_MISSED_MS } from '../turns.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
-import { isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
+import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
 import { beginning, END, GROWN, LEFT } from './expressions.ts';
 import { type PostgresLine, standing } from './postgres-line.ts';
 import type { Tables } from './schema.ts';
@@ -177,9 +177,10 @@ select max(name) as last from looked having count(*) = $2::int`;
     try {
       rows = await queryWithin(tx)(this.#guard, [fence.name, String(fence.token)]);
     } catch (error) {
-      const cause = (error as Error).cause as { code?: unknown; file?: unknown } | undefined;
+      const { cause, message } = error as Error;
+      const isOfOthers = Object(cause).file === 'predicate.c' || message.includes('read/write dependencies');
       // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot. Not so when `serializable` finds a conflict among other rows.
-      throw cause?.code === '40001' && cause.file !== 'predicate.c' ? lost(error) : error;
+      throw codeOf(cause) === '40001' && !isOfOthers ? lost(error) : error;
     }
     if (rows.length === 0) throw lost();
   }

@@ -2,7 +2,7 @@
 import { leaseLost } from '../engine-error.ts';
 import { inProgress } from '../once/answers.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
-import { bytesOf, isNull, type Query, type Row } from './client.ts';
+import { bytesOf, digitsOf, isNull, type Query, type Row } from './client.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
@@ -70,7 +70,7 @@ export class PostgresRecords implements Records {
       may = held(lease, 4),
     ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
-    const insert = `insert into ${record} (key, value, rev) select $1, $2::bytea, ${GROWN('$3::bigint')} from may on conflict do nothing`;
+    const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict do nothing`;
     // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
     const anew = `, ended as (delete from ${expiry} where key in (
   select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
@@ -81,10 +81,10 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
       insert: written(insert),
       insertAnew: written(insert, anew),
       update: written(
-        `update ${record} set value = $2::bytea, rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`,
+        `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`,
       ),
       remove: written(
-        `delete from ${record} where key = $1 and $2::bytea is null and rev = $3::bigint and exists (select from may)`,
+        `delete from ${record} where key = $1 and $2::text is null and rev = $3::bigint and exists (select from may)`,
       ),
     };
     this.#removeIfOver = `with due as materialized (
@@ -137,7 +137,7 @@ select exists (select from removed) as done, not exists (select from due)
     if (!(isNew && value === undefined) || under !== undefined) {
       const statement =
         value === undefined ? remove : !isNew ? update : (await this.#hasEnds(this.#query)) ? insertAnew : insert;
-      const parameters = [key, value ?? null, String(ifRevision), ...fenceOf(under)];
+      const parameters = [key, value ? digitsOf(value) : null, String(ifRevision), ...fenceOf(under)];
       const { rev } = checked(await this.#query(statement, parameters), under);
       if (typeof rev === 'string') return { stored: true, revision: value === undefined ? 0n : BigInt(rev) };
     }
@@ -148,7 +148,12 @@ select exists (select from removed) as done, not exists (select from due)
   /** Whether a new record was stored. Undefined, and nothing is, when the transaction is not the one that has `BEGUN` then. */
   async addWithin(begun: string, key: string, value: Uint8Array): Promise<boolean | undefined> {
     const { add, addAnew } = this.#statements;
-    const [row] = await this.#query((await this.#hasEnds(this.#query)) ? addAnew : add, [key, value, '0', begun]);
+    const [row] = await this.#query((await this.#hasEnds(this.#query)) ? addAnew : add, [
+      key,
+      digitsOf(value),
+      '0',
+      begun,
+    ]);
     return row?.['may'] === true ? typeof row['rev'] === 'string' : undefined;
   }
 
@@ -176,7 +181,7 @@ export class PostgresLogs implements Logs {
   constructor(query: Query, { log, lease }: Tables) {
     this.#query = query;
     this.#append = `with ${held(lease, 4)}, written as (
-  insert into ${log} (log, pos, entry) select $1, $2::bigint, $3::bytea from may
+  insert into ${log} (log, pos, entry) select $1, $2::bigint, decode($3::text, 'hex') from may
   where $2::bigint = 0 or exists (select from ${log} where log = $1 and pos = $2::bigint - 1)
   on conflict do nothing returning pos)
 select exists (select from may) as may, (select 1 from written) as done`;
@@ -186,7 +191,7 @@ select exists (select from may) as may`;
   }
 
   async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
-    const rows = await this.#query(this.#append, [log, String(position), entry, ...fenceOf(under)]);
+    const rows = await this.#query(this.#append, [log, String(position), digitsOf(entry), ...fenceOf(under)]);
     return !isNull(checked(rows, under)['done']);
   }
 

@@ -40,6 +40,8 @@ export interface Client {
   readonly lastCommand: string;
   readonly counts: { readonly channel: number; readonly pattern: number };
   readonly queued: number;
+  /** Commands that were run, and are not answered yet. */
+  readonly owed: number;
   /** Of commands that are not done, or not complete. */
   readonly heldBytes: number;
   readonly owedBytes: number;

@@ -411,3 +411,9 @@ test('CLIENT INFO has the numbers that clients expect, also those that are not k
 test('millions of digits before a letter are no number, which takes no time by their square', () => {
   expect(isNumber(Buffer.from(`${'1'.repeat(3_000_000)}x`))).toBe(false);
 });
+
+test('SET takes the same kind of expiry twice, and the last counts', async () => {
+  expect(await (await connected()).says('SET a 1 EX 5 EX 650', 'TTL a', 'SET a 1 EX 5 PX 5')).toMatch(
+    /^\+OK\r\n:6\d\d\r\n-ERR syntax/,
+  );
+});

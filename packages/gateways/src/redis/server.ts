@@ -10,6 +10,7 @@ import {
   type Env,
   FIRST_CLIENTS,
 } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
 import { sayRarely } from '../http/say-rarely.ts';
 import { Consistent } from './consistent/consistent.ts';
 import { binaryOf, Keyspace } from './keyspace.ts';
@@ -39,6 +40,9 @@ export interface RedisGateway {
 }
 
 const STORE = 'quorate/redis';
+/** As long as a write waits for its copies. */
+const ANSWERS_MS = 2000;
+const LOOK_MS = 10;
 
 export async function startRedisGateway(env: Env, node: DataNode, options: RedisGatewayOptions): Promise<RedisGateway> {
   const { host, port, copies: given = 1, connectionsMax, audit } = options;
@@ -85,12 +89,21 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
   return {
     address: listener.address,
     close: async () => {
-      for (const part of [gate, keyspace]) part[Symbol.dispose]();
+      const closed = listener.close();
       for (const client of [...gate.clients.values()]) client.leave();
+      await untilAnswered(env, gate);
+      for (const part of [gate, keyspace]) part[Symbol.dispose]();
       await gate.neighbours?.leave().catch(() => {});
-      await listener.close();
+      await closed;
     },
   };
+}
+
+/** The item of a pop whose answer is cut off is gone. */
+async function untilAnswered({ clock, timers }: Env, { clients }: Port): Promise<void> {
+  const until = clock.monotonic() + ANSWERS_MS;
+  while ([...clients.values()].some(({ owed }) => owed > 0) && clock.monotonic() < until)
+    await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));
 }
 
 const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1');

@@ -145,6 +145,9 @@ export class Session implements ConnectionHandler, Caller, Client {
   get queued(): number {
     return this.#commands.length - this.#next;
   }
+  get owed(): number {
+    return this.#places.length;
+  }
   get owedBytes(): number {
     return this.#connection.bufferedBytes;
   }

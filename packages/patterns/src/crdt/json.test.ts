@@ -60,3 +60,12 @@ test('what is nested deeper than any stack is read, and frozen all the way', () 
   expect(depth).toBe(50_000);
   expect(() => parseFrozen('[1e999]')).toThrow('a value must be what JSON can hold, not Infinity');
 });
+
+test.each([
+  ['[', ']'],
+  ['{"a":', '}'],
+])('a value is refused long before it is too deep to be encoded: %s', (open, close) => {
+  const nested = (depth: number): string => `${open.repeat(depth)}1${close.repeat(depth)}`;
+  expect(JSON.stringify(jsonCodec.keep!(JSON.parse(nested(1500))))).toBe(nested(1500));
+  expect(() => jsonCodec.keep!(JSON.parse(nested(1501)))).toThrow('more than 1500 deep');
+});

@@ -3,7 +3,7 @@
  * group commit without a timer.
  */
 import type { Env } from '@quorate/env';
-import type { ByteWriter } from '@quorate/patterns/base';
+import type { ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { Waiting } from '../waiting.ts';
@@ -15,12 +15,13 @@ const TURN_BYTES = 100;
 /** What was written in one turn, and who waits until it is on the disk. */
 interface Turn {
   readonly index: number;
+  readonly since: Instant;
   readonly writer: ByteWriter;
   waiting: Waiting | undefined;
 }
 
 export class Journal {
-  readonly #env: Pick<Env, 'tasks'>;
+  readonly #env: Pick<Env, 'tasks' | 'clock'>;
   readonly #log: LogStore;
   readonly #content: Content;
   #turn: Turn | undefined;
@@ -32,7 +33,7 @@ export class Journal {
   #failure: CoreError | undefined;
 
   /** `lastIndex`: of the last entry of this content. */
-  constructor(env: Pick<Env, 'tasks'>, log: LogStore, content: Content, lastIndex: number) {
+  constructor(env: Pick<Env, 'tasks' | 'clock'>, log: LogStore, content: Content, lastIndex: number) {
     this.#env = env;
     this.#log = log;
     this.#content = content;
@@ -49,6 +50,12 @@ export class Journal {
   /** Since the process has started, about. */
   get writtenBytes(): number {
     return this.#writtenBytes;
+  }
+
+  /** How long the oldest change has been on its way to the disk. */
+  get waitingMs(): number {
+    const [oldest] = this.#leaving;
+    return oldest === undefined ? 0 : this.#env.clock.monotonic() - oldest.since;
   }
 
   keep(write: Write): void {
@@ -84,7 +91,12 @@ export class Journal {
   #begin(): Turn {
     this.#lastIndex += 1;
     this.#env.tasks.defer(() => this.flush());
-    return { index: this.#lastIndex, writer: begun(this.#content), waiting: undefined };
+    return {
+      index: this.#lastIndex,
+      since: this.#env.clock.monotonic(),
+      writer: begun(this.#content),
+      waiting: undefined,
+    };
   }
 
   #fail(cause: Error): void {

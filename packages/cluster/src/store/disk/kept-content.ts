@@ -7,6 +7,8 @@ import { type Content, readInto, type Write } from './content.ts';
 import { Journal } from './journal.ts';
 import { partsIn, writeParts } from './snapshot.ts';
 
+type KeptEnv = Pick<Env, 'log' | 'tasks' | 'clock'>;
+
 export interface Storage {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
@@ -16,7 +18,7 @@ export interface Storage {
 const NOBODY = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 
 export class KeptContent {
-  readonly #env: Pick<Env, 'log' | 'tasks'>;
+  readonly #env: KeptEnv;
   readonly #storage: Storage;
   readonly #content: Content;
   #journal!: Journal;
@@ -25,14 +27,14 @@ export class KeptContent {
   #snapshotBytes = 0;
   #loss: string | undefined;
 
-  private constructor(env: Pick<Env, 'log' | 'tasks'>, storage: Storage, content: Content) {
+  private constructor(env: KeptEnv, storage: Storage, content: Content) {
     this.#env = env;
     this.#storage = storage;
     this.#content = content;
   }
 
   /** Reads what is there into `content`. Rejects with `BytesError`, or `TypeError`, for what cannot be understood. */
-  static async open(env: Pick<Env, 'log' | 'tasks'>, storage: Storage, content: Content): Promise<KeptContent> {
+  static async open(env: KeptEnv, storage: Storage, content: Content): Promise<KeptContent> {
     const kept = new KeptContent(env, storage, content);
     await kept.#load();
     return kept;
@@ -56,6 +58,10 @@ export class KeptContent {
   /** Resolves when all that was kept is on the disk; undefined when it is already. Rejects when the disk has failed. */
   written(): Promise<void> | undefined {
     return this.#journal.written();
+  }
+
+  get waitingMs(): number {
+    return this.#journal.waitingMs;
   }
 
   /** Hands all to the log. */

@@ -129,6 +129,11 @@ export class StoreDisk implements AsyncDisposable {
     return this.#common.written();
   }
 
+  /** How long the oldest change has been on its way to the disk. */
+  get waitingMs(): number {
+    return Math.max(this.#common.waitingMs, this.#keptShares.waitingMs);
+  }
+
   /** The next start takes it for one that has forgotten, unless `remembered` is called before. */
   lacks(why: string): void {
     if (this.#forgotten !== undefined || this.#closing !== undefined) return;

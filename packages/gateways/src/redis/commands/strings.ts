@@ -195,6 +195,7 @@ function getAndExpire(
 
 function setOptions(rest: readonly Uint8Array[], nowMs: number): SetOptions {
   let expiresAt: number | undefined;
+  let unit: string | undefined;
   let keepsExpiry = false;
   let givesOld = false;
   let ifThere = false;
@@ -205,7 +206,8 @@ function setOptions(rest: readonly Uint8Array[], nowMs: number): SetOptions {
     else if (option === 'XX' && !ifNew) ifThere = true;
     else if (option === 'NX' && !ifThere) ifNew = true;
     else if (option === 'KEEPTTL' && expiresAt === undefined) keepsExpiry = true;
-    else if (isExpiryUnit(option) && rest[at + 1] !== undefined && expiresAt === undefined && !keepsExpiry) {
+    else if (isExpiryUnit(option) && rest[at + 1] !== undefined && (unit ?? option) === option && !keepsExpiry) {
+      unit = option;
       at += 1;
       expiresAt = expiryOf(option, rest[at]!, nowMs, 'set');
     } else throw syntaxError();

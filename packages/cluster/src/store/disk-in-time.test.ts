@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { SimApps } from './apps.fixture.ts';
+import { pause } from './within.ts';
+
+test.each([
+  [500, 500],
+  [undefined, 30_000],
+])('a write with timeoutMs %s whose disk hangs ends as unknown after %i ms', async (timeoutMs, ms) => {
+  const apps = new SimApps('a', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  for (const kind of ['write', 'sync'] as const) apps.world.node('a').disk.stall(kind);
+  await expect(apps.within('a', (node) => node.store('carts').set('ann', 1, { timeoutMs }))).rejects.toMatchObject({
+    outcome: 'unknown',
+    message: expect.stringContaining(`not answered in ${ms} ms`),
+  });
+  await apps.world.run({ forMs: 1000 });
+  expect(await apps.within('a', async (node) => node.isDiskSilent)).toBe(timeoutMs === undefined);
+});
+
+test('a process that stops waits for the copies of its writes, on disks that are slower than its own', async () => {
+  const apps = new SimApps('ab', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const disk = apps.disks.get('b')!;
+  const slow = apps.world.node('b').call((env) => pause(env, 1000));
+  disk.written = () => slow;
+  const ends = await apps.within('a', (node) =>
+    Promise.allSettled([node.store('carts').set('ann', 1, { copies: 2 }), node.stop()]),
+  );
+  expect(ends.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled']);
+});
