@@ -13,3 +13,7 @@ test('as a hook of Fastify it says that it wants to be registered', async () => 
   const [request, reply, done] = [{ method: 'POST' }, { hijack() {} }, () => {}];
   await expect(idempotency(memory())(request, reply, done)).rejects.toThrow('register(idempotency(shared))');
 });
+
+test('it has three parameters, by which koa-connect knows that it is to wait', () => {
+  expect(idempotency(memory())).toHaveLength(3);
+});

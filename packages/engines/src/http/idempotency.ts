@@ -25,7 +25,7 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   if (typeof (shared as Partial<Coordinator<Tx>> | undefined)?.claim !== 'function')
     throw invalid(`idempotency must get what postgres(), redis() or another engine gives, not ${shown(shared)}`);
   checkKeep(shared.engine, options.keepMs);
-  const middleware: IdempotencyMiddleware = async (...[first, second, third]: readonly unknown[]) => {
+  const answer = async (first: unknown, second: unknown, third: unknown): Promise<unknown> => {
     if (typeof (first as Partial<FastifyLike> | undefined)?.addHook === 'function')
       return hookInto(shared, withRegistered(shared, options, second), first as FastifyLike);
     // A hook of Fastify gets a reply, which is no response: it could not keep the answer.
@@ -39,6 +39,8 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
       return answerHono(shared, options, first as HonoContext, second as () => Promise<void>);
     throw invalid('idempotency(shared) is for use() of Express and Hono, and for register() of Fastify');
   };
+  // Adapters wait for `next` only when there are three parameters, which Fastify refuses of an async function.
+  const middleware: IdempotencyMiddleware = (first, second, third) => answer(first, second, third);
   // Otherwise Fastify applies it to nothing but what is registered within.
   return Object.assign(middleware, { [Symbol.for('skip-override')]: true });
 }

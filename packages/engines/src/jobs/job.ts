@@ -8,6 +8,7 @@ import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Fence } from '../ports.ts';
+import { warnOfUndone } from '../undone.ts';
 import { limited, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
 import { type Calendar, calendarOf, type ScheduleOptions } from './calendar.ts';
@@ -386,7 +387,8 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   async #do(turn: JobTurn<Tx>): Promise<void> {
     const { env, lines } = this.#place;
-    const run = (): Promise<unknown> => runWithin(lines, turn.held, async () => this.#work(turn));
+    const run = (): Promise<unknown> =>
+      runWithin(lines, turn.held, async () => warnOfUndone('a job', await this.#work(turn)));
     const maxMs = this.#runMaxMs;
     const work = (): Promise<unknown> => {
       if (maxMs === undefined) return run();

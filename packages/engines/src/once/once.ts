@@ -5,6 +5,7 @@ import { warnOfLoss } from '../json.ts';
 import type { LockOptions, Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfOnly } from '../pool.ts';
+import { warnOfUndone } from '../undone.ts';
 import { answerTo, encodeAnswer, inProgress } from './answers.ts';
 import { type Claim, checkKeep, claim, inTime, type Request, recordName } from './claims.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -228,6 +229,7 @@ function checkBody(body: unknown): unknown {
 }
 
 function textOf(engine: object, key: string, answer: unknown): string {
+  warnOfUndone('the work of once', answer);
   try {
     // Of undefined it makes nothing.
     const text = JSON.stringify(answer) ?? '';

@@ -12,6 +12,7 @@ import type { Bells } from '../bells.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
+import { warnOfUndone } from '../undone.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
@@ -297,9 +298,11 @@ export class RelayTerm<Tx, M> {
 
   async #deliver(delivery: Delivery<M>): Promise<void> {
     const { engine, outbox, deliver } = this.#parts;
-    if (!DELIVER.isObserved) return void (await deliver(delivery));
     const { id, key, attempt } = delivery;
-    await DELIVER.trace({ engine, name: outbox, id, key, attempt }, async () => deliver(delivery));
+    const delivered = DELIVER.isObserved
+      ? DELIVER.trace({ engine, name: outbox, id, key, attempt }, async () => deliver(delivery))
+      : deliver(delivery);
+    warnOfUndone('the delivery of a message', await delivered);
   }
 
   #leave(controller: AbortController): void {

@@ -219,3 +219,11 @@ test.each([{ driverAdapterError: { cause: { originalCode: '40001' } } }, { code:
     await expect(postgres(tx).engine.joined!.guard(tx, 'x', 1n)).rejects.toMatchObject({ code: 'lease-lost' });
   },
 );
+
+test.each([
+  ['prepared statement does not exist', '26000', /exist$/],
+  ['Cannot use a pool after calling end on the pool', undefined, /shared.close/],
+])('"%s" ends no loop', async (message, code, said) => {
+  const prepared = postgres({ query: () => Promise.reject(Object.assign(new Error(message), { code })) }).prepare();
+  await expect(prepared).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(said) });
+});

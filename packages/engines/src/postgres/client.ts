@@ -209,9 +209,9 @@ export async function asked<T>(call: () => Promise<T>): Promise<T> {
 
 /**
  * https://www.postgresql.org/docs/current/errcodes-appendix.html: connections, resources, rollbacks, an operator's intervention, and a statement, a pause or a
- * transaction that took too long.
+ * transaction that took too long; and a plan that its connection has discarded.
  */
-const PASSING = /^(?:08|53|40|57P|57014|25P03|25P04|55P03)/;
+const PASSING = /^(?:08|53|40|57P|57014|25P03|25P04|55P03|26000)/;
 
 /** Supavisor, PgCat and Neon's proxy give all their errors the code of a defect. Those that pass, by their words: no connection is free, or the server went away. */
 const DEFECT = /^(?:XX000|58000)$/;
@@ -257,6 +257,9 @@ const READ_ONLY =
 const LOCK_TABLE =
   ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
 
+const adviceAtEnd = (message: string): string =>
+  /after calling end|CONNECTION_ENDED/.test(message) ? ': await shared.close() before you end its client' : '';
+
 /** Bun's client and Prisma put codes of their own before the server's. */
 export function codeOf(error: unknown): unknown {
   const { code, errno, meta } = Object(error);
@@ -292,7 +295,7 @@ function translated(error: unknown): EngineError {
     // A pooler may have lost the server in the middle of a statement; and a session that is ended while it commits says so afterwards.
     const isCutOff = /^(?:08|XX|58|57P0[12]|25P04)/.test(state ?? '') || Object(error).severity === 'PANIC';
     const outcome = state === undefined || isCutOff ? 'unknown' : 'not-applied';
-    const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : '';
+    const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : adviceAtEnd(message);
     return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome });
   }
   return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, details);

@@ -5,6 +5,7 @@ import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '..
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { checkResult } from '../json.ts';
 import { Operation, type OperationCall } from '../operations/operation.ts';
+import { warnOfUndone } from '../undone.ts';
 
 export interface StepTools<Tx> {
   /** Aborts when another instance takes over, and when this one is to end: then the step comes again, under the same key. */
@@ -110,6 +111,7 @@ async function outcome<Tx, R>(
     throw error instanceof EngineError || mayHaveWritten() ? ofWholeStep(error) : error;
   }
   try {
+    warnOfUndone('a step of a saga', result);
     // Later steps get it as they would after a crash, and all who ask for the end as those who come later.
     return result === undefined ? result : (JSON.parse(checkResult(step, `what step ${step.name} gives`, result)) as R);
   } catch (cause) {
@@ -148,7 +150,7 @@ export function planOf<Tx, I, R>(
       return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
       const undo = async (tools: StepTools<Tx>): Promise<void> =>
-        void (await step.compensate!(ownCopy(scope), { ...call, ...tools }));
+        warnOfUndone('a step of a saga', await step.compensate!(ownCopy(scope), { ...call, ...tools }));
       await observed(name, 'back', call, () => outcome(step, toolsOf(call.key), undo));
     };
     return { ...shared, kind: 'compensatable', compensate };

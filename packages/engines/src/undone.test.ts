@@ -1,0 +1,14 @@
+import { expect, test, vi } from 'vitest';
+import { memory } from './memory/index.ts';
+
+test('work that gives an Observable or a failed Response is a warning, once', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  await shared.once('fine', () => new Response());
+  for (const key of 'ab') await shared.once(key, () => ({ subscribe() {}, pipe() {} }));
+  await shared.sagas('orders', [{ name: 'pay', run: () => new Response('', { status: 500 }) }]).run('7', {});
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringMatching(/once .* lastValueFrom/),
+    expect.stringMatching(/saga .* status 500/),
+  ]);
+});

@@ -1,0 +1,20 @@
+/** Work counts as done when it resolves. Some results say that it is not; no more than a warning, since an Observable may have been started, and a status be expected. */
+
+const warned = new Set<string>();
+
+/** Once for each `what`, of which there are few. */
+export function warnOfUndone(what: string, result: unknown): void {
+  if (typeof result !== 'object' || result === null || warned.has(what)) return;
+  const doubt = doubtAbout(result);
+  if (doubt === undefined) return;
+  warned.add(what);
+  globalThis.process?.emitWarning?.(`${what} counts as done, but has given ${doubt}`, { code: 'QUORATE_UNDONE' });
+}
+
+function doubtAbout(result: object): string | undefined {
+  const { subscribe, pipe, ok, status, json } = result as Readonly<Record<string, unknown>>;
+  if (typeof subscribe === 'function' && typeof pipe === 'function')
+    return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
+  if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
+  return undefined;
+}
