@@ -86,14 +86,19 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     if (isAnswered && !hasClientLeft(request)) abandon();
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
-    leaving.happen();
+    noteLeaving();
   });
   // So does one that is piped into it later, as by `sendFile`.
   response.on('pipe', (source) => {
     if (response.destroyed || chunksSeen !== undefined) whenStalled(source, abandon);
   });
   const leaving = new Leaving(request, response);
-  if (response.destroyed) leaving.happen();
+  const noteLeaving = (): void => {
+    // A compression would make a stream of the answer, which stops where nobody reads.
+    delete request.headers['accept-encoding'];
+    leaving.happen();
+  };
+  if (response.destroyed) noteLeaving();
   const own = response as unknown as Record<'destroy' | 'end' | 'write' | 'writeHead', Method>;
   const { destroy, end, write, writeHead } = own;
   own.destroy = (...parameters) => {

@@ -16,7 +16,7 @@ export interface TimeLimit {
  * anything is done.
  */
 export function timeLimit(env: EngineEnv, limitMs: number, key: string): TimeLimit {
-  const message = `${key}: no connection of the pool was free, or the server was silent, for ${limitMs} ms: nothing was done. Give the pool more connections, and use only tx within once()`;
+  const message = `${key}: no connection of the pool was free, or the server was silent, for ${limitMs} ms: nothing was done by this call. Give the pool more connections, and use only tx within once()`;
   let error: EngineError | undefined;
   let timer: Disposable;
   const reached = new Promise<never>((_, reject) => {

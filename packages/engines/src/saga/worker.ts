@@ -196,7 +196,11 @@ export class SagaWorker<Tx, I, R> {
     const records = await this.#journal.read(log);
     const [begun] = records;
     const runner = (records as readonly Claim[]).findLast(({ by }) => by !== undefined)?.by;
-    if (begun?.kind !== 'begun' || (left?.by !== undefined && left.by !== runner)) {
+    const isOthers = left?.by !== undefined && left.by !== runner;
+    // Who wrote this beginning died before he saw that it had ended.
+    const isNeedless = left && !isOthers && records.length === 1 && (await this.#journal.get(keys.ended(id)));
+    if (isNeedless) await this.#journal.remove(log);
+    if (begun?.kind !== 'begun' || isOthers || isNeedless) {
       // It ended and its runner died before this was removed; or died before it had begun, which another may have done since.
       await this.#journal.forget(this.#open(id));
       return undefined;

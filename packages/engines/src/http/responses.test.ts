@@ -1,0 +1,25 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, test } from 'vitest';
+import { memory } from '../memory/index.ts';
+import { idempotency } from './idempotency.ts';
+
+test('for a client that has left, nothing asks for compression, whose stream would stop', async () => {
+  await using shared = memory();
+  const client = new AbortController();
+  await using server = createServer((request, response) =>
+    idempotency(shared)(request, response, async () => {
+      const before = request.headers['accept-encoding'];
+      client.abort();
+      await once(response, 'close');
+      response.end(`${before}, then ${request.headers['accept-encoding']}`);
+    }),
+  ).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const asked = { method: 'POST', headers: { 'idempotency-key': 'k', 'accept-encoding': 'gzip' } };
+  await fetch(url, { ...asked, signal: client.signal }).catch(() => {});
+  await expect.poll(async () => (await fetch(url, asked)).text(), { timeout: 20_000 }).toBe('gzip, then undefined');
+  server.closeAllConnections();
+});
