@@ -137,7 +137,8 @@ async function surroundings(
   host: string,
 ): Promise<{ readonly env: NodeEnv; readonly seal: SharedKeys | undefined }> {
   const { insecure, logLevel = 'warn', logFormat = 'pretty' } = given;
-  const env = createNodeEnv({ log: { level: logLevel, format: logFormat } });
+  // No write on the application's thread, which would stand still with a disk that hangs.
+  const env = createNodeEnv({ log: { level: logLevel, format: logFormat }, slowSyncMs: 0 });
   try {
     const keys = await openKeys(keysOf(given), env.log);
     if (keys !== undefined && ('bun' in process.versions || 'deno' in process.versions))

@@ -28,3 +28,12 @@ test('a process that stops waits for the copies of its writes, on disks that are
   );
   expect(ends.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled']);
 });
+
+test('with replicas, a write that needs the copy on a hanging disk ends as unknown, and the next call goes on', async () => {
+  const apps = new SimApps('a', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const set = (value: number) => apps.within('a', (node) => node.store('carts', { replicas: 1 }).set('ann', value));
+  await set(1);
+  for (const kind of ['write', 'sync'] as const) apps.world.node('a').disk.stall(kind);
+  for (const value of [2, 3]) await expect(set(value)).rejects.toMatchObject({ outcome: 'unknown' });
+});

@@ -1,7 +1,9 @@
 /** A volume may hang instead of failing. */
+import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
 import type { DataHost } from './data-host.ts';
+import { within } from './within.ts';
 
 /** For a write that does not say how long it waits: longer than a disk takes that is only busy. */
 export const DISK_MS = 30_000;
@@ -25,4 +27,14 @@ export function diskInTime(
   });
   latest.set(written, { limitMs, inTime });
   return inTime;
+}
+
+/** For a disk that is one copy among others: false, too, when it has not answered in time. */
+export async function isKeptWithin(
+  env: Pick<Env, 'clock' | 'timers'>,
+  forMs: number,
+  written: Promise<boolean>,
+): Promise<boolean> {
+  await within(env, forMs, written);
+  return Promise.race([written, false]);
 }

@@ -107,6 +107,8 @@ export class Presences {
     this.#host.expectOpen();
     const { self: member, epoch: run } = this.#members;
     const kept: Kept = { member, run, id, data, atMs };
+    // Refused now or never: it is said again where nobody hears of an error.
+    frozenJson(kept, 'data');
     this.#own.set(room, (this.#own.get(room) ?? new Map<string, Kept>()).set(id, kept));
     await this.#say(room, kept);
   }

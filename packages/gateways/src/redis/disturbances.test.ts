@@ -206,3 +206,11 @@ test('who waits for an item hears messages meanwhile', async () => {
   await vi.waitFor(() => expect(text).toContain('tidings'), 20_000);
   socket.destroy();
 });
+
+test('a wait without end gets no answer when its connection is ended', async () => {
+  const waiter = await connected('worker');
+  waiter.write('BLPOP never 0\r\n');
+  await expect.poll(() => other.says('CLIENT LIST')).toMatch(/name=worker .*cmd=blpop/);
+  const [said] = await Promise.all([heard(waiter), other.says(`CLIENT KILL ADDR 127.0.0.1:${waiter.localPort}`)]);
+  expect(said).toBe('');
+});

@@ -46,6 +46,8 @@ const FILLING = 'LOADING this node has begun without its data, and is getting th
 const needsData = (name: string): boolean => keySpecOf(name) !== undefined || /^(FLUSH|PING)/.test(name);
 
 const NOTHING: Uint8Array = new Uint8Array(0);
+/** For a wait that ends with its connection: its time is not over, and clients ask again. */
+const UNANSWERED: Reply = [];
 
 /** The answer to one command; undefined until it is known. */
 interface Place {
@@ -239,7 +241,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       return objection === undefined ? attempt(among) : Promise.reject(objection);
     };
     const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
-    this.#endWait = end;
+    this.#endWait = () => end(this.#hasEnded ? otherwise : UNANSWERED);
     if (this.#hasEnded) this.leave();
     return reply;
   }
@@ -427,7 +429,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   #answer(place: Place, reply: Reply, isNew: boolean): void {
-    place.bytes = place.isMuted === true ? NOTHING : this.#encoded(reply, place.version);
+    place.bytes = place.isMuted === true || reply === UNANSWERED ? NOTHING : this.#encoded(reply, place.version);
     if (isNew) this.#places.push(place);
     this.#flush();
   }

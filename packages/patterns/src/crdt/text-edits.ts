@@ -22,7 +22,9 @@ export function changedPart(before: string, after: string): ChangedPart {
   let end = 0;
   while (end < shorter - index && before[before.length - 1 - end] === after[after.length - 1 - end]) end += 1;
   if (isFirstHalf(before, before.length - end - 1)) end -= 1;
-  return { index, count: before.length - end - index, inserted: after.slice(index, after.length - end) };
+  // A copy: a slice would keep all of `after` in memory.
+  const inserted = ` ${after.slice(index, after.length - end)}`.slice(1);
+  return { index, count: before.length - end - index, inserted };
 }
 
 /**

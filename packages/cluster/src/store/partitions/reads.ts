@@ -6,6 +6,7 @@ import { readWriteFacts } from '@quorate/patterns/quorum';
 import { mergingVersions, ReadRepair, type ReadRepairInput } from '@quorate/patterns/replication';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
+import { isKeptWithin } from '../disk-in-time.ts';
 import { stateOf } from '../entry.ts';
 import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
@@ -290,7 +291,9 @@ export class Reads {
     const changes = [{ namespace, kind, key, state: stateOf({ kind, state }) }];
     if (member === line.self) {
       holdings.take(holdings.hold(place), changes);
-      if ((await holdings.written()) === false) return { kind: 'error', from: member };
+      const written = holdings.written();
+      if (written && !(await isKeptWithin(this.#options.env, timeoutMs, written)))
+        return { kind: 'error', from: member };
     } else {
       const writer = new ByteWriter(256);
       writeChanges(changes, writer);

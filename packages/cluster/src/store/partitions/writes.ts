@@ -9,6 +9,7 @@ import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { writeChanges } from '../codec.ts';
 import { Taken } from '../comparing.ts';
+import { isKeptWithin } from '../disk-in-time.ts';
 import { authorOf, deltaOf, type Edit, isReplacing, keysIn, needsState } from '../edits.ts';
 import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
@@ -221,7 +222,7 @@ export class Writes {
       let waiting = 0;
       const keep = async (onDisk: Promise<boolean>): Promise<void> => {
         waiting += 1;
-        const isKept = await onDisk;
+        const isKept = await isKeptWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
         waiting -= 1;
         (isKept ? has : failed).add(line.self);
         look();

@@ -7,7 +7,7 @@ import { onceOnly } from './writer.ts';
 /** KEYS the writer's numbers, which choose, in a cluster, the node that tells the others. ARGV channel, messages. A replica would publish, to its own clients alone: only a write shows that it is one. */
 const PUBLISH = orderedScriptOf(
   onceOnly(
-    `local tried = redis.pcall('zrem', KEYS[1], '')
+    `local tried = redis.pcall('zadd', KEYS[1], 'xx', 0, '')
 if type(tried) == 'table' and string.find(tried.err, 'READONLY') then return tried end
 for message = 2, #ARGV - 2 do redis.call('publish', ARGV[1], ARGV[message]) end`,
     'pcall',
