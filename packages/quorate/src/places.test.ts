@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { StoreDisk } from '@quorate/cluster/store';
@@ -56,4 +56,66 @@ test('and waits for one that does not answer', async () => {
   setTimeout(() => void old.stop(), 2500);
   await using next = await start({ seeds: [deaf.address] });
   expect(await next.store('s').keys()).toEqual(['old']);
+});
+
+test('what two have written without meeting is there at each start from then on', async () => {
+  const { start, old } = await firstOfDirectory();
+  const script = await start();
+  await script.store('n', { type: 'counter' }).add('runs');
+  await old.store('n', { type: 'counter' }).add('runs');
+  await old.stop();
+  await script.stop();
+  for (const _ of [1, 2]) {
+    await using again = await start();
+    expect([await again.store('s').keys(), await again.store('n', { type: 'counter' }).get('runs')]).toEqual([
+      ['old'],
+      2,
+    ]);
+  }
+});
+
+test('a key stays deleted when the place is taken that still has it', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const next = await start({ seeds: [old.address] });
+  await next.ready({ members: 2 });
+  await old.stop();
+  // So many that only marks are left of them.
+  const keys = Array.from({ length: 1100 }, (_, i) => `k${i}`);
+  await next.store('s').setMany(keys.map((key) => [key, 1]));
+  await next.store('s').deleteMany(['old', ...keys]);
+  await next.stop();
+  rmSync(join(dataDir, '2', 'used'));
+  for (const _ of [1, 2]) {
+    await using again = await start();
+    expect(await again.store('s').keys()).toEqual([]);
+  }
+});
+
+test('who has given up waiting gets the data once its process has ended', async () => {
+  const { start, old } = await firstOfDirectory();
+  await using next = await start();
+  await old.stop();
+  await expect.poll(() => next.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
+});
+
+test('a place that is only being looked into is waited for', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  await (await start({ seeds: [old.address] })).stop();
+  await old.stop();
+  let second: ReturnType<typeof start> | undefined;
+  using _ = vi.spyOn(StoreDisk.prototype, 'adopt').mockImplementationOnce(async () => {
+    second = start();
+    await new Promise((resolve) => setTimeout(resolve, 500));
+  });
+  for (const node of [await start(), await second!]) await node.stop();
+  expect(readdirSync(dataDir).sort()).toEqual(['1', '2']);
+});
+
+test('another application that was let in beside it keeps it out of no place of its own', async () => {
+  const { start, old } = await firstOfDirectory();
+  const other = await start({ cluster: 'other' });
+  await old.stop();
+  await other.stop();
+  await using again = await start();
+  expect(await again.store('s').keys()).toEqual(['old']);
 });

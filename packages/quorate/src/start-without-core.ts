@@ -7,6 +7,8 @@ import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
+import { LeftPlaces } from './left-places.ts';
+import { enter, noteHolder, STARTING } from './place-holders.ts';
 import { hasMissedPlace, noteUse, placesIn } from './places.ts';
 import { isWildcard, reachableHost, warnOfNoAddress } from './reachable.ts';
 import type { NodeSettings } from './settings.ts';
@@ -83,18 +85,26 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
   try {
-    const directories = await placesOf(env, given.dataDir);
-    if (directories.length > 0) disk = await StoreDisk.open(env, { cluster, directories });
+    const directories = await placesOf(env, given.dataDir, cluster);
+    if (directories.length > 0) {
+      disk = await StoreDisk.open(env, { cluster, directories, enter: (place) => enter(env, place) });
+      await noteHolder(env.disk, disk.path, STARTING);
+    }
     const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
-    const later = directories.slice(0, disk && directories.indexOf(disk.path));
+    if (disk === undefined) return sharing(node, env);
+    const later = directories.slice(0, directories.indexOf(disk.path));
     if (await hasMissedPlace(env, node, later, seeds)) {
       await sharing(node, env).stop();
       return startWithoutCore(given);
     }
-    return sharing(node, env, disk && (await noteUse(env, disk.path, node)));
+    const left = new LeftPlaces(env, cluster, disk, node);
+    await left.adopt(directories);
+    // A disk that fails says so by its log.
+    await noteHolder(env.disk, disk.path, node.address).catch(() => {});
+    return sharing(node, env, left, await noteUse(env, disk.path, node));
   } catch (error) {
     await disk?.close();
     env[Symbol.dispose]();
@@ -119,11 +129,11 @@ function checkPlace({ port, advertise }: SharingNodeSettings): void {
 
 const isTaken = (error: unknown): error is NetError => error instanceof NetError && error.code === 'address-in-use';
 
-async function placesOf(env: Env, dataDir: string | undefined): Promise<string[]> {
+async function placesOf(env: Env, dataDir: string | undefined, cluster: string): Promise<string[]> {
   if (dataDir === undefined) return [];
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new SettingsError(`dataDir: expected the name of a directory, got ${JSON.stringify(dataDir)}`);
-  return placesIn(env.disk, dataDir);
+  return placesIn(env.disk, dataDir, cluster);
 }
 
 /** Under the port that it had, a process has its partitions at once. */
@@ -178,9 +188,10 @@ function advertised({ advertise }: SharingNodeSettings, host: string, port: numb
   return given ?? { host: reachableHost({ name: '', host, advertise, initialCluster: {}, join: [] }), port };
 }
 
-function sharing(node: DataNode, env: Disposable, use?: AsyncDisposable): SharingNode {
+function sharing(node: DataNode, env: Disposable, ...parts: readonly AsyncDisposable[]): SharingNode {
   let stopping: Promise<void> | undefined;
-  const end = async (): Promise<void> => void (await Promise.all([use?.[Symbol.asyncDispose](), node.stop()]));
+  const end = async (): Promise<void> =>
+    void (await Promise.all([...parts.map((part) => part[Symbol.asyncDispose]()), node.stop()]));
   const stop = (): Promise<void> => (stopping ??= end().finally(() => env[Symbol.dispose]()));
   return {
     address: node.address,

@@ -55,6 +55,8 @@ const NOTHING: Uint8Array = Uint8Array.of(1);
 const HEARD_BYTES_MAX = 48;
 /** The worst delay of the event loop is seen for about a second: within this time one that is no longer is the same one. */
 const SAME_DELAY_MS = 1500;
+/** Two processes that tell one address would answer each other as fast as they can. */
+const CLASH_MS = 1000;
 
 export class Members {
   readonly self: string;
@@ -76,6 +78,9 @@ export class Members {
   #epoch = 0;
   #timer: Disposable | undefined;
   #again: Disposable | undefined;
+  #renewal: Disposable | undefined;
+  #renewedAt = Number.NEGATIVE_INFINITY;
+  #answeredAt = Number.NEGATIVE_INFINITY;
   #closed = false;
   /** When this process last stood still, as far as the protocol was told, and for how long. */
   #stoodStill: { readonly at: Instant; readonly forMs: number } = {
@@ -98,7 +103,7 @@ export class Members {
         this.self,
         random,
         (to, packet) => socket.send(parseAddress(to), seal.seal(packet)),
-        (name) => this.seek([name]),
+        (name) => this.#answeredAs(name),
       );
       overheadBytes += ReplayGuard.overheadBytes(this.self);
     }
@@ -198,6 +203,7 @@ export class Members {
     this.#closed = true;
     this.#timer?.[Symbol.dispose]();
     this.#again?.[Symbol.dispose]();
+    this.#renewal?.[Symbol.dispose]();
     this.#names[Symbol.dispose]();
     this.#socket.close();
   }
@@ -213,6 +219,25 @@ export class Members {
     );
     this.#seeds = seeds;
     this.#seek(AGAIN_MS);
+  }
+
+  #renew(epoch: number): void {
+    const { clock, timers } = this.#options.env;
+    const renew = (): void => {
+      this.#renewedAt = clock.monotonic();
+      this.#begin(epoch, [...new Set([...this.#seeds, ...this.#there])]);
+      for (const listener of this.#renewed) listener();
+    };
+    const due = this.#renewedAt + CLASH_MS;
+    if (clock.monotonic() >= due) renew();
+    else this.#renewal = timers.at(Instant.of(due), renew);
+  }
+
+  #answeredAs(name: string): void {
+    const now = this.#options.env.clock.monotonic();
+    if (this.#seeds.includes(name) && now < this.#answeredAt + CLASH_MS) return;
+    this.#answeredAt = now;
+    this.seek([name]);
   }
 
   #seek(againMs: number): void {
@@ -325,8 +350,7 @@ export class Members {
           address: this.self,
           advice: 'where several machines have it, say with `advertise` how others reach this one',
         });
-        this.#begin(effect.epoch + 1, [...this.#seeds, ...this.#there]);
-        for (const listener of this.#renewed) listener();
+        this.#renew(effect.epoch + 1);
     }
   }
 }

@@ -175,6 +175,11 @@ export class DataNode implements AsyncDisposable {
     return this.#host.replicator.heard.size > 0;
   }
 
+  /** The same of the one with that address. */
+  hasDataOf(member: string): boolean {
+    return this.#host.replicator.heard.has(this.#idOf(member));
+  }
+
   /** It has not yet had the data of all that it reaches: `start` does not wait for very much. */
   get isArriving(): boolean {
     return this.#filling.isArriving;

@@ -16,10 +16,12 @@ import {
   openDataDirectory,
   openLogStore,
   openSnapshotStore,
+  readDataDirectoryOwner,
   StorageError,
 } from '../../storage/index.ts';
 import { writeChanges } from '../codec.ts';
 import { type Change, PRESENCE, Records } from '../records.ts';
+import { adoption } from './adoption.ts';
 import { CommonData } from './common-data.ts';
 import type { Write } from './content.ts';
 import { KeptContent, type Storage } from './kept-content.ts';
@@ -33,6 +35,8 @@ export interface StoreDiskOptions {
   readonly directories: readonly string[];
   /** The log is cut when it has at least so many bytes, and as many as the last snapshot. Default 16 MiB. */
   readonly logBytes?: number | undefined;
+  /** Awaited before a directory is tried, and disposed afterwards. */
+  readonly enter?: ((path: string) => Promise<AsyncDisposable | undefined>) | undefined;
 }
 
 type DiskEnv = Pick<Env, 'disk' | 'log' | 'random' | 'clock' | 'timers' | 'tasks'>;
@@ -65,13 +69,11 @@ export class StoreDisk implements AsyncDisposable {
   }
 
   /** Rejects with `StorageError` when the directory cannot be used, and with `DiskError`. */
-  static async open(
-    env: DiskEnv,
-    { cluster, directories, logBytes = LOG_BYTES }: StoreDiskOptions,
-  ): Promise<StoreDisk> {
+  static async open(env: DiskEnv, options: StoreDiskOptions): Promise<StoreDisk> {
+    const { cluster, logBytes = LOG_BYTES } = options;
     // Any process may go on with the data of any other.
     const owner = { clusterId: idOf('data', cluster), nodeId: 1 };
-    const directory = await firstFree(env, directories, owner, cluster);
+    const directory = await firstFree(env, owner, options);
     let log: LogStore | undefined;
     try {
       const snapshots = await openSnapshotStore(env, directory.snapshotsPath, owner);
@@ -97,6 +99,23 @@ export class StoreDisk implements AsyncDisposable {
       if (!(error instanceof BytesError || error instanceof TypeError)) throw error;
       throw new StorageError('version', `${directory.path} cannot be read: ${error.message}`, { cause: error });
     }
+  }
+
+  /** Whether a directory has data of that cluster; undefined when it does not say. */
+  static async isOf(env: Pick<Env, 'disk'>, path: string, cluster: string): Promise<boolean | undefined> {
+    const owner = await readDataDirectoryOwner(env, path).catch(() => undefined);
+    return owner && owner.clusterId === idOf('data', cluster);
+  }
+
+  /** Resolves when all that `left` has of stores without `replicas` is on this disk too. Rejects with `TypeError`, after the rest, for a store that has another type there. */
+  async adopt(left: StoreDisk): Promise<void> {
+    const slices = adoption(this.records, left.records);
+    let slice = slices.next();
+    for (; slice.done !== true && this.#closing === undefined; slice = slices.next())
+      await (this.written() ?? new Promise<void>((resolve) => this.#env.tasks.defer(resolve)));
+    if (slice.done !== true || this.#closing !== undefined) throw new Error('this process has stopped meanwhile');
+    await this.written();
+    if (slice.value.size > 0) throw new TypeError(`${[...slice.value].join(', ')}: of another type there`);
   }
 
   /** That of `directories` which was taken. */
@@ -231,17 +250,15 @@ export class StoreDisk implements AsyncDisposable {
 }
 
 /** The first that no other process holds. */
-async function firstFree(
-  env: DiskEnv,
-  [path, ...others]: readonly string[],
-  owner: LogOwner,
-  cluster: string,
-): Promise<DataDirectory> {
+async function firstFree(env: DiskEnv, owner: LogOwner, options: StoreDiskOptions): Promise<DataDirectory> {
+  const { cluster, directories, enter } = options;
+  const [path, ...others] = directories;
+  const entered = await enter?.(path!);
   try {
-    return await openDataDirectory(env, path!, owner, 'reclaim');
+    return await openDataDirectory(env, path!, owner, 'reclaim').finally(() => entered?.[Symbol.asyncDispose]());
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
-    if (error.code === 'in-use' && others.length > 0) return firstFree(env, others, owner, cluster);
+    if (error.code === 'in-use' && others.length > 0) return firstFree(env, owner, { ...options, directories: others });
     if (error.code !== 'foreign') throw error;
     const message = `${path} holds data of another application than "${cluster}": give it the name that it had (cluster, or the clusterToken of a node), or choose another directory`;
     throw new StorageError('foreign', message, { cause: error });

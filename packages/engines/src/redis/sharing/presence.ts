@@ -33,7 +33,9 @@ end
 -- A server that is full refuses only the first write of a script, and not this one.
 if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
 redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
-if ARGV[6] ~= '1' or redis.call('hexists', KEYS[1], ARGV[4]) == 0 then
+-- A server that has gone back to an earlier state has none, or an earlier one.
+local had = tonumber(string.match(redis.call('hget', KEYS[1], ARGV[4]) or '-1', '^%S*'))
+if ARGV[6] ~= '1' or had < (tonumber(ARGV[7]) or 0) then
   -- The clock may have been set back. No entry is named 'last'.
   local last = tonumber(redis.call('hget', KEYS[1], 'last') or 0)
   local at = tonumber(ARGV[7]) or math.max(now + time[2] % 1000 / 1000, last + 0.002)

@@ -1,0 +1,61 @@
+/** Who has a place in a data directory, and how others look into it without being taken for him. */
+import { join } from 'node:path';
+import { lockDataDirectory } from '@quorate/cluster/storage';
+import { type Disk, DiskError, type Env } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
+
+/** In place of the holder's address: he may still lack data himself. */
+export const STARTING = 'starting';
+/** All that it has of stores without `replicas` is in another place too. */
+export const MERGED = 'merged';
+
+/** Always as many, so that a note takes the place of the last one. */
+const HOLDER_BYTES = 300;
+/** Who is inside for longer stands still. */
+const DOOR_MS = 60_000;
+const LOOK_MS = 100;
+
+/** Undefined where only earlier builds have been. */
+export const holderOf = (disk: Disk, place: string): Promise<string | undefined> =>
+  readNote(disk, join(place, 'holder'));
+
+export const noteHolder = (disk: Disk, place: string, holder: string): Promise<void> =>
+  writeNote(disk, join(place, 'holder'), holder.padEnd(HOLDER_BYTES));
+
+/** What is wrong with a place is said by who opens it. */
+export async function readNote(disk: Disk, path: string): Promise<string | undefined> {
+  try {
+    const file = await disk.open(path, 'read');
+    return new TextDecoder().decode(await file.read(0, HOLDER_BYTES).finally(() => file.close())).trim();
+  } catch {
+    return undefined;
+  }
+}
+
+export async function writeNote(disk: Disk, path: string, text: string): Promise<void> {
+  const file = await disk.open(path, (await disk.exists(path)) ? 'write' : 'create');
+  await file.writeDurably([new TextEncoder().encode(text)], 0).finally(() => file.close());
+}
+
+/** Held while a place's lock is tried, and for as long as somebody only visits: else who starts would pass over a place that is free, with its shares. */
+export async function enter(env: Env, place: string): Promise<AsyncDisposable | undefined> {
+  if (!(await env.disk.exists(place).catch(() => false))) return undefined;
+  for (const until = env.clock.monotonic() + DOOR_MS; env.clock.monotonic() < until; await aMoment(env)) {
+    try {
+      return await env.disk.lock(join(place, 'door-lock'));
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === 'locked')) break;
+    }
+  }
+  return undefined;
+}
+
+export async function isFree(env: Env, place: string): Promise<boolean> {
+  const door = await enter(env, place);
+  const lock = await lockDataDirectory(env.disk, place).catch(() => undefined);
+  for (const each of [lock, door]) await each?.[Symbol.asyncDispose]();
+  return lock !== undefined;
+}
+
+export const aMoment = ({ clock, timers }: Env): Promise<void> =>
+  new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));
