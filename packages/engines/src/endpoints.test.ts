@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, globalAgent } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import { expect, test, vi } from 'vitest';
@@ -87,4 +87,16 @@ test('where all addresses are slow, the last gets the time that a single one has
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const endpoints = new Endpoints('it', [address, address], '');
   expect((await endpoints.ask({ method: 'GET', path: '/', isRepeatable: true })).text).toBe('late');
+});
+
+test('questions that wait do not go by the agent of the process, which may lead to a proxy', async () => {
+  using used = vi.spyOn(globalAgent as unknown as { addRequest(): void }, 'addRequest');
+  const server = createServer((_request, response) => response.end('here\n')).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
+  const question = { method: 'GET', path: '/', isRepeatable: true, signal: new AbortController().signal } as const;
+  await endpoints.ask(question);
+  expect((await endpoints.follow(question, 20_000, question.signal).next()).value).toBe('here');
+  expect(used).not.toHaveBeenCalled();
+  server.close().closeAllConnections();
 });

@@ -40,6 +40,11 @@ const PATIENCE_MS = 5000;
 const PATIENCE_AMONG_MANY_MS = 1500;
 const SLOW_FOR_MS = 30_000;
 
+/** For questions that wait. As those of Node.js, which may lead to a proxy, where no other question goes, nor its token. */
+const KEEPING = { keepAlive: true, timeout: 5000 };
+const [plainAgent, tlsAgent] = [new PlainAgent(KEEPING), new TlsAgent(KEEPING)];
+const unboundedFor = ({ protocol }: URL): PlainAgent => (protocol === 'https:' ? tlsAgent : plainAgent);
+
 export class Endpoints {
   readonly #service: string;
   readonly #urls: readonly URL[];
@@ -126,7 +131,15 @@ export class Endpoints {
     signal: AbortSignal,
   ): AsyncGenerator<string> {
     const url = this.#urls[this.#at]!;
-    const options = { method, headers: { ...headers }, signal, timeout: quietMs, lookup, ...this.#tls };
+    const options = {
+      method,
+      headers: { ...headers },
+      signal,
+      timeout: quietMs,
+      agent: unboundedFor(url),
+      lookup,
+      ...this.#tls,
+    };
     const request = (url.protocol === 'https:' ? secureRequest : plainRequest)(new URL(path, url), options);
     request.on('timeout', () => request.destroy());
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -161,7 +174,9 @@ export class Endpoints {
     const isSecure = url.protocol === 'https:';
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
     const connection =
-      signal === undefined ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] } : { signal, lookup, ...this.#tls };
+      signal === undefined
+        ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] }
+        : { signal, agent: unboundedFor(url), lookup, ...this.#tls };
     const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
       const answersBefore = queue.answers;

@@ -5,6 +5,7 @@ test('work that gives an Observable or a failed Response is a warning, once', as
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
   await shared.once('fine', () => new Response());
+  await shared.once('strict', () => Object.defineProperty({}, 'pipe', { get: () => expect.unreachable() }));
   for (const key of 'ab') await shared.once(key, () => ({ subscribe() {}, pipe() {} }));
   await shared.sagas('orders', [{ name: 'pay', run: () => new Response('', { status: 500 }) }]).run('7', {});
   expect(warn.mock.calls.map(([text]) => text)).toEqual([

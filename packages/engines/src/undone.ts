@@ -12,9 +12,20 @@ export function warnOfUndone(what: string, result: unknown): void {
 }
 
 function doubtAbout(result: object): string | undefined {
-  const { subscribe, pipe, ok, status, json } = result as Readonly<Record<string, unknown>>;
+  const [subscribe, pipe, ok, status, json] = ['subscribe', 'pipe', 'ok', 'status', 'json'].map((name) =>
+    partOf(result, name),
+  );
   if (typeof subscribe === 'function' && typeof pipe === 'function')
     return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
   if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
   return undefined;
+}
+
+/** Some objects throw at what they do not have. */
+function partOf(result: object, name: string): unknown {
+  try {
+    return Reflect.get(result, name);
+  } catch {
+    return undefined;
+  }
 }

@@ -17,3 +17,8 @@ test('as a hook of Fastify it says that it wants to be registered', async () => 
 test('it has three parameters, by which koa-connect knows that it is to wait', () => {
   expect(idempotency(memory())).toHaveLength(3);
 });
+
+test('restify gets no promise, after which it would go on a second time', () => {
+  let calls = 0;
+  expect([idempotency(memory())({ method: 'GET', getRoute() {} }, {}, () => calls++), calls]).toEqual([undefined, 1]);
+});

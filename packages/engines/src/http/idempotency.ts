@@ -40,7 +40,11 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
     throw invalid('idempotency(shared) is for use() of Express and Hono, and for register() of Fastify');
   };
   // Adapters wait for `next` only when there are three parameters, which Fastify refuses of an async function.
-  const middleware: IdempotencyMiddleware = (first, second, third) => answer(first, second, third);
+  const middleware: IdempotencyMiddleware = (first, second, third) => {
+    const answering = answer(first, second, third);
+    // restify goes on when a promise resolves, whatever was answered.
+    return typeof Object(first).getRoute === 'function' ? void answering.catch(third) : answering;
+  };
   // Otherwise Fastify applies it to nothing but what is registered within.
   return Object.assign(middleware, { [Symbol.for('skip-override')]: true });
 }

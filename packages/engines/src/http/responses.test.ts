@@ -20,6 +20,6 @@ test('for a client that has left, nothing asks for compression, whose stream wou
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const asked = { method: 'POST', headers: { 'idempotency-key': 'k', 'accept-encoding': 'gzip' } };
   await fetch(url, { ...asked, signal: client.signal }).catch(() => {});
-  await expect.poll(async () => (await fetch(url, asked)).text(), { timeout: 20_000 }).toBe('gzip, then undefined');
+  await expect.poll(async () => (await fetch(url, asked)).text(), { timeout: 20_000 }).toBe('gzip, then identity');
   server.closeAllConnections();
 });

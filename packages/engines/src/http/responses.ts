@@ -95,7 +95,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   const leaving = new Leaving(request, response);
   const noteLeaving = (): void => {
     // A compression would make a stream of the answer, which stops where nobody reads.
-    delete request.headers['accept-encoding'];
+    request.headers['accept-encoding'] = 'identity';
     leaving.happen();
   };
   if (response.destroyed) noteLeaving();

@@ -25,6 +25,7 @@ test.each([
   ['a member of a group that is recovering', 3796, 'HY000', 'unavailable', true],
   ['a table that was rebuilt meanwhile', 1412, 'HY000', 'unavailable', true],
   ['a commit that was cut off', 1180, 'HY000', 'unavailable', true],
+  ['memory that other sessions have taken', 4081, 'HY000', 'unavailable', true],
   ['a proxy that reaches no server', 9001, 'HY000', 'unavailable', true],
   ['a table without a primary key in a group', 3098, 'HY000', 'refused', false],
   ['no connection', undefined, undefined, 'unavailable', true],

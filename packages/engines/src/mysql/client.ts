@@ -122,7 +122,7 @@ export async function asked<T>(call: () => Promise<T>, values: readonly unknown[
 const PASSING = new Set<unknown>([
   ...UNDONE,
   ...[1021, 1037, 1040, 1041, 1114, 1135, 1203, 1205, 1206, 1226, 1637],
-  ...[1317, 1874, 1969, 3024, 3032, 4031],
+  ...[1317, 1874, 1969, 3024, 3032, 4031, 4081],
   // A table was rebuilt meanwhile, as by `optimize table`.
   ...[159, 1412],
   // A member that has lost its cluster or is about to join it, in Galera and in group replication.

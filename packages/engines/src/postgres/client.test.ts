@@ -220,10 +220,18 @@ test.each([{ driverAdapterError: { cause: { originalCode: '40001' } } }, { code:
   },
 );
 
+test('a plan that a connection has discarded is asked for again on a pool, and refused on that one alone', async () => {
+  const discarding = (errors = [Object.assign(new Error('does not exist'), { code: '26000' })]) => ({
+    query: async () => (errors.length > 0 ? Promise.reject(errors.pop()) : { rows: [], rowCount: 0 }),
+  });
+  expect(await postgres({ ...discarding(), totalCount: 1 } as PostgresClient).locks()).toEqual([]);
+  await expect(postgres(discarding()).locks()).rejects.toMatchObject({ code: 'refused' });
+});
+
 test.each([
-  ['prepared statement does not exist', '26000', /exist$/],
-  ['Cannot use a pool after calling end on the pool', undefined, /shared.close/],
-])('"%s" ends no loop', async (message, code, said) => {
-  const prepared = postgres({ query: () => Promise.reject(Object.assign(new Error(message), { code })) }).prepare();
+  ['read ECONNRESET', { code: 'P2010', meta: { driverAdapterError: { cause: {} } } }, /RESET$/],
+  ['Cannot use a pool after calling end on the pool', {}, /shared.close/],
+])('"%s" is unavailable', async (message, fields, said) => {
+  const prepared = postgres({ query: () => Promise.reject(Object.assign(new Error(message), fields)) }).prepare();
   await expect(prepared).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(said) });
 });

@@ -84,8 +84,8 @@ const asking = (client: PostgresClient, ask: Query): Query =>
     ? (text, params) => asked(() => untilDone(() => ask(atPrimary(text), params)))
     : (text, params) => asked(() => ask(atPrimary(text), params));
 
-/** Somebody else has changed the same row, which `repeatable read` and `serializable` do not forgive; or both waited for each other. */
-const UNDONE = new Set<unknown>(['40001', '40P01']);
+/** Somebody else has changed the same row, which `repeatable read` and `serializable` do not forgive; or both waited for each other; or the connection has discarded its plans, and the pool that one. */
+const UNDONE = new Set<unknown>(['40001', '40P01', '26000']);
 const ATTEMPTS_MAX = 10;
 
 async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
@@ -209,9 +209,9 @@ export async function asked<T>(call: () => Promise<T>): Promise<T> {
 
 /**
  * https://www.postgresql.org/docs/current/errcodes-appendix.html: connections, resources, rollbacks, an operator's intervention, and a statement, a pause or a
- * transaction that took too long; and a plan that its connection has discarded.
+ * transaction that took too long.
  */
-const PASSING = /^(?:08|53|40|57P|57014|25P03|25P04|55P03|26000)/;
+const PASSING = /^(?:08|53|40|57P|57014|25P03|25P04|55P03)/;
 
 /** Supavisor, PgCat and Neon's proxy give all their errors the code of a defect. Those that pass, by their words: no connection is free, or the server went away. */
 const DEFECT = /^(?:XX000|58000)$/;
@@ -264,7 +264,7 @@ const adviceAtEnd = (message: string): string =>
 export function codeOf(error: unknown): unknown {
   const { code, errno, meta } = Object(error);
   if (code === 'ERR_POSTGRES_SERVER_ERROR') return errno;
-  return meta?.driverAdapterError?.cause?.originalCode ?? meta?.code ?? code;
+  return meta?.driverAdapterError ? meta.driverAdapterError.cause?.originalCode : (meta?.code ?? code);
 }
 
 function translated(error: unknown): EngineError {
