@@ -1,40 +1,51 @@
 /** Nobody can tell which place of a data directory has all that was acknowledged. So what is in those that nobody has is merged into one's own: docs/decisions/0017. */
+import { basename, dirname } from 'node:path';
 import { StorageError } from '@quorate/cluster/storage';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import { enter, holderOf, MERGED, noteHolder } from './place-holders.ts';
+import { holderOf, MERGED, noteHolder, VISIT_MS, visit } from './place-holders.ts';
 
 /** Ever more seldom: to try a lock is to write to the disk. */
 const LOOK_MS = 1000;
-const LOOK_MAX_MS = 16_000;
+const LOOK_MAX_MS = 10_000;
+
+type Meetings = Pick<DataNode, 'hasDataOf' | 'hasHeard'>;
 
 export class LeftPlaces implements AsyncDisposable {
   readonly #env: Env;
   readonly #cluster: string;
   readonly #own: StoreDisk;
-  readonly #node: Pick<DataNode, 'hasDataOf' | 'hasHeard'>;
-  /** Whose data has not come yet, in one way or the other. */
-  readonly #awaited = new Set<string>();
+  /** But for those that could not be read, which is said once. */
+  readonly #others: Set<string>;
+  /** Before this process met anybody: of what is merged later it may have got nothing. */
+  #wereMerged: readonly string[] = [];
   #looking = Promise.resolve();
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(env: Env, cluster: string, own: StoreDisk, node: Pick<DataNode, 'hasDataOf' | 'hasHeard'>) {
+  private constructor(env: Env, cluster: string, own: StoreDisk, places: readonly string[]) {
     this.#env = env;
     this.#cluster = cluster;
     this.#own = own;
-    this.#node = node;
+    this.#others = new Set(places.filter((place) => place !== own.path));
   }
 
-  /** Resolves when those that are free are merged. The others are, should their holders end without having been met. */
-  async adopt(places: readonly string[]): Promise<void> {
-    for (const place of places) {
-      const isOther = place !== this.#own.path && (await this.#env.disk.exists(place).catch(() => true));
-      if (isOther && (await StoreDisk.isOf(this.#env, place, this.#cluster)) !== false && !(await this.#merge(place)))
-        this.#awaited.add(place);
-    }
-    await this.#look(LOOK_MS);
+  /** Before this process says that it has `own`, and looks for others. */
+  static async beside(env: Env, cluster: string, own: StoreDisk, places: readonly string[]): Promise<LeftPlaces> {
+    const left = new LeftPlaces(env, cluster, own, places);
+    left.#wereMerged = await those([own.path, ...(await left.#there())], (place) => left.#isMerged(place));
+    return left;
+  }
+
+  /** Resolves when those that are free are merged. The others are, should they stay free for some seconds later on. */
+  async adopt(node: Meetings): Promise<void> {
+    const { forgotten, isNew, path } = this.#own;
+    // The place into which the others were merged may be what is lost.
+    const isInDoubt = !node.hasHeard && (forgotten !== undefined || isNew || this.#wereMerged.includes(path));
+    for (const place of await this.#there())
+      if (isInDoubt || !this.#wereMerged.includes(place)) await this.#merge(place, VISIT_MS);
+    this.#lookIn(LOOK_MS, node, await this.#unmet(node));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -43,49 +54,61 @@ export class LeftPlaces implements AsyncDisposable {
     return this.#looking;
   }
 
-  async #look(againMs: number): Promise<void> {
-    for (const place of this.#awaited)
-      if (this.#isClosed || (await hasMet(this.#env, this.#node, place)) || (await this.#merge(place)))
-        this.#awaited.delete(place);
-    if (this.#awaited.size === 0 || this.#isClosed) return;
+  /** A place is merged at the second look: most that become free are taken again in a moment. */
+  #lookIn(ms: number, node: Meetings, before: readonly string[]): void {
     const { clock, timers } = this.#env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), againMs), () => {
-      this.#looking = this.#look(Math.min(2 * againMs, LOOK_MAX_MS));
+    const look = async (): Promise<void> => {
+      const unmet = await this.#unmet(node);
+      for (const place of unmet)
+        if (before.includes(place) && !(await this.#isMerged(place))) await this.#merge(place, 0);
+      if (!this.#isClosed) this.#lookIn(Math.min(2 * ms, LOOK_MAX_MS), node, unmet);
+    };
+    this.#timer = timers.at(Instant.add(clock.monotonic(), ms), () => {
+      this.#looking = look();
     });
   }
 
-  /** False while somebody has it. */
-  async #merge(place: string): Promise<boolean> {
+  async #there(): Promise<string[]> {
+    const names = await this.#env.disk.list(dirname(this.#own.path)).catch((): string[] => []);
+    return [...this.#others].filter((place) => names.includes(basename(place)));
+  }
+
+  async #unmet(node: Meetings): Promise<string[]> {
+    return those(await this.#there(), async (place) => !(await hasMet(this.#env, node, place)));
+  }
+
+  async #isMerged(place: string): Promise<boolean> {
+    return (await holderOf(this.#env.disk, place)) === MERGED;
+  }
+
+  /** Unless somebody has it. */
+  async #merge(place: string, waitMs: number): Promise<void> {
     const env = this.#env;
-    const door = await enter(env, place);
+    if (this.#isClosed || (await StoreDisk.isOf(env, place, this.#cluster)) === false) return;
     try {
-      if ((await holderOf(env.disk, place)) === MERGED) return true;
-      const left = await StoreDisk.open(env, { cluster: this.#cluster, directories: [place] });
-      try {
-        await this.#own.adopt(left);
-        await noteHolder(env.disk, place, MERGED);
-      } finally {
-        await left.close();
-      }
+      // One that was emptied is to be new to who takes it.
+      if ((await env.disk.list(place)).length === 0) return;
+      await visit(env, place, waitMs, () =>
+        this.#own.adopt(this.#cluster, place, () => noteHolder(env.disk, place, MERGED)),
+      );
     } catch (error) {
-      if (error instanceof StorageError && error.code === 'in-use') return false;
+      if (this.#isClosed || (error instanceof StorageError && error.code === 'in-use')) return;
+      this.#others.delete(place);
       env.log.warn('what another process has left in this directory may be missing', {
         at: place,
         reason: reasonOf(error),
       });
-    } finally {
-      await door?.[Symbol.asyncDispose]().then(undefined, () => {});
     }
-    return true;
   }
 }
 
+async function those(places: readonly string[], is: (place: string) => Promise<boolean>): Promise<string[]> {
+  const are = await Promise.all(places.map(is));
+  return places.filter((_, at) => are[at]);
+}
+
 /** Whether `node` has the data of who has that place. Earlier builds do not say who they are. */
-export async function hasMet(
-  { disk }: Env,
-  node: Pick<DataNode, 'hasDataOf' | 'hasHeard'>,
-  place: string,
-): Promise<boolean> {
+export async function hasMet({ disk }: Env, node: Meetings, place: string): Promise<boolean> {
   const holder = await holderOf(disk, place);
   return holder === undefined ? node.hasHeard : node.hasDataOf(holder);
 }

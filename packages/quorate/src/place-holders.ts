@@ -9,6 +9,9 @@ export const STARTING = 'starting';
 /** All that it has of stores without `replicas` is in another place too. */
 export const MERGED = 'merged';
 
+/** So long a start waits for a visitor without a word. */
+export const VISIT_MS = 10_000;
+
 /** Always as many, so that a note takes the place of the last one. */
 const HOLDER_BYTES = 300;
 /** Who is inside for longer stands still. */
@@ -38,24 +41,41 @@ export async function writeNote(disk: Disk, path: string, text: string): Promise
 }
 
 /** Held while a place's lock is tried, and for as long as somebody only visits: else who starts would pass over a place that is free, with its shares. */
-export async function enter(env: Env, place: string): Promise<AsyncDisposable | undefined> {
+async function doorOf(env: Env, place: string, waitMs: number): Promise<AsyncDisposable | 'taken' | undefined> {
   if (!(await env.disk.exists(place).catch(() => false))) return undefined;
-  for (const until = env.clock.monotonic() + DOOR_MS; env.clock.monotonic() < until; await aMoment(env)) {
+  for (const until = env.clock.monotonic() + waitMs; ; await aMoment(env)) {
     try {
       return await env.disk.lock(join(place, 'door-lock'));
     } catch (error) {
-      if (!(error instanceof DiskError && error.code === 'locked')) break;
+      if (!(error instanceof DiskError && error.code === 'locked')) return undefined;
+      if (env.clock.monotonic() >= until) return 'taken';
     }
   }
-  return undefined;
 }
 
-export async function isFree(env: Env, place: string): Promise<boolean> {
-  const door = await enter(env, place);
-  const lock = await lockDataDirectory(env.disk, place).catch(() => undefined);
-  for (const each of [lock, door]) await each?.[Symbol.asyncDispose]();
-  return lock !== undefined;
+/** For who wants to stay. */
+export async function enter(env: Env, place: string): Promise<AsyncDisposable | undefined> {
+  const soon = await doorOf(env, place, VISIT_MS);
+  if (soon !== 'taken') return soon;
+  env.log.warn('another process is reading this place, or stands still there: waiting for up to a minute', {
+    at: place,
+  });
+  const late = await doorOf(env, place, DOOR_MS - VISIT_MS);
+  return late === 'taken' ? undefined : late;
 }
+
+/** False when another visitor stays for longer than `waitMs`. */
+export async function visit<T>(env: Env, place: string, waitMs: number, look: () => Promise<T>): Promise<T | false> {
+  const door = await doorOf(env, place, waitMs);
+  return door !== 'taken' && look().finally(() => door?.[Symbol.asyncDispose]().then(undefined, () => {}));
+}
+
+export const isFree = (env: Env, place: string): Promise<boolean> =>
+  visit(env, place, VISIT_MS, async () => {
+    const lock = await lockDataDirectory(env.disk, place).catch(() => undefined);
+    await lock?.[Symbol.asyncDispose]();
+    return lock !== undefined;
+  });
 
 export const aMoment = ({ clock, timers }: Env): Promise<void> =>
   new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));

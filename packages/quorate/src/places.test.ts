@@ -119,3 +119,31 @@ test('another application that was let in beside it keeps it out of no place of 
   await using again = await start();
   expect(await again.store('s').keys()).toEqual(['old']);
 });
+
+test('the place of one who came later, and has ended unmet, is merged without another start', async () => {
+  const { start, old } = await firstOfDirectory();
+  const script = await start();
+  await script.store('s').set('new', 1);
+  await script.stop();
+  await expect.poll(() => old.store('s').get('new'), { timeout: 25_000 }).toBe(1);
+});
+
+test('a place that was merged is read again when the one that had its data is gone', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const scripts = [await start(), await start()];
+  for (const [at, script] of scripts.entries()) await script.store('s').set(`k${at}`, 1);
+  for (const node of [...scripts, old]) await node.stop();
+  await (await start()).stop();
+  rmSync(join(dataDir, '1'), { recursive: true });
+  await using again = await start();
+  expect((await again.store('s').keys()).sort()).toEqual(['k0', 'k1']);
+});
+
+test('each of two that start at once has what a free place had', async () => {
+  const { start, old } = await firstOfDirectory();
+  for (const node of [old, await start(), await start()]) await node.stop();
+  const both = await Promise.all([start(), start()]);
+  const values = await Promise.all(both.map((node) => node.store('s').get('old')));
+  for (const node of both) await node.stop();
+  expect(values).toEqual([1, 1]);
+});

@@ -84,24 +84,25 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     );
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
+  let left: LeftPlaces | undefined;
   try {
     const directories = await placesOf(env, given.dataDir, cluster);
     if (directories.length > 0) {
       disk = await StoreDisk.open(env, { cluster, directories, enter: (place) => enter(env, place) });
+      left = await LeftPlaces.beside(env, cluster, disk, directories);
       await noteHolder(env.disk, disk.path, STARTING);
     }
     const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
-    if (disk === undefined) return sharing(node, env);
+    if (disk === undefined || left === undefined) return sharing(node, env);
     const later = directories.slice(0, directories.indexOf(disk.path));
     if (await hasMissedPlace(env, node, later, seeds)) {
       await sharing(node, env).stop();
       return startWithoutCore(given);
     }
-    const left = new LeftPlaces(env, cluster, disk, node);
-    await left.adopt(directories);
+    await left.adopt(node);
     // A disk that fails says so by its log.
     await noteHolder(env.disk, disk.path, node.address).catch(() => {});
     return sharing(node, env, left, await noteUse(env, disk.path, node));

@@ -1,7 +1,8 @@
 /** Simulated processes `a`, `b`, `c`, … that share data. */
 import { World } from '@quorate/sim/world';
 import { DataNode, type DataNodeConfig } from './data-node.ts';
-import { StoreDisk, type StoreDiskOptions } from './disk/store-disk.ts';
+import type { StoreDiskOptions } from './disk/opening.ts';
+import { StoreDisk } from './disk/store-disk.ts';
 
 const PORT = 7500;
 

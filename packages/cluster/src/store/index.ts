@@ -1,7 +1,8 @@
 export type { PresenceChange, Present } from './attendance.ts';
 export { type CellChange, type CellEdit, type CellShare, type CellStore, Cells } from './cell-store.ts';
 export { DataNode, type DataNodeConfig, type StoreTypes } from './data-node.ts';
-export { StoreDisk, type StoreDiskOptions } from './disk/store-disk.ts';
+export type { StoreDiskOptions } from './disk/opening.ts';
+export { StoreDisk } from './disk/store-disk.ts';
 export type { ExpiringOptions, ExpiringStore } from './expiring-store.ts';
 export { DataClient } from './inspection/data-client.ts';
 export type {

@@ -1,37 +1,64 @@
-/** What another process has left on its disk is merged as if the two had met. Not its shares: those are their keeper's. */
-import { sameBytes } from '@quorate/patterns/integrity';
-import type { Entry } from '../entry.ts';
-import { changeOf, type Records } from '../records.ts';
+/** What another process has left on its disk is merged as if the two had met, while it is read: there may be no memory for both. Not its shares: those are their keeper's. */
+import type { ByteReader } from '@quorate/patterns/base';
+import { readChanges } from '../codec.ts';
+import type { Records } from '../records.ts';
+import { COMMON } from './common-data.ts';
+import { readInto } from './content.ts';
+import { partsInLog, type Storage } from './kept-content.ts';
 import { isAboutShares } from './shares.ts';
+import { partsIn } from './snapshot.ts';
 
 const KEYS_AT_ONCE = 256;
 
-/** A slice with each step. Gives the stores that are of another type there, and were passed over. */
-export function* adoption(own: Records, left: Records): Generator<void, Set<string>> {
+/** A slice with each step, and nothing after the last. Throws `TypeError` then for the stores that are of another type there, and were passed over. */
+export async function* adoption(own: Records, left: Storage): AsyncGenerator<void> {
   const others = new Set<string>();
-  yield* eachThatDiffers(left, own, (entry) => {
-    if ((own.kindOf(entry.namespace) ?? entry.kind) === entry.kind) own.receive(changeOf(entry));
-    else others.add(entry.namespace);
+  let keys = 0;
+  const read = (from: ByteReader): void => {
+    while (from.remaining > 0)
+      for (const change of readChanges(from)) {
+        if ((own.kindOf(change.namespace) ?? change.kind) === change.kind) own.receive(change);
+        else others.add(change.namespace);
+        keys += 1;
+      }
+  };
+  const hasSlice = (): boolean => {
     own.takeCorrections();
-  });
-  // Of keys that were deleted there, only marks have come.
-  yield* eachThatDiffers(own, left, ({ namespace, kind, key, state }) => {
-    if (own.mayBeGone(kind)) own.take(own.namespace(namespace, kind), key, own.gone.applyTo(kind, state));
-    own.takeCorrections();
-  });
-  return others;
+    if (keys < KEYS_AT_ONCE) return false;
+    keys = 0;
+    return true;
+  };
+  for await (const part of partsOf(left)) {
+    readInto({ ...COMMON, read }, part);
+    if (hasSlice()) yield;
+  }
+  for (let bucket = 0; bucket < own.buckets; bucket++) {
+    keys += applyMarks(own, bucket);
+    if (hasSlice()) yield;
+  }
+  yield;
+  if (others.size > 0) throw new TypeError(`${[...others].join(', ')}: of another type there`);
 }
 
-function* eachThatDiffers(of: Records, from: Records, visit: (entry: Entry) => void): Generator<void> {
-  let keys = 0;
-  for (let bucket = 0; bucket < of.buckets; bucket++) {
-    for (const entry of [...of.bucket(bucket)]) {
-      const other = from.find(entry);
-      if (!isAboutShares(entry.namespace) && !(other && sameBytes(other.encoded, entry.encoded))) visit(entry);
-      keys += 1;
-    }
-    if (keys < KEYS_AT_ONCE) continue;
-    keys = 0;
-    yield;
+async function* partsOf({ snapshots, log }: Storage): AsyncGenerator<Uint8Array> {
+  const reader = await snapshots.open(COMMON.group);
+  try {
+    if (reader !== undefined) yield* partsIn(reader);
+  } finally {
+    await reader?.[Symbol.asyncDispose]();
   }
+  yield* partsInLog(log.recovered.get(COMMON.group));
+}
+
+/** Of keys that were deleted there, only marks may have come. Gives the number of keys. */
+function applyMarks(own: Records, bucket: number): number {
+  const entries = [...own.bucket(bucket)];
+  for (const entry of entries) {
+    const { namespace, kind, key } = entry;
+    if (isAboutShares(namespace) || !own.mayBeGone(kind)) continue;
+    const { state } = entry;
+    const marked = own.gone.applyTo(kind, state);
+    if (marked !== state) own.take(own.namespace(namespace, kind), key, marked);
+  }
+  return entries.length;
 }

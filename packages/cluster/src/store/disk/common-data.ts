@@ -5,9 +5,11 @@ import { readChanges, writeChanges } from '../codec.ts';
 import { changeOf, type Records } from '../records.ts';
 import type { Content, Write } from './content.ts';
 
+export const COMMON: Pick<Content, 'group' | 'version'> = { group: GroupId.of(1), version: 1 };
+
 export class CommonData implements Content {
-  readonly group: GroupId = GroupId.of(1);
-  readonly version = 1;
+  readonly group: GroupId = COMMON.group;
+  readonly version: number = COMMON.version;
   readonly #records: Records;
   readonly #isKept: (namespace: string) => boolean;
 

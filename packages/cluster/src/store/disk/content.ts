@@ -22,7 +22,7 @@ export function begun({ version }: Content): ByteWriter {
 }
 
 /** Throws `BytesError` for what this release does not know. */
-export function readInto(content: Content, bytes: Uint8Array): void {
+export function readInto(content: Pick<Content, 'version' | 'read'>, bytes: Uint8Array): void {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
   if (version !== content.version)

@@ -101,8 +101,7 @@ export class KeptContent {
       await reader[Symbol.asyncDispose]();
     }
     const found = log.recovered.get(group);
-    for (const entry of [...(found?.entries ?? []), ...(found?.beyond ?? [])])
-      if (entry.kind === 'data') readInto(this.#content, entry.data);
+    for (const part of partsInLog(found)) readInto(this.#content, part);
     const mark = snapshots.latest(group);
     const lastIndex = found?.entries.at(-1)?.index ?? 0;
     this.#loss = found === undefined ? log.damage : (found.damage ?? gapBefore(found, mark));
@@ -135,6 +134,12 @@ export class KeptContent {
     }
     return mark;
   }
+}
+
+/** Also those behind damage. */
+export function* partsInLog(found: RecoveredGroup | undefined): Generator<Uint8Array> {
+  for (const entry of [...(found?.entries ?? []), ...(found?.beyond ?? [])])
+    if (entry.kind === 'data') yield entry.data;
 }
 
 /** The log begins behind a snapshot that is no longer there. */

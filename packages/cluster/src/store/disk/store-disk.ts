@@ -5,48 +5,27 @@
  * process that finds damage says so (`forgotten`), until it has asked them.
  */
 import type { Env } from '@quorate/env';
-import { BytesError, reasonOf } from '@quorate/patterns/base';
+import { reasonOf } from '@quorate/patterns/base';
 import { idOf } from '../../protocol/id-of.ts';
-import {
-  type DataDirectory,
-  hasLostItsLog,
-  type LogOwner,
-  type LogStore,
-  markBegun,
-  openDataDirectory,
-  openLogStore,
-  openSnapshotStore,
-  readDataDirectoryOwner,
-  StorageError,
-} from '../../storage/index.ts';
+import { readDataDirectoryOwner } from '../../storage/index.ts';
 import { writeChanges } from '../codec.ts';
 import { type Change, PRESENCE, Records } from '../records.ts';
 import { adoption } from './adoption.ts';
 import { CommonData } from './common-data.ts';
 import type { Write } from './content.ts';
-import { KeptContent, type Storage } from './kept-content.ts';
+import { KeptContent } from './kept-content.ts';
 import { noteLoss, readLoss, settleLoss } from './loss.ts';
+import {
+  closeStorage,
+  type DiskEnv,
+  LOG_BYTES,
+  type Opened,
+  openStorage,
+  type StoreDiskOptions,
+  unreadable,
+} from './opening.ts';
 import { isAboutShares, Shares } from './shares.ts';
 
-export interface StoreDiskOptions {
-  /** As of the node. */
-  readonly cluster: string;
-  /** The first that no other process holds is taken, and made if need be. */
-  readonly directories: readonly string[];
-  /** The log is cut when it has at least so many bytes, and as many as the last snapshot. Default 16 MiB. */
-  readonly logBytes?: number | undefined;
-  /** Awaited before a directory is tried, and disposed afterwards. */
-  readonly enter?: ((path: string) => Promise<AsyncDisposable | undefined>) | undefined;
-}
-
-type DiskEnv = Pick<Env, 'disk' | 'log' | 'random' | 'clock' | 'timers' | 'tasks'>;
-
-interface Opened extends Storage {
-  readonly directory: DataDirectory;
-}
-
-const LOG_BYTES = 16 * 1024 * 1024;
-const ZERO_AHEAD_BYTES = 1024 * 1024;
 export class StoreDisk implements AsyncDisposable {
   readonly records: Records = new Records();
   /** What this process has of stores with `replicas`. */
@@ -70,23 +49,10 @@ export class StoreDisk implements AsyncDisposable {
 
   /** Rejects with `StorageError` when the directory cannot be used, and with `DiskError`. */
   static async open(env: DiskEnv, options: StoreDiskOptions): Promise<StoreDisk> {
-    const { cluster, logBytes = LOG_BYTES } = options;
-    // Any process may go on with the data of any other.
-    const owner = { clusterId: idOf('data', cluster), nodeId: 1 };
-    const directory = await firstFree(env, owner, options);
-    let log: LogStore | undefined;
+    const opened = await openStorage(env, options);
+    const { directory } = opened;
     try {
-      const snapshots = await openSnapshotStore(env, directory.snapshotsPath, owner);
-      const isGone = await hasLostItsLog(env.disk, directory);
-      const loss = isGone ? `${directory.logPath} is gone` : undefined;
-      log = await openLogStore(env, directory.logPath, {
-        ...owner,
-        loss,
-        segmentBytes: logBytes / 4,
-        zeroAheadBytes: Math.min(logBytes / 4, ZERO_AHEAD_BYTES),
-      });
-      await markBegun(env.disk, directory);
-      const disk = new StoreDisk(env, { directory, log, snapshots }, logBytes);
+      const disk = new StoreDisk(env, opened, options.logBytes ?? LOG_BYTES);
       await disk.#load();
       if (directory.reclaim !== undefined) {
         env.log.warn('quorate.json was damaged or gone, and is written anew', { directory: directory.path });
@@ -94,10 +60,8 @@ export class StoreDisk implements AsyncDisposable {
       }
       return disk;
     } catch (error) {
-      await log?.close();
-      await directory[Symbol.asyncDispose]();
-      if (!(error instanceof BytesError || error instanceof TypeError)) throw error;
-      throw new StorageError('version', `${directory.path} cannot be read: ${error.message}`, { cause: error });
+      await closeStorage(opened);
+      throw unreadable(directory, error);
     }
   }
 
@@ -107,15 +71,21 @@ export class StoreDisk implements AsyncDisposable {
     return owner && owner.clusterId === idOf('data', cluster);
   }
 
-  /** Resolves when all that `left` has of stores without `replicas` is on this disk too. Rejects with `TypeError`, after the rest, for a store that has another type there. */
-  async adopt(left: StoreDisk): Promise<void> {
-    const slices = adoption(this.records, left.records);
-    let slice = slices.next();
-    for (; slice.done !== true && this.#closing === undefined; slice = slices.next())
-      await (this.written() ?? new Promise<void>((resolve) => this.#env.tasks.defer(resolve)));
-    if (slice.done !== true || this.#closing !== undefined) throw new Error('this process has stopped meanwhile');
-    await this.written();
-    if (slice.value.size > 0) throw new TypeError(`${[...slice.value].join(', ')}: of another type there`);
+  /**
+   * Merges what another directory has of stores without `replicas`. `finish` is awaited once that is on this disk, while the other is still held. Rejects as `open` does, and
+   * with `TypeError`, after the rest, for a store that has another type there.
+   */
+  async adopt(cluster: string, path: string, finish: () => Promise<void>): Promise<void> {
+    const left = await openStorage(this.#env, { cluster, directories: [path] });
+    try {
+      for await (const _ of adoption(this.records, left)) {
+        await (this.written() ?? new Promise<void>((resolve) => this.#env.tasks.defer(resolve)));
+        if (this.#closing !== undefined) throw new Error('this process has stopped meanwhile');
+      }
+      await finish();
+    } finally {
+      await closeStorage(left);
+    }
   }
 
   /** That of `directories` which was taken. */
@@ -244,23 +214,6 @@ export class StoreDisk implements AsyncDisposable {
     this.#common.flush();
     this.#keptShares.flush();
     await Promise.all([this.#cutting, this.#noting]);
-    await this.#opened.log.close();
-    await this.#opened.directory[Symbol.asyncDispose]();
-  }
-}
-
-/** The first that no other process holds. */
-async function firstFree(env: DiskEnv, owner: LogOwner, options: StoreDiskOptions): Promise<DataDirectory> {
-  const { cluster, directories, enter } = options;
-  const [path, ...others] = directories;
-  const entered = await enter?.(path!);
-  try {
-    return await openDataDirectory(env, path!, owner, 'reclaim').finally(() => entered?.[Symbol.asyncDispose]());
-  } catch (error) {
-    if (!(error instanceof StorageError)) throw error;
-    if (error.code === 'in-use' && others.length > 0) return firstFree(env, owner, { ...options, directories: others });
-    if (error.code !== 'foreign') throw error;
-    const message = `${path} holds data of another application than "${cluster}": give it the name that it had (cluster, or the clusterToken of a node), or choose another directory`;
-    throw new StorageError('foreign', message, { cause: error });
+    await closeStorage(this.#opened);
   }
 }
