@@ -26,6 +26,7 @@ test('what the server can mend alone may pass, and what has nothing to do with c
     retryable: true,
     message: expect.stringContaining('is not valid yet'),
   });
-  expect(faultOf('SELF_SIGNED_CERT_IN_CHAIN')).toMatchObject({ retryable: false });
+  for (const code of ['SELF_SIGNED_CERT_IN_CHAIN', 'CERT_SIGNATURE_FAILURE', 'INVALID_PURPOSE'])
+    expect(faultOf(code)).toMatchObject({ retryable: false });
   expect(faultOf('ECONNREFUSED')).toBeUndefined();
 });

@@ -4,11 +4,21 @@ import type { ConnectionOptions } from 'node:tls';
 import { EngineError } from './engine-error.ts';
 
 const FOREIGN: ReadonlySet<unknown> = new Set([
+  'CERT_SIGNATURE_FAILURE',
+  'CERT_UNTRUSTED',
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT',
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+]);
+
+const UNFIT: ReadonlySet<unknown> = new Set([
+  'CERT_CHAIN_TOO_LONG',
+  'CERT_REJECTED',
+  'INVALID_CA',
+  'INVALID_PURPOSE',
+  'PATH_LENGTH_EXCEEDED',
 ]);
 
 /** Some clients put a code of their own in place of these. */
@@ -35,6 +45,7 @@ export function certificateFault(
   const its = `the certificate of ${server}`;
   if (FOREIGN.has(code) || FOREIGN_TEXT.test(message))
     return fault('refused', `${its} is of no CA that this process trusts: give that CA as ${option}.ca`);
+  if (UNFIT.has(code)) return fault('refused', `${its} is not one for a server (${message}): issue another`);
   if (code === 'CERT_HAS_EXPIRED') return fault('unavailable', `${its} has expired: renew it`);
   if (code === 'CERT_NOT_YET_VALID') return fault('unavailable', `${its} is not valid yet: is a clock wrong?`);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID' || /does not match certificate's altnames/.test(message)) {

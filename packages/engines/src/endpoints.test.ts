@@ -100,3 +100,16 @@ test('questions that wait do not go by the agent of the process, which may lead 
   expect(used).not.toHaveBeenCalled();
   server.close().closeAllConnections();
 });
+
+test('who gives up waiting leaves the others at their address', async () => {
+  const waiting = new AbortController();
+  const servers = ['first', 'second'].map((name) =>
+    createServer(({ url }, response) => (url === '/wait' ? waiting.abort() : response.end(name))),
+  );
+  await Promise.all(servers.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+  const addresses = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const endpoints = new Endpoints('it', addresses, 'example');
+  await expect(endpoints.ask({ method: 'GET', path: '/wait', signal: waiting.signal })).rejects.toThrow('aborted');
+  expect((await endpoints.ask({ method: 'GET', path: '/' })).text).toBe('first');
+  for (const server of servers) server.close().closeAllConnections();
+});

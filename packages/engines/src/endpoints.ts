@@ -108,6 +108,8 @@ export class Endpoints {
         }
         if (question.isRepeatable !== true) break;
       } catch (error) {
+        // No fault of that address.
+        if (question.signal?.aborted === true) throw error;
         failure = error;
         if (question.isRepeatable !== true && (error as EngineError).outcome !== 'not-applied') break;
       }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Loan, lend } from './lent.ts';
 import { mysql } from './mysql/index.ts';
 import { ownEnv } from './own-env.ts';
 import { PostgresTransactions } from './postgres/transactions.ts';
@@ -56,3 +57,12 @@ test('the same on MySQL', async () => {
     ...['commit and no chain no release', 'set autocommit = 1'],
   ]);
 });
+
+test.each(['release', 'end', Symbol.asyncDispose] as const)(
+  'the work cannot give its connection back by %s',
+  async (way) => {
+    let isBack = false;
+    await lend(new Loan(), { [way]: () => (isBack = true) } as Record<typeof way, () => unknown>, [])[way]();
+    expect(isBack).toBe(false);
+  },
+);

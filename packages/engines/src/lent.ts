@@ -38,6 +38,10 @@ const SHORTHANDS = new Map<unknown, string>([
   ['rollback', 'rollback'],
 ]);
 
+/** With mysql2 each of them would hand the open transaction to the pool's next user. */
+const GIVINGS_BACK = new Set<unknown>(['release', 'end', Symbol.dispose, Symbol.asyncDispose]);
+const keep = async (callback?: unknown): Promise<void> => void (typeof callback === 'function' && callback());
+
 /** A connection of `pg` or `mysql2`, for as long as the loan lasts. */
 export function lend<C extends object>(
   loan: Loan,
@@ -74,9 +78,9 @@ export function lend<C extends object>(
     };
   return new Proxy(connection, {
     get(target, property) {
-      // It goes back when the transaction has ended, and no sooner.
-      if (property === 'release') return () => {};
       const own = Reflect.get(target, property, target);
+      // It goes back when the transaction has ended, and no sooner.
+      if (own !== undefined && GIVINGS_BACK.has(property)) return keep;
       if (own !== undefined && SHORTHANDS.has(property))
         return () => Promise.reject(loan.refusal(SHORTHANDS.get(property)));
       return asks.includes(property as string) ? lent(target, own as Ask) : own;

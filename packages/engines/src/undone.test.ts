@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { memory } from './memory/index.ts';
+import { warnOfUndone } from './undone.ts';
 
 test('work that gives an Observable or a failed Response is a warning, once', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -12,4 +13,10 @@ test('work that gives an Observable or a failed Response is a warning, once', as
     expect.stringMatching(/once .* lastValueFrom/),
     expect.stringMatching(/saga .* status 500/),
   ]);
+});
+
+test('so is a generator', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfUndone('a job', (async function* () {})());
+  expect(warn.mock.calls[0]?.[0]).toMatch(/a generator, which nobody runs/);
 });

@@ -1,5 +1,7 @@
 /** Work counts as done when it resolves. Some results say that it is not; no more than a warning, since an Observable may have been started, and a status be expected. */
 
+const GENERATORS = new Set<unknown>(['Generator', 'AsyncGenerator']);
+
 const warned = new Set<string>();
 
 /** Once for each `what`, of which there are few. */
@@ -17,12 +19,14 @@ function doubtAbout(result: object): string | undefined {
   );
   if (typeof subscribe === 'function' && typeof pipe === 'function')
     return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
+  if (GENERATORS.has(partOf(result, Symbol.toStringTag)))
+    return 'a generator, which nobody runs: write an async function';
   if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
   return undefined;
 }
 
 /** Some objects throw at what they do not have. */
-function partOf(result: object, name: string): unknown {
+function partOf(result: object, name: PropertyKey): unknown {
   try {
     return Reflect.get(result, name);
   } catch {

@@ -100,6 +100,14 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     await link.close();
   });
 
+  test('a record that is too large fails alone', async () => {
+    const { records } = zookeeper({ endpoints: endpoints() }).engine;
+    const large = records.put('large', new Uint8Array(1_200_000), 0n);
+    const small = records.put('beside large', value, 0n);
+    await expect(large).rejects.toThrow('more than 1 MB');
+    expect(await small).toMatchObject({ stored: true });
+  });
+
   test('what was made with a digest is closed to others', async () => {
     const options = { endpoints: endpoints(), prefix: '/closed' };
     const revision = (await zookeeper({ ...options, digest: 'app:secret' }).engine.records.put('x', value, 0n))

@@ -5,7 +5,7 @@ import { memory } from '../memory/index.ts';
 import { observe } from '../operations/observe.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
-import { type Answer, judge, keepAnswer } from './requests.ts';
+import { type Answer, headerLists, judge, keepAnswer } from './requests.ts';
 
 const payment = () => ({ method: 'POST', url: '/payments', key: 'a', body: '', exchange: {}, request: undefined });
 
@@ -104,4 +104,21 @@ test('a request is not let in again because a replica has not heard of it', asyn
   await keepAnswer((first as { claim: never }).claim, { status: 201, headers: [], body: new Uint8Array(0) });
   vi.spyOn(shared.engine.records, 'get').mockResolvedValueOnce(undefined).mockResolvedValueOnce(undefined);
   for (const status of [409, 201]) expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status } });
+});
+
+test('a repetition with its key twice gets the answer, with headers that HTTP/2 takes', async () => {
+  const shared = memory();
+  const first = await judge(shared, { ...payment(), key: '"b,c"' }, {});
+  if (first === undefined || 'answer' in first) return expect.fail('nobody has answered yet');
+  const headers = [
+    ['Upgrade', 'h2c'],
+    ['content-language', 'de'],
+    ['content-language', 'en'],
+  ] as const;
+  await keepAnswer(first.claim, { status: 201, headers, body: new Uint8Array() });
+  const { answer } = (await judge(shared, { ...payment(), key: '"b,c", "b,c"' }, {})) as { answer: Answer };
+  expect(Object.fromEntries(headerLists(answer))).toEqual({
+    'content-language': 'de, en',
+    'idempotent-replayed': 'true',
+  });
 });

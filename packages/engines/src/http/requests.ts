@@ -65,7 +65,12 @@ export const isConcerned = (method: string): boolean => method === 'POST' || met
 /** Request Timeout, Too Early, Too Many Requests, Service Unavailable: nothing was done, and one should come again. */
 const UNDONE = [408, 425, 429, 503];
 /** Of the connection, or made anew with each answer. */
-const OWN_HEADERS = ['connection', 'content-length', 'date', 'keep-alive', 'trailer', 'transfer-encoding'];
+const OWN_HEADERS = [
+  ...['connection', 'http2-settings', 'keep-alive', 'proxy-connection', 'te', 'transfer-encoding', 'upgrade'],
+  ...['content-length', 'date', 'trailer'],
+];
+/** Lists of which Node.js takes only one line over HTTP/2. */
+const IN_ONE_LINE = /^content-(?:language|encoding)$/i;
 const isKept = ([name]: readonly [string, string]): boolean => !OWN_HEADERS.includes(name.toLowerCase());
 
 /** What has been claimed for a request: the middleware may stand before all of an application, and again before a part of it. */
@@ -186,7 +191,12 @@ export function headerLists({ headers }: Answer): Map<string, string | string[]>
     const name = [...lists.keys()].find((each) => each.toLowerCase() === anyCase.toLowerCase()) ?? anyCase;
     lists.set(name, [...(lists.get(name) ?? []), value]);
   }
-  return new Map([...lists].map(([name, values]) => [name, values.length === 1 ? values[0]! : values]));
+  return new Map(
+    [...lists].map(([name, values]) => [
+      name,
+      values.length === 1 || IN_ONE_LINE.test(name) ? values.join(', ') : values,
+    ]),
+  );
 }
 
 /** For who asks again after an answer that never came to its end. */
@@ -227,6 +237,9 @@ function decode(reply: string): Kept {
 
 /** The draft has it as a string of RFC 8941, in quotes and perhaps with parameters; most clients leave these out. A layer that repeats a request may add the header once more. */
 function keyIn(header: string): string {
+  // Its commas may be its own.
+  const repeated = /^"([^"]*)"(?:, ?"\1")+$/.exec(header);
+  if (repeated !== null) return repeated[1]!;
   const keys = new Set(header.split(',').map((line) => unquoted(line.trim())));
   return keys.size === 1 ? [...keys][0]! : unquoted(header);
 }

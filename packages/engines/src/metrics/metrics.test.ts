@@ -146,3 +146,12 @@ test('a lock that the engine has forgotten counts as lost, however short the wor
   await shared.lock('door').run(() => {});
   expect(await registry.metrics()).toMatch(/_count.*"lock.hold".*"failed"} 1/);
 });
+
+test('no less than nothing runs after a reset', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  await memory()
+    .lock('door')
+    .run(() => registry.resetMetrics());
+  expect(await registry.metrics()).toMatch(/running.*"lock.hold".*} 0/);
+});

@@ -8,6 +8,7 @@ const NAMED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'saga.step
 /** Alarms hang on their failures. */
 const ALARMING: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run'];
 const zeroed = new WeakMap<Histogram, Set<string>>();
+const counted = new WeakMap<Gauge, Map<string, number>>();
 
 /** What a registry has now: it may have been cleared since it was first measured into. */
 const present = new WeakMap<Registry, { readonly seconds: Histogram; readonly running: Gauge }>();
@@ -44,12 +45,20 @@ export function measureOperations(registry: Registry): Disposable {
     const labels = { engine, operation: kind, name: NAMED.includes(kind) ? name : '' };
     if (ALARMING.includes(kind)) beginAtZero(seconds, { ...labels, outcome: 'failed' });
     const startedAt = performance.now();
-    running.inc(labels);
+    count(running, labels, 1);
     return (outcome) => {
-      running.dec(labels);
+      count(running, labels, -1);
       seconds.observe({ ...labels, outcome }, (performance.now() - startedAt) / 1000);
     };
   });
+}
+
+/** Beside the gauge, which may be reset while something runs. */
+function count(running: Gauge, labels: Record<string, string>, by: number): void {
+  const [counts, key] = [counted.get(running) ?? new Map<string, number>(), JSON.stringify(labels)];
+  const now = (counts.get(key) ?? 0) + by;
+  counted.set(running, counts.set(key, now));
+  running.set(labels, now);
 }
 
 /** `increase()` sees nothing of the value that a series begins with. Only once: it would take away what has been counted. */

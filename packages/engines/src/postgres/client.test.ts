@@ -225,6 +225,8 @@ test('a plan that a connection has discarded is asked for again on a pool, and r
     query: async () => (errors.length > 0 ? Promise.reject(errors.pop()) : { rows: [], rowCount: 0 }),
   });
   expect(await postgres({ ...discarding(), totalCount: 1 } as PostgresClient).locks()).toEqual([]);
+  const large = { query: () => discarding().query(), totalCount: 50 } as PostgresClient;
+  await expect(postgres(large).locks()).rejects.toMatchObject({ code: 'unavailable' });
   await expect(postgres(discarding()).locks()).rejects.toMatchObject({ code: 'refused' });
 });
 

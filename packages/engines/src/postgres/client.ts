@@ -93,7 +93,12 @@ async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
     try {
       return await ask();
     } catch (error) {
-      if (!UNDONE.has((error as { code?: unknown } | undefined)?.code) || attempt === ATTEMPTS_MAX) throw error;
+      if (!UNDONE.has(Object(error).code)) throw error;
+      if (attempt === ATTEMPTS_MAX)
+        throw new EngineError('unavailable', `PostgreSQL: ${messageOf(error)}`, {
+          cause: error,
+          outcome: 'not-applied',
+        });
     }
   }
 }

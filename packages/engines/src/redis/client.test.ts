@@ -172,3 +172,8 @@ test('a cluster of redis 4 is told the key by which it finds the node', async ()
     expect.arrayContaining(['{quorate}:lease:x']),
   );
 });
+
+test('what falls into a MULTI of the application has an unknown outcome', async () => {
+  const { leases } = redis(clientOf(MEMORY, async () => 'QUEUED')).engine;
+  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+});

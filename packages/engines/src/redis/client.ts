@@ -44,17 +44,26 @@ export function runOf(client: RedisClient): Run {
   };
   return async (script, keys, args = []) => {
     try {
-      if (script.sha1 !== undefined) return await send('evalsha', script.sha1, keys, args);
+      if (script.sha1 !== undefined) return answerOf(await send('evalsha', script.sha1, keys, args));
     } catch (error) {
       if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys);
     }
     // The server has not seen it since its start, or since a failover.
     try {
-      return await send('eval', script.text, keys, args);
+      return answerOf(await send('eval', script.text, keys, args));
     } catch (error) {
       throw failure(error, keys);
     }
   };
+}
+
+/** No script gives that word: values are JSON, digits or base64. */
+function answerOf(said: unknown): unknown {
+  if (said !== 'QUEUED') return said;
+  throw new EngineError(
+    'unavailable',
+    'Redis: the client is within a MULTI of yours: give the engine a client of its own',
+  );
 }
 
 /**

@@ -11,6 +11,8 @@ import type { ZooKeeperLeases } from './zookeeper-leases.ts';
 
 export interface Place {
   readonly sessions: Sessions;
+  /** For what a server may answer by cutting the connection, with all that is under way on it. */
+  readonly ofLarge: Sessions;
   readonly leases: ZooKeeperLeases;
   readonly prefix: string;
   /** 24 hex digits. */
@@ -21,6 +23,11 @@ export interface Place {
 const SESSION_MS = 10_000;
 const ID_BYTES = 12;
 const NOTHING = new Uint8Array(0);
+/** Leaves room for paths within the usual `jute.maxbuffer`. */
+const LARGE_BYTES = 1_000_000;
+
+const sessionsFor = ({ sessions, ofLarge }: Place, value: Uint8Array = NOTHING): Sessions =>
+  value.length > LARGE_BYTES ? ofLarge : sessions;
 
 /** Carries out all changes, or none: then it is undefined. `parent`: of what is created, made when it is missing. */
 async function write(
@@ -77,7 +84,7 @@ export class ZooKeeperRecords implements Records {
     ifRevision: bigint,
     under?: Fence,
   ): Promise<{ stored: boolean; revision: bigint }> {
-    return this.#place.sessions.on(SESSION_MS, async (session) => {
+    return sessionsFor(this.#place, value).on(SESSION_MS, async (session) => {
       const present = await this.#find(session, key);
       if ((present?.revision ?? 0n) === ifRevision) {
         const changes = this.#changes(this.#pathOf(key), value, present);
@@ -138,7 +145,7 @@ export class ZooKeeperLogs implements Logs {
     const path = this.#pathOf(log);
     const changes: Change[] = [{ op: 'create', path: `${path}/${position}`, data: entry }];
     if (position > 0n) changes.unshift({ op: 'check', path: `${path}/${position - 1n}`, version: -1 });
-    return this.#place.sessions.on(
+    return sessionsFor(this.#place, entry).on(
       SESSION_MS,
       async (session) => (await write(this.#place, session, changes, path, under)) !== undefined,
     );

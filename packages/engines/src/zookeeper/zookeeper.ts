@@ -56,10 +56,10 @@ export class ZooKeeperEngine implements Engine {
     const access = { addresses: addressesIn(endpoints), digest, tls };
     const timing = { clock: env.clock, tellsMs: ttlMinMs * TELLS_PART };
     // What is written must not keep a lease alive that nobody renews.
-    const [ofLeases, ofData] = [new Sessions(access, timing), new Sessions(access)];
-    this.#sessions = [ofLeases, ofData];
+    const [ofLeases, ofData, ofLarge] = [new Sessions(access, timing), new Sessions(access), new Sessions(access)];
+    this.#sessions = [ofLeases, ofData, ofLarge];
     const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock);
-    const place = { sessions: ofData, leases, prefix, drawId: () => drawId(env) };
+    const place = { sessions: ofData, ofLarge, leases, prefix, drawId: () => drawId(env) };
     this.leases = leases;
     this.records = new ZooKeeperRecords(place);
     this.logs = new ZooKeeperLogs(place);
