@@ -1,5 +1,5 @@
 import { Instant } from '@quorate/patterns/base';
-import type { EngineError } from '../engine-error.ts';
+import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { EngineEnv } from '../world.ts';
 
@@ -31,8 +31,12 @@ export async function atMost<T, Tx>(
   try {
     return await Promise.race([work(), left]);
   } catch (error) {
+    if (held.signal.reason !== late) throw error;
     // Whatever it makes of its signal.
-    throw held.signal.reason === late ? late : error;
+    const { cause, retryAfterMs } = Object(error);
+    throw error === late || cause === late
+      ? late
+      : new EngineError(late.code, late.message, { cause: error, retryAfterMs });
   } finally {
     timer?.[Symbol.dispose]();
   }

@@ -201,10 +201,10 @@ describe('a job', () => {
       const options = { everyMs: MINUTE_MS, runMaxMs: 1000, attemptsMax: 1, onError: (e: unknown) => told.push(e) };
       const job = await shared.job('x', options, async ({ signal }) => {
         while (!signal.aborted) await pause(env, 10);
-        throw new Error('cut off');
+        throw Object.assign(new Error('cut off'), { retryAfterMs: 7 });
       });
       await pause(env, MINUTE_MS + 2000);
-      expect(told[0]).toMatchObject({ code: 'timed-out' });
+      expect(told[0]).toMatchObject({ code: 'timed-out', retryAfterMs: 7, cause: { message: 'cut off' } });
       expect((await job.history()).at(-1)).toMatchObject({ outcome: 'failed', attempts: 1 });
     }));
 
@@ -467,3 +467,14 @@ describe('a job', () => {
     }),
   );
 });
+
+test('a slow pause is not overtaken by the resume behind it', () =>
+  simulated(async (shared, env, { records }) => {
+    let runs = 0;
+    const job = await shared.job('x', { everyMs: MINUTE_MS }, () => void runs++);
+    const [put, delays] = [records.put.bind(records), [100]];
+    records.put = (...all) => pause(env, delays.pop() ?? 0).then(() => put(...all));
+    await Promise.all([job.pause(), job.resume()]);
+    await pause(env, 3 * MINUTE_MS);
+    expect(runs).toBeGreaterThan(1);
+  }));

@@ -94,6 +94,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #stop = new AbortController();
   /** Aborts when there may be something to do before the next look. */
   #news = new AbortController();
+  /** The last `pause` or `resume`: on a pool one could overtake the other. */
+  #pausing: Promise<unknown> = Promise.resolve();
   #ended: Promise<void> = Promise.resolve();
   /** Under which `work` runs at this moment. */
   #running: Held<Tx> | undefined;
@@ -189,9 +191,13 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   async #setPaused(isPaused: true | undefined): Promise<void> {
-    const now = await this.#now();
-    // Also when it is so already: the opposite may have timed out, and still be on its way.
-    await this.#change((record) => withPause(register(record, this.#rules, now), isPaused, now));
+    const set = async (): Promise<void> => {
+      const now = await this.#now();
+      // Also when it is so already: the opposite may have timed out, and still be on its way.
+      await this.#change((record) => withPause(register(record, this.#rules, now), isPaused, now));
+    };
+    this.#pausing = this.#pausing.then(set, set);
+    await this.#pausing;
   }
 
   /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end. */

@@ -126,3 +126,8 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
     }
   }
 }
+
+/** By the signal of a hold. Not when the holder was asked to stop. */
+export function isLost({ aborted, reason }: AbortSignal): boolean {
+  return aborted && reason instanceof EngineError && reason.code === 'lease-lost';
+}

@@ -117,3 +117,32 @@ test.each([
     expect(await nest(size - 1)).toBe('never');
   }),
 );
+
+test('who reads may take it again while a writer waits, and has it until he releases that', () =>
+  simulated(async (env, { shared }, second) => {
+    const { read } = shared.readWriteLock('x');
+    let hasWritten = false;
+    const reading = read.run(async () => {
+      await pause(env, 1000);
+      await expect(read.run(() => {}, { signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+      await (await read.take()).release();
+      return read.take();
+    });
+    await pause(env, 500);
+    const writing = second.shared.readWriteLock('x').write.run(() => (hasWritten = true));
+    const inner = await reading;
+    await pause(env, 30_000);
+    expect([hasWritten, inner.signal.aborted]).toEqual([false, false]);
+    await inner.release();
+    expect([await writing, inner.signal.aborted, await shared.locks()]).toEqual([true, true, []]);
+  }));
+
+test('a leader who was asked to stop does not wait for himself', () =>
+  simulated(async (_env, { shared }) => {
+    const stop = new AbortController();
+    const lead = () => {
+      stop.abort();
+      return shared.lock('x').take();
+    };
+    await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('within the lock x already');
+  }));

@@ -2,7 +2,7 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
-import type { Held } from './held.ts';
+import { Held } from './held.ts';
 import { Lock, type LockOptions, type Place } from './lock.ts';
 import { type LockTakeOptions, patiently, promptly, type TakeOptions } from './patience.ts';
 import { heldAround, runAndRelease, runWithin } from './scopes.ts';
@@ -51,13 +51,12 @@ export class ReadWriteLock<Tx = never> {
     this.read = {
       take: async (taking) => {
         this.#refuseWithin([this.#gate.name]);
-        return takeToRead(taking);
+        const outer = this.#readAround(taking);
+        return outer === undefined ? takeToRead(taking) : partOf(place, outer);
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        // Another place might be had only after a writer who waits for the one that this code has.
-        const [outer] = heldAround<Tx>(place.lines, (held) => this.#readers.names.includes(held));
-        return runShared(place, outer ?? (await this.read.take(taking)), fn);
+        return runShared(place, this.#readAround(taking) ?? (await this.read.take(taking)), fn);
       },
     };
     this.write = {
@@ -70,6 +69,13 @@ export class ReadWriteLock<Tx = never> {
         return runAndRelease(place.lines, await this.write.take(taking), fn);
       },
     };
+  }
+
+  /** The place that this code has already. Another might be had only after a writer who waits for that one. */
+  #readAround(options: LockTakeOptions = {}): Held<Tx> | undefined {
+    const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
+    if (outer !== undefined) options.signal?.throwIfAborted();
+    return outer;
   }
 
   #takeBy(enter: (options: TakeOptions) => Promise<Held<Tx>>): Access<Tx>['take'] {
@@ -127,21 +133,39 @@ export class ReadWriteLock<Tx = never> {
   }
 }
 
-/** How many run within a place to read. */
+/** How many have a place to read. */
 const users = new WeakMap<object, number>();
 
-/** Runs `fn` within a place that others may run within as well. The last one gives it back. */
+/** Gives how to leave. The last one gives it back. */
+function use<Tx>(held: Held<Tx>): () => Promise<void> {
+  users.set(held, (users.get(held) ?? 0) + 1);
+  return async () => {
+    const left = users.get(held)! - 1;
+    users.set(held, left);
+    if (left === 0) await held.release();
+  };
+}
+
+/** A hold of its own, of a place that others have as well. */
+function partOf<Tx>({ engine }: Place<Tx>, outer: Held<Tx>): Held<Tx> {
+  const { name, token, signal } = outer;
+  const follow = { handleEvent: () => part.interrupt(signal.reason) };
+  const part: Held<Tx> = new Held({ name, token, engine, end: use(outer), leave: () => offAbort(signal, follow) });
+  if (signal.aborted) follow.handleEvent();
+  else onAbort(signal, follow);
+  return part;
+}
+
+/** Runs `fn` within a place that others may have as well. */
 async function runShared<Tx, T>(
   { lines }: Place<Tx>,
   held: Held<Tx>,
   fn: (held: Held<Tx>) => T | Promise<T>,
 ): Promise<T> {
-  users.set(held, (users.get(held) ?? 0) + 1);
+  const leave = use(held);
   try {
     return await runWithin(lines, held, fn);
   } finally {
-    const left = users.get(held)! - 1;
-    users.set(held, left);
-    if (left === 0) await held[Symbol.asyncDispose]();
+    await leave().catch(() => {});
   }
 }
