@@ -56,9 +56,12 @@ export function leaseLost({ name, token }: Fence, advice: string = '', cause?: u
   return new EngineError('lease-lost', `${name} is not held under token ${token} any more${advice}`, { cause });
 }
 
-/** For messages: what was given, short and in one line. */
+/** For messages: what was given, short and in one line, and without the login of a URL. */
 export function shown(value: unknown): string {
-  if (typeof value === 'string') return value.length > 40 ? `'${value.slice(0, 40)}…'` : `'${value}'`;
+  if (typeof value === 'string') {
+    const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@');
+    return text.length > 40 ? `'${text.slice(0, 40)}…'` : `'${text}'`;
+  }
   if (typeof value === 'function') return value.name === '' ? 'a function' : `the function ${value.name}`;
   return typeof value === 'object' && value !== null ? (value.constructor?.name ?? 'an object') : String(value);
 }

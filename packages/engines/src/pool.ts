@@ -35,7 +35,7 @@ export function obstacleOf(client: unknown): string | undefined {
   const { pool, idleCount, waitingCount } = client as Pool;
   const { _freeConnections: free, _connectionQueue: queue } = pool ?? (client as Pool);
   if (!((waitingCount ?? queue?.length ?? 0) > 0) || (idleCount ?? free?.length ?? 0) > 0) return undefined;
-  return `the application's own pool had none of its ${connectionsMax(client)} connections free: let it have more than there are long transactions at a time, or begin these with held.guard(tx)`;
+  return `the application's own pool had none of its ${connectionsMax(client)} connections free: unless the server is silent, let it have more than there are long transactions at a time, or begin these with held.guard(tx)`;
 }
 
 const warned = new WeakSet<object>();

@@ -245,12 +245,15 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('a list reads no records beyond its own', async () => {
+  test('neither a list nor a retry reads rows beyond its own', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
     const shared = mysql(pool, { database: 'listed' });
     await shared.prepare();
     await pool.query(
       "insert into listed.quorate_record select concat('once/', place), '', 1 from listed.quorate_claim",
+    );
+    await pool.query(
+      "insert into listed.quorate_outbox (name, id, word, body) select 'x', '', place, '1' from listed.quorate_claim",
     );
     const read = async (): Promise<number> => {
       const [rows] = await pool.query("show session status like 'Handler_read%next'");
@@ -258,6 +261,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     };
     const before = await read();
     expect(await shared.engine.records.list('job/')).toEqual([]);
+    expect(await shared.outbox('x').retry('7')).toBe(0);
     expect((await read()) - before).toBeLessThan(1000);
     await pool.end();
   });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { observe } from '../operations/observe.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -15,4 +16,15 @@ test('who gives up a lock of several parts does not wait for a slow engine to ta
     expect(env.clock.monotonic() - since).toBeLessThan(800);
     await Promise.all(held.map((each) => each.release()));
     expect(await shared.locks()).toEqual([]);
+  }));
+
+test('who gives up was refused where another has the lock, and has failed where the engine is silent', () =>
+  simulated(async (shared, _env, { leases }) => {
+    await shared.lock('taken').take();
+    const outcomes: string[] = [];
+    using _ = observe((kind) => (outcome) => kind === 'lock.take' && outcomes.push(outcome));
+    leases.take = () => new Promise(() => {});
+    for (const name of ['taken', 'free'])
+      await expect(shared.lock(name).take({ waitMaxMs: 500 })).rejects.toThrow('500 ms');
+    expect(outcomes).toEqual(['refused', 'failed']);
   }));

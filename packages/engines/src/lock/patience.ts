@@ -42,10 +42,7 @@ export async function patiently<Tx, T>(
   const either = new AbortController();
   const abort = { handleEvent: () => either.abort(signal?.reason) };
   onAbort(signal, abort);
-  const giveUp = (): void => {
-    const message = whyNot(place, wanted, waitMaxMs);
-    either.abort(new EngineError('timed-out', message, { outcome: 'not-applied' }));
-  };
+  const giveUp = (): void => either.abort(whyNot(place, wanted, waitMaxMs));
   const { env } = place;
   const timer = env.timers.at(Instant.add(env.clock.monotonic(), waitMaxMs), giveUp);
   try {
@@ -56,14 +53,19 @@ export async function patiently<Tx, T>(
   }
 }
 
-function whyNot<Tx>({ lines, holdings, engine }: Place<Tx>, wanted: Wanted, waitMaxMs: number): string {
+function whyNot<Tx>({ lines, holdings, engine }: Place<Tx>, wanted: Wanted, waitMaxMs: number): EngineError {
   const { name, locks } = wanted;
-  const notFree = `${name} was not free within ${waitMaxMs} ms`;
-  if (wanted.isOurs()) return `${notFree}: this process has it itself: release it there, or hand its held on`;
+  const notFree = (why: string): EngineError =>
+    new EngineError('timed-out', `${name} was not free within ${waitMaxMs} ms: ${why}`, { outcome: 'not-applied' });
+  if (wanted.isOurs()) return notFree('this process has it itself: release it there, or hand its held on');
   const isBehindHolder = [...holdings].some((held) => locks.includes(held.name) && lines.hasWaiters(held.name));
-  if (isBehindHolder || locks.some((lock) => lines.isRefused(lock))) return `${notFree}: somebody else has it`;
+  if (isBehindHolder || locks.some((lock) => lines.isRefused(lock))) return notFree('somebody else has it');
   const why = engine.leases.obstacle ?? 'it is slow or away';
-  return `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
+  const message = `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
+  return new EngineError('timed-out', message, {
+    outcome: 'not-applied',
+    cause: new EngineError('unavailable', 'no answer'),
+  });
 }
 
 /** For locks of several parts: who gives up waits for a moment until those are given back, and not for a silent engine. */

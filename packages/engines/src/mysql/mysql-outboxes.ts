@@ -188,7 +188,7 @@ from ${tables.outbox} group by name order by name ${ALL}`;
 
   async #unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const { tables, within, transactions } = this.#parts;
-    const ofKey = `select seq from ${tables.outbox} where name = ? and word = ?`;
+    const ofKey = `select seq from ${tables.outbox} force index (held) where name = ? and holds in (0, 1) and word = ?`;
     const values = [bytes(outbox), bytes(key)];
     const { rows: found } = await this.#parts.ask(`${ofKey} and why is not null ${ALL}`, values);
     if (found.length === 0) return 0;

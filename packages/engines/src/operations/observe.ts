@@ -20,7 +20,8 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   if (error !== undefined) {
     if (error instanceof EngineError) {
       // Who waited as long as he wanted to, while somebody else had it.
-      const hasGivenUp = takes && error.code === 'timed-out' && error.outcome === 'not-applied';
+      const hasGivenUp =
+        takes && error.code === 'timed-out' && error.outcome === 'not-applied' && error.cause === undefined;
       const isRefusal = WORK.includes(kind) ? error.code === 'closed' : REFUSALS.includes(error.code);
       return hasGivenUp || isRefusal ? 'refused' : 'failed';
     }

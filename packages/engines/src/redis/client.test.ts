@@ -177,3 +177,7 @@ test('what falls into a MULTI of the application has an unknown outcome', async 
   const { leases } = redis(clientOf(MEMORY, async () => 'QUEUED')).engine;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
+
+test('an address in place of a client is shown without its password', () => {
+  expect(() => redis('redis://app:secret@db' as never)).toThrow("not 'redis://…@db'");
+});

@@ -6,6 +6,7 @@ import { partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
+import { type EngineEnv, pause } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 
 export interface SettingsOptions<T> {
@@ -19,6 +20,9 @@ export interface SettingsOptions<T> {
 type Changed = Readonly<Record<string, unknown>>;
 
 const ATTEMPTS_MAX = 20;
+/** From then on, those who meet make way for each other: by up to so much more with each attempt. */
+const ATTEMPTS_AT_ONCE = 3;
+const PAUSE_MS = 50;
 
 interface Change {
   changed: Changed;
@@ -28,6 +32,7 @@ interface Change {
 /** Configuration that all instances share and follow. One record has all of it, so that settings which change together are seen together. */
 export class Settings<T extends object> implements AsyncDisposable {
   readonly name: string;
+  readonly #env: EngineEnv;
   readonly #records: Records;
   readonly #defaults: T;
   readonly #onChange: SettingsOptions<T>['onChange'];
@@ -56,6 +61,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   private constructor(place: Place<unknown>, name: string, defaults: T, { onChange }: SettingsOptions<T>) {
     this.name = checkName(name);
     checkObject('the defaults', defaults);
+    this.#env = place.env;
     this.#records = inTime(place.env, place.engine.records);
     this.#defaults = copyOf({ ...defaults });
     this.#onChange = untilClosed(onChange, this.#closing.signal, place.lines.closing);
@@ -96,6 +102,8 @@ export class Settings<T extends object> implements AsyncDisposable {
       const known = this.#revision;
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
       if (stored) return this.#take(JSON.parse(text) as Changed, revision, known);
+      if (attempt >= ATTEMPTS_AT_ONCE)
+        await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
       await this.#look();
     }
     throw new EngineError('unavailable', `settings ${this.name} are changed by others all the time`, {

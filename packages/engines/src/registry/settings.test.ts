@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('fifty instances may each change a setting at the same moment', () =>
+  simulated(async (shared, env) => {
+    const names = Array.from({ length: 50 }, (_, i) => `flag${i}`);
+    const defaults = Object.fromEntries(names.map((name) => [name, false]));
+    const all = await Promise.all(names.map(() => shared.settings('flags', defaults)));
+    await Promise.all(names.map((name, i) => all[i]!.set({ [name]: true })));
+    await pause(env, 2000);
+    expect(Object.values(all[0]!.values)).not.toContain(false);
+  }));
