@@ -9,6 +9,8 @@ import { holderOf, MERGED, noteHolder, VISIT_MS, visit } from './place-holders.t
 /** Ever more seldom: to try a lock is to write to the disk. */
 const LOOK_MS = 1000;
 const LOOK_MAX_MS = 10_000;
+/** So ends the refusal of a lock whose holder cannot be asked, as on a volume that has moved. */
+const MAY_BE_DEAD = /[,;] remove .*lock$/;
 
 type Meetings = Pick<DataNode, 'hasDataOf' | 'hasHeard'>;
 
@@ -16,8 +18,9 @@ export class LeftPlaces implements AsyncDisposable {
   readonly #env: Env;
   readonly #cluster: string;
   readonly #own: StoreDisk;
-  /** But for those that could not be read, which is said once. */
+  /** But for those that could not be read. */
   readonly #others: Set<string>;
+  readonly #warnedOf = new Set<string>();
   /** Before this process met anybody: of what is merged later it may have got nothing. */
   #wereMerged: readonly string[] = [];
   #looking = Promise.resolve();
@@ -44,7 +47,7 @@ export class LeftPlaces implements AsyncDisposable {
     // The place into which the others were merged may be what is lost.
     const isInDoubt = !node.hasHeard && (forgotten !== undefined || isNew || this.#wereMerged.includes(path));
     for (const place of await this.#there())
-      if (isInDoubt || !this.#wereMerged.includes(place)) await this.#merge(place, VISIT_MS);
+      if (isInDoubt || !this.#wereMerged.includes(place)) await this.#merge(node, place, VISIT_MS);
     this.#lookIn(LOOK_MS, node, await this.#unmet(node));
   }
 
@@ -60,7 +63,7 @@ export class LeftPlaces implements AsyncDisposable {
     const look = async (): Promise<void> => {
       const unmet = await this.#unmet(node);
       for (const place of unmet)
-        if (before.includes(place) && !(await this.#isMerged(place))) await this.#merge(place, 0);
+        if (before.includes(place) && !(await this.#isMerged(place))) await this.#merge(node, place, 0);
       if (!this.#isClosed) this.#lookIn(Math.min(2 * ms, LOOK_MAX_MS), node, unmet);
     };
     this.#timer = timers.at(Instant.add(clock.monotonic(), ms), () => {
@@ -82,18 +85,20 @@ export class LeftPlaces implements AsyncDisposable {
   }
 
   /** Unless somebody has it. */
-  async #merge(place: string, waitMs: number): Promise<void> {
+  async #merge(node: Meetings, place: string, waitMs: number): Promise<void> {
     const env = this.#env;
-    if (this.#isClosed || (await StoreDisk.isOf(env, place, this.#cluster)) === false) return;
     try {
-      // One that was emptied is to be new to who takes it.
-      if ((await env.disk.list(place)).length === 0) return;
+      if (this.#isClosed || !(await StoreDisk.mayHaveDataOf(env, place, this.#cluster))) return;
       await visit(env, place, waitMs, () =>
         this.#own.adopt(this.#cluster, place, () => noteHolder(env.disk, place, MERGED)),
       );
     } catch (error) {
-      if (this.#isClosed || (error instanceof StorageError && error.code === 'in-use')) return;
-      this.#others.delete(place);
+      const isHeld = error instanceof StorageError && error.code === 'in-use';
+      if (!isHeld) this.#others.delete(place);
+      else if (!MAY_BE_DEAD.test(error.message) || this.#warnedOf.has(place) || (await hasMet(env, node, place)))
+        return;
+      if (this.#isClosed) return;
+      this.#warnedOf.add(place);
       env.log.warn('what another process has left in this directory may be missing', {
         at: place,
         reason: reasonOf(error),

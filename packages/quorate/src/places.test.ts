@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { StoreDisk } from '@quorate/cluster/store';
@@ -146,4 +146,26 @@ test('each of two that start at once has what a free place had', async () => {
   const values = await Promise.all(both.map((node) => node.store('s').get('old')));
   for (const node of both) await node.stop();
   expect(values).toEqual([1, 1]);
+});
+
+test('a numbered folder of the application is left alone', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  await old.stop();
+  mkdirSync(join(dataDir, '7', 'photos'), { recursive: true });
+  await (await start()).stop();
+  expect(readdirSync(join(dataDir, '7'))).toEqual(['photos']);
+});
+
+test('each start names the lock of a holder who cannot be asked, and merges his place once that is removed', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const lock = join(dataDir, '1', 'lock');
+  const holder = { ...JSON.parse(readFileSync(lock, 'utf8')), host: 'far away', socket: undefined };
+  await old.stop();
+  writeFileSync(lock, JSON.stringify(holder));
+  await (await start()).stop();
+  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  await using again = await start();
+  expect(said.mock.calls.join()).toContain(`remove ${lock}`);
+  rmSync(lock);
+  await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });

@@ -65,3 +65,8 @@ test('a port may be the text of a variable', async () => {
   await using node = await startWithoutCore({ core: false, port: '0' as never, seeds: [] });
   expect(node.address).toMatch(/:[1-9]\d*$/);
 });
+
+test('others are never told to call all addresses', async () => {
+  await using node = await startWithoutCore({ core: false, port: 0, seeds: [], advertise: '0.0.0.0' });
+  expect(node.address).toMatch(/^127\.0\.0\.1:[1-9]/);
+});

@@ -186,7 +186,11 @@ async function startAtOneOf(ports: readonly number[], start: (port: number) => P
 
 function advertised({ advertise }: SharingNodeSettings, host: string, port: number): Address {
   const given = advertise === undefined ? undefined : (findAddress(advertise) ?? { host: advertise, port });
-  return given ?? { host: reachableHost({ name: '', host, advertise, initialCluster: {}, join: [] }), port };
+  if (given !== undefined && !isWildcard(given.host)) return given;
+  return {
+    host: reachableHost({ name: '', host, advertise, initialCluster: {}, join: [] }),
+    port: given?.port ?? port,
+  };
 }
 
 function sharing(node: DataNode, env: Disposable, ...parts: readonly AsyncDisposable[]): SharingNode {

@@ -21,7 +21,7 @@ export async function hasLostItsLog(
   { path, logPath, snapshotsPath }: Pick<DataDirectory, 'path' | 'logPath' | 'snapshotsPath'>,
 ): Promise<boolean> {
   if (await hasLog(disk, logPath)) return false;
-  if ((await disk.exists(`${path}/${MARK_FILE}`)) || (await disk.exists(`${path}/${MEMBERS_FILE}`))) return true;
+  if ((await hasBegun(disk, path)) || (await disk.exists(`${path}/${MEMBERS_FILE}`))) return true;
   for (const group of await namesIn(disk, snapshotsPath)) {
     const names = await namesIn(disk, `${snapshotsPath}/${group}`);
     if (names.some((name) => name.endsWith('.snapshot'))) return true;
@@ -34,9 +34,11 @@ export async function isFirstStart(disk: Disk, directory: DataDirectory): Promis
   return !(await hasLog(disk, directory.logPath)) && !(await hasLostItsLog(disk, directory));
 }
 
+export const hasBegun = (disk: Disk, path: string): Promise<boolean> => disk.exists(`${path}/${MARK_FILE}`);
+
 /** From now on there is a log. */
 export async function markBegun(disk: Disk, { path }: DataDirectory): Promise<void> {
-  if (await disk.exists(`${path}/${MARK_FILE}`)) return;
+  if (await hasBegun(disk, path)) return;
   const file = await disk.open(`${path}/${MARK_FILE}`, 'create');
   await file.close();
   await disk.syncDirectory(path);

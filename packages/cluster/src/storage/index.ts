@@ -6,7 +6,7 @@ export {
   readDataDirectoryOwner,
 } from './data-directory.ts';
 export { StorageError, type StorageErrorCode } from './errors.ts';
-export { hasLostItsLog, isFirstStart, markBegun, NEW_DISK } from './first-start.ts';
+export { hasBegun, hasLostItsLog, isFirstStart, markBegun, NEW_DISK } from './first-start.ts';
 export type { LogOwner } from './log-recovery.ts';
 export { type LogStoreOptions, openLogStore } from './log-store.ts';
 export { openSnapshotStore } from './snapshot-store.ts';

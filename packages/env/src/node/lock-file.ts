@@ -1,17 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  linkSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, existsSync, fsync, linkSync, openSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
+import { promisify } from 'node:util';
 import { DiskError } from '../disk.ts';
 import { diskError } from './disk-errors.ts';
 import { fileSystemOf } from './file-system.ts';
@@ -67,7 +58,7 @@ export async function acquireLockFile(path: string): Promise<AsyncDisposable> {
 }
 
 async function acquire(path: string, self: Holder, depth: number): Promise<void> {
-  if (createExclusively(path, self)) return;
+  if (await createExclusively(path, self)) return;
   const found = readHolder(path);
   if (found === undefined) {
     // Given back a moment ago.
@@ -82,7 +73,7 @@ async function acquire(path: string, self: Holder, depth: number): Promise<void>
   try {
     // Only the holder of the guard replaces this holder's file: if it is still there, it stays until we replace it.
     if (readHolder(path)?.token !== found.token) throw held(path, 'another process that has just taken it');
-    renameSync(writeOwn(path, self), path);
+    renameSync(await writeOwn(path, self), path);
     if (found.socket !== undefined) removeSocket(path, found.socket);
   } finally {
     rmSync(guard, { force: true });
@@ -90,15 +81,15 @@ async function acquire(path: string, self: Holder, depth: number): Promise<void>
 }
 
 /** The file appears under its name complete or not at all: written under another name first, then linked. */
-function createExclusively(path: string, self: Holder): boolean {
-  const mine = writeOwn(path, self);
+async function createExclusively(path: string, self: Holder): Promise<boolean> {
+  const mine = await writeOwn(path, self);
   try {
     linkSync(mine, path);
     return true;
   } catch (cause) {
     // On a network file system the answer may be one to a repetition: then it is our own first request that made the link.
     if (isExisting(cause)) return readHolder(path)?.token === self.token;
-    return createWithoutLink(path, self);
+    return await createWithoutLink(path, self);
   } finally {
     rmSync(mine, { force: true });
   }
@@ -108,9 +99,9 @@ function createExclusively(path: string, self: Holder): boolean {
  * For file systems without hard links, which say so in several ways (FAT, SMB shares, many in user space). As exclusive, but a crash between the two steps
  * leaves a file that names nobody, which a person must remove. What else was wrong is wrong here too, and told.
  */
-function createWithoutLink(path: string, self: Holder): boolean {
+async function createWithoutLink(path: string, self: Holder): Promise<boolean> {
   try {
-    write(path, self);
+    await write(path, self);
     return true;
   } catch (cause) {
     if (isExisting(cause)) return false;
@@ -122,19 +113,20 @@ function isExisting(cause: unknown): boolean {
   return (cause as NodeJS.ErrnoException).code === 'EEXIST';
 }
 
-function writeOwn(path: string, self: Holder): string {
+async function writeOwn(path: string, self: Holder): Promise<string> {
   const mine = `${path}.${self.token}.new`;
-  write(mine, self);
+  await write(mine, self);
   return mine;
 }
 
 /** A file that could not be written is not left behind: as a lock it would be held by nobody. */
-function write(path: string, self: Holder): void {
+async function write(path: string, self: Holder): Promise<void> {
   const fd = openSync(path, 'wx', 0o644);
   let isWritten = false;
   try {
     writeSync(fd, JSON.stringify(self));
-    fsyncSync(fd);
+    // Not on this thread: locks are also taken while an application serves, and a disk may hang.
+    await promisify(fsync)(fd);
     isWritten = true;
   } finally {
     closeSync(fd);

@@ -399,7 +399,7 @@ test('COPY may name the only database that there is', async () => {
   expect(await client.says('SET a 1', 'COPY a b DB 0', 'COPY a b DB 0', 'COPY a b DB 0 REPLACE')).toBe(
     '+OK\r\n:1\r\n:0\r\n:1\r\n',
   );
-  expect(await client.says('COPY a c DB 1')).toMatch(/^-ERR/);
+  expect(await client.says('COPY a c DB 1')).toMatch(/^-ERR there is one database/);
 });
 
 test('CLIENT INFO has the numbers that clients expect, also those that are not kept', async () => {

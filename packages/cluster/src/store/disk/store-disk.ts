@@ -7,7 +7,7 @@
 import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
 import { idOf } from '../../protocol/id-of.ts';
-import { readDataDirectoryOwner } from '../../storage/index.ts';
+import { hasBegun, readDataDirectoryOwner } from '../../storage/index.ts';
 import { writeChanges } from '../codec.ts';
 import { type Change, PRESENCE, Records } from '../records.ts';
 import { adoption } from './adoption.ts';
@@ -69,6 +69,11 @@ export class StoreDisk implements AsyncDisposable {
   static async isOf(env: Pick<Env, 'disk'>, path: string, cluster: string): Promise<boolean | undefined> {
     const owner = await readDataDirectoryOwner(env, path).catch(() => undefined);
     return owner && owner.clusterId === idOf('data', cluster);
+  }
+
+  /** Not one that was emptied, nor a folder of somebody else's. */
+  static async mayHaveDataOf(env: Pick<Env, 'disk'>, path: string, cluster: string): Promise<boolean> {
+    return (await StoreDisk.isOf(env, path, cluster)) ?? hasBegun(env.disk, path);
   }
 
   /**

@@ -161,6 +161,7 @@ async function copy([from, to, ...options]: readonly Uint8Array[], { keyspace }:
   const words = options.map((option) => nameOf(option).toUpperCase());
   const database = words.indexOf('DB');
   if (database >= 0 && words[database + 1] === '0') words.splice(database, 2);
+  else if (database >= 0 && database < words.length - 1) throw new Refusal('ERR there is one database here, 0');
   if (words.some((word) => word !== 'REPLACE')) throw syntaxError();
   const [source, target] = [nameOf(from!), nameOf(to!)];
   if (source === target) throw new Refusal('ERR source and destination objects are the same');

@@ -1,0 +1,29 @@
+/** A server that has crashed, or a replica that has taken over, has an earlier state. */
+import { redis } from '@quorate/engines/redis';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+
+const [program] = redisPrograms();
+if (program === undefined)
+  console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
+
+test.skipIf(program === undefined)('who is present gets back what he said last', async () => {
+  const server = await RedisServer.start(program!);
+  const client = new Redis(server.port);
+  const shared = redis(client);
+  onTestFinished(async () => {
+    await shared.close();
+    client.disconnect();
+    await server.stop();
+  });
+  const room = shared.presence('room');
+  await room.join('ann', 'away');
+  const keys = await client.keys('*');
+  const earlier = await Promise.all(keys.map((key) => client.dumpBuffer(key)));
+  await room.join('ann', 'here');
+  const said = await room.list();
+  await Promise.all(keys.map((key, i) => client.restore(key, 0, earlier[i]!, 'REPLACE')));
+  expect(JSON.stringify(said)).toContain('here');
+  await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual(said);
+});
