@@ -1,10 +1,9 @@
 /** Nobody can tell which place of a data directory has all that was acknowledged. So what is in those that nobody has is merged into one's own: docs/decisions/0017. */
-import { basename, dirname } from 'node:path';
 import { StorageError } from '@quorate/cluster/storage';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import { holderOf, MERGED, noteHolder, VISIT_MS, visit } from './place-holders.ts';
+import { type Holders, holderOf, MERGED, noteHolder, placesThere, those, VISIT_MS, visit } from './place-holders.ts';
 
 /** Ever more seldom: to try a lock is to write to the disk. */
 const LOOK_MS = 1000;
@@ -18,37 +17,33 @@ export class LeftPlaces implements AsyncDisposable {
   readonly #env: Env;
   readonly #cluster: string;
   readonly #own: StoreDisk;
+  readonly #node: Meetings;
   /** But for those that could not be read. */
   readonly #others: Set<string>;
   readonly #warnedOf = new Set<string>();
-  /** Before this process met anybody: of what is merged later it may have got nothing. */
-  #wereMerged: readonly string[] = [];
   #looking = Promise.resolve();
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  private constructor(env: Env, cluster: string, own: StoreDisk, places: readonly string[]) {
+  constructor(env: Env, cluster: string, own: StoreDisk, node: Meetings, places: readonly string[]) {
     this.#env = env;
     this.#cluster = cluster;
     this.#own = own;
+    this.#node = node;
     this.#others = new Set(places.filter((place) => place !== own.path));
   }
 
-  /** Before this process says that it has `own`, and looks for others. */
-  static async beside(env: Env, cluster: string, own: StoreDisk, places: readonly string[]): Promise<LeftPlaces> {
-    const left = new LeftPlaces(env, cluster, own, places);
-    left.#wereMerged = await those([own.path, ...(await left.#there())], (place) => left.#isMerged(place));
-    return left;
-  }
-
-  /** Resolves when those that are free are merged. The others are, should they stay free for some seconds later on. */
-  async adopt(node: Meetings): Promise<void> {
+  /**
+   * Resolves when those that are free are merged. The others are, should they stay free for some seconds later on. `before`: the holders before this process met anybody;
+   * of what was merged since, it may have got nothing.
+   */
+  async adopt(before: Holders): Promise<void> {
     const { forgotten, isNew, path } = this.#own;
     // The place into which the others were merged may be what is lost.
-    const isInDoubt = !node.hasHeard && (forgotten !== undefined || isNew || this.#wereMerged.includes(path));
+    const isInDoubt = !this.#node.hasHeard && (forgotten !== undefined || isNew || before.get(path) === MERGED);
     for (const place of await this.#there())
-      if (isInDoubt || !this.#wereMerged.includes(place)) await this.#merge(node, place, VISIT_MS);
-    this.#lookIn(LOOK_MS, node, await this.#unmet(node));
+      if (isInDoubt || before.get(place) !== MERGED) await this.#merge(place, VISIT_MS);
+    this.#lookIn(LOOK_MS, await this.#unmet());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -58,26 +53,25 @@ export class LeftPlaces implements AsyncDisposable {
   }
 
   /** A place is merged at the second look: most that become free are taken again in a moment. */
-  #lookIn(ms: number, node: Meetings, before: readonly string[]): void {
+  #lookIn(ms: number, before: readonly string[]): void {
     const { clock, timers } = this.#env;
     const look = async (): Promise<void> => {
-      const unmet = await this.#unmet(node);
+      const unmet = await this.#unmet();
       for (const place of unmet)
-        if (before.includes(place) && !(await this.#isMerged(place))) await this.#merge(node, place, 0);
-      if (!this.#isClosed) this.#lookIn(Math.min(2 * ms, LOOK_MAX_MS), node, unmet);
+        if (before.includes(place) && !(await this.#isMerged(place))) await this.#merge(place, 0);
+      if (!this.#isClosed) this.#lookIn(Math.min(2 * ms, LOOK_MAX_MS), unmet);
     };
     this.#timer = timers.at(Instant.add(clock.monotonic(), ms), () => {
       this.#looking = look();
     });
   }
 
-  async #there(): Promise<string[]> {
-    const names = await this.#env.disk.list(dirname(this.#own.path)).catch((): string[] => []);
-    return [...this.#others].filter((place) => names.includes(basename(place)));
+  #there(): Promise<string[]> {
+    return placesThere(this.#env.disk, [...this.#others]);
   }
 
-  async #unmet(node: Meetings): Promise<string[]> {
-    return those(await this.#there(), async (place) => !(await hasMet(this.#env, node, place)));
+  async #unmet(): Promise<string[]> {
+    return those(await this.#there(), async (place) => !(await hasMet(this.#env, this.#node, place)));
   }
 
   async #isMerged(place: string): Promise<boolean> {
@@ -85,7 +79,7 @@ export class LeftPlaces implements AsyncDisposable {
   }
 
   /** Unless somebody has it. */
-  async #merge(node: Meetings, place: string, waitMs: number): Promise<void> {
+  async #merge(place: string, waitMs: number): Promise<void> {
     const env = this.#env;
     try {
       if (this.#isClosed || !(await StoreDisk.mayHaveDataOf(env, place, this.#cluster))) return;
@@ -95,7 +89,7 @@ export class LeftPlaces implements AsyncDisposable {
     } catch (error) {
       const isHeld = error instanceof StorageError && error.code === 'in-use';
       if (!isHeld) this.#others.delete(place);
-      else if (!MAY_BE_DEAD.test(error.message) || this.#warnedOf.has(place) || (await hasMet(env, node, place)))
+      else if (!MAY_BE_DEAD.test(error.message) || this.#warnedOf.has(place) || (await hasMet(env, this.#node, place)))
         return;
       if (this.#isClosed) return;
       this.#warnedOf.add(place);
@@ -105,11 +99,6 @@ export class LeftPlaces implements AsyncDisposable {
       });
     }
   }
-}
-
-async function those(places: readonly string[], is: (place: string) => Promise<boolean>): Promise<string[]> {
-  const are = await Promise.all(places.map(is));
-  return places.filter((_, at) => are[at]);
 }
 
 /** Whether `node` has the data of who has that place. Earlier builds do not say who they are. */

@@ -1,5 +1,5 @@
 /** Who has a place in a data directory, and how others look into it without being taken for him. */
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { lockDataDirectory } from '@quorate/cluster/storage';
 import { type Disk, DiskError, type Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -21,6 +21,24 @@ const LOOK_MS = 100;
 /** Undefined where only earlier builds have been. */
 export const holderOf = (disk: Disk, place: string): Promise<string | undefined> =>
   readNote(disk, join(place, 'holder'));
+
+export type Holders = ReadonlyMap<string, string | undefined>;
+
+/** Of those that are there. */
+export async function holdersOf(disk: Disk, places: readonly string[]): Promise<Holders> {
+  const there = await placesThere(disk, places);
+  return new Map(await Promise.all(there.map(async (place) => [place, await holderOf(disk, place)] as const)));
+}
+
+export async function placesThere(disk: Disk, places: readonly string[]): Promise<string[]> {
+  const names = places.length === 0 ? [] : await disk.list(dirname(places[0]!)).catch((): string[] => []);
+  return places.filter((place) => names.includes(basename(place)));
+}
+
+export async function those(places: readonly string[], is: (place: string) => Promise<boolean>): Promise<string[]> {
+  const are = await Promise.all(places.map(is));
+  return places.filter((_, at) => are[at]);
+}
 
 export const noteHolder = (disk: Disk, place: string, holder: string): Promise<void> =>
   writeNote(disk, join(place, 'holder'), holder.padEnd(HOLDER_BYTES));

@@ -169,3 +169,21 @@ test('each start names the lock of a holder who cannot be asked, and merges his 
   rmSync(lock);
   await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
+
+test('who has the latest place waits for one that is still reading an earlier one', async () => {
+  const { start, old } = await firstOfDirectory();
+  for (const node of [old, await start()]) await node.stop();
+  await using seed = await start({ dataDir: undefined });
+  const { open } = StoreDisk;
+  using _ = vi.spyOn(StoreDisk, 'open').mockImplementation(async (...given) => {
+    const disk = await open(...given);
+    if (basename(disk.path) === '1') await new Promise((resolve) => setTimeout(resolve, 1500));
+    return disk;
+  });
+  const read = async () => {
+    const node = await start({ seeds: [seed.address] });
+    onTestFinished(() => node.stop());
+    return node.store('s').get('old');
+  };
+  expect(await Promise.all([read(), read()])).toEqual([1, 1]);
+});

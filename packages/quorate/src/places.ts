@@ -7,7 +7,17 @@ import { type DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Disk, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { hasMet } from './left-places.ts';
-import { aMoment, isFree, readNote, writeNote } from './place-holders.ts';
+import {
+  aMoment,
+  type Holders,
+  holderOf,
+  isFree,
+  MERGED,
+  readNote,
+  STARTING,
+  those,
+  writeNote,
+} from './place-holders.ts';
 
 /** Processes on one machine that may have the same data directory. */
 const PLACES = 64;
@@ -42,26 +52,54 @@ export async function hasMissedPlace(
   seeds: readonly string[],
 ): Promise<boolean> {
   if (later.length === 0) return false;
-  const { clock, log } = env;
   const isAny = async (is: (place: string) => Promise<boolean>): Promise<boolean> =>
-    (await Promise.all(later.map(is))).includes(true);
-  let until = clock.monotonic() + (seeds.some((seed) => seed !== node.address) ? MEET_MS : 0);
-  let received = 0;
+    (await those(later, is)).length > 0;
+  const waitsOn = patience(env, node, seeds);
   while (!(await isAny((place) => hasMet(env, node, place)))) {
     if (await isAny((place) => isFree(env, place))) return true;
-    const { changesReceived } = node.figures;
-    if (changesReceived > received) until = clock.monotonic() + MEET_MS;
-    received = changesReceived;
-    if (clock.monotonic() >= until) {
-      log.warn(
-        'another process has later data in this directory, and has not given it: reads may miss keys until it answers or ends',
-        { at: later[0]! },
-      );
-      break;
-    }
-    await aMoment(env);
+    if (await waitsOn()) continue;
+    env.log.warn(
+      'another process has later data in this directory, and has not given it: reads may miss keys until it answers or ends',
+      { at: later[0]! },
+    );
+    break;
   }
   return false;
+}
+
+/** Those who start at the same time have places that would else have been merged. This process must have noted its address: they wait for it as well. */
+export async function awaitFellows(env: Env, node: DataNode, before: Holders, seeds: readonly string[]): Promise<void> {
+  const waitsOn = patience(env, node, seeds);
+  const isAwaited = async (place: string): Promise<boolean> =>
+    ![MERGED, node.address].includes((await holderOf(env.disk, place))!) && !(await hasMet(env, node, place));
+  let places = await those([...before.keys()], async (place) => {
+    const holder = await holderOf(env.disk, place);
+    return before.get(place) !== MERGED && (holder === STARTING || holder !== before.get(place));
+  });
+  do places = await those(places, isAwaited);
+  while (places.length > 0 && (await waitsOn()));
+  if (places.length > 0)
+    env.log.warn(
+      'another process that starts here has not given its data: reads may miss keys until it answers or ends',
+      { at: places[0]! },
+    );
+}
+
+/** Gives what waits for a moment; that is false when nothing has come for too long, or nobody can be found. */
+function patience(env: Env, node: DataNode, seeds: readonly string[]): () => Promise<boolean> {
+  const { clock } = env;
+  let until = clock.monotonic() + (seeds.some((seed) => seed !== node.address) ? MEET_MS : 0);
+  let received = 0;
+  const isUnheard = (member: string): boolean => member !== node.address && !node.hasDataOf(member);
+  return async () => {
+    // What comes from those who were met is no progress.
+    const { changesReceived } = node.figures;
+    if (changesReceived > received && node.members.some(isUnheard)) until = clock.monotonic() + MEET_MS;
+    received = changesReceived;
+    if (clock.monotonic() >= until) return false;
+    await aMoment(env);
+    return true;
+  };
 }
 
 /** Now, from time to time, whenever it has outlived another process, and at its end if it is the last. */

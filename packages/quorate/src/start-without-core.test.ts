@@ -70,3 +70,13 @@ test('others are never told to call all addresses', async () => {
   await using node = await startWithoutCore({ core: false, port: 0, seeds: [], advertise: '0.0.0.0' });
   expect(node.address).toMatch(/^127\.0\.0\.1:[1-9]/);
 });
+
+test('a process that has stopped does not wait for what a session has seen', async () => {
+  await using ahead = await startWithoutCore({ core: false, port: 0, seeds: [] });
+  const stopped = await startWithoutCore({ core: false, port: 0, seeds: [] });
+  const [store, session] = [stopped.store('s'), ahead.session()];
+  await stopped.stop();
+  await ahead.store('s').set('k', 1, { session });
+  await expect(store.set('k', 2, { session })).rejects.toMatchObject({ code: 'stopped' });
+  await expect(store.get('k', { session })).rejects.toMatchObject({ code: 'stopped' });
+});

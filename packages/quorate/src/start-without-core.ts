@@ -8,8 +8,8 @@ import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node'
 import { objectionToNames } from '@quorate/patterns/base';
 import { type GivenKeys, openKeys } from './data-keys.ts';
 import { LeftPlaces } from './left-places.ts';
-import { enter, noteHolder, STARTING } from './place-holders.ts';
-import { hasMissedPlace, noteUse, placesIn } from './places.ts';
+import { enter, holdersOf, noteHolder, STARTING } from './place-holders.ts';
+import { awaitFellows, hasMissedPlace, noteUse, placesIn } from './places.ts';
 import { isWildcard, reachableHost, warnOfNoAddress } from './reachable.ts';
 import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
@@ -84,27 +84,31 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     );
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
-  let left: LeftPlaces | undefined;
   try {
     const directories = await placesOf(env, given.dataDir, cluster);
-    if (directories.length > 0) {
-      disk = await StoreDisk.open(env, { cluster, directories, enter: (place) => enter(env, place) });
-      left = await LeftPlaces.beside(env, cluster, disk, directories);
-      await noteHolder(env.disk, disk.path, STARTING);
-    }
+    const holders = await holdersOf(env.disk, directories);
+    if (directories.length > 0)
+      disk = await StoreDisk.open(env, {
+        cluster,
+        directories,
+        enter: (place) => enter(env, place),
+        onTaken: (place) => noteHolder(env.disk, place, STARTING),
+      });
     const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
-    if (disk === undefined || left === undefined) return sharing(node, env);
+    if (disk === undefined) return sharing(node, env);
     const later = directories.slice(0, directories.indexOf(disk.path));
     if (await hasMissedPlace(env, node, later, seeds)) {
       await sharing(node, env).stop();
       return startWithoutCore(given);
     }
-    await left.adopt(node);
+    const left = new LeftPlaces(env, cluster, disk, node, directories);
+    await left.adopt(holders);
     // A disk that fails says so by its log.
     await noteHolder(env.disk, disk.path, node.address).catch(() => {});
+    await awaitFellows(env, node, holders, seeds);
     return sharing(node, env, left, await noteUse(env, disk.path, node));
   } catch (error) {
     await disk?.close();
@@ -133,7 +137,9 @@ const isTaken = (error: unknown): error is NetError => error instanceof NetError
 async function placesOf(env: Env, dataDir: string | undefined, cluster: string): Promise<string[]> {
   if (dataDir === undefined) return [];
   if (typeof dataDir !== 'string' || dataDir === '')
-    throw new SettingsError(`dataDir: expected the name of a directory, got ${JSON.stringify(dataDir)}`);
+    throw new SettingsError(
+      `dataDir: expected the name of a directory, got ${(dataDir as unknown) instanceof URL ? 'a URL: take fileURLToPath()' : JSON.stringify(dataDir)}`,
+    );
   return placesIn(env.disk, dataDir, cluster);
 }
 

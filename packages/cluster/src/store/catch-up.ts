@@ -1,16 +1,11 @@
 import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
 import type { DataHost } from './data-host.ts';
-import type { RecordName } from './entry.ts';
 import { GONE } from './records.ts';
 import { BEHIND, type Seen, type Sight } from './seen.ts';
+import type { StoreHost } from './store-host.ts';
 import { TIMEOUT_MS } from './store-options.ts';
-
-export interface AwaitedKey extends RecordName {
-  /** Where many keys share one: that of this key. */
-  readonly record?: string;
-  readonly timeoutMs: number | undefined;
-}
+import type { AwaitedKey } from './waiting-writes.ts';
 
 /** Whether all those writes have come here, to one of these states or to a key that is dropped. */
 export function hasCome({ records }: DataHost, { context: wanted }: Seen, here: readonly Seen[]): boolean {
@@ -19,7 +14,7 @@ export function hasCome({ records }: DataHost, { context: wanted }: Seen, here: 
 
 /** Of data that all processes have: resolves when what is `here` of a key is enough for a session. As a rule the rest is on its way. Undefined when it is enough already. */
 export function catchUp(
-  host: DataHost,
+  host: StoreHost,
   { namespace, key, record = key, timeoutMs = TIMEOUT_MS }: AwaitedKey,
   sight: Sight,
   here: () => Seen,
@@ -31,6 +26,8 @@ export function catchUp(
   };
   if (isEnough()) return undefined;
   return new Promise((resolve, reject) => {
+    // Nothing comes any more.
+    host.expectOpen();
     const end = (): void => {
       for (const each of waiting) each[Symbol.dispose]();
     };

@@ -92,6 +92,8 @@ export class Cells {
 /** Several changes of one key that others see at once. */
 export class CellEdit {
   readonly actor: string;
+  /** Of the names and values that `set` has got. */
+  writtenBytes = 0;
   readonly #atMs: number;
   #state: States['cells'];
   readonly #deltas: States['cells'][] = [];
@@ -118,6 +120,7 @@ export class CellEdit {
   }
 
   set(name: string, bytes: Uint8Array): void {
+    this.writtenBytes += name.length + bytes.length;
     const cell = { atMs: this.#atMs, value: bytes };
     this.#add(cellsType.update(this.#state, name, (held) => cellType.set(held, cell, this.actor)));
   }

@@ -1,9 +1,14 @@
 /** Calls of one process about one key count in their order: so those that come after a write that waits for its session wait too. Not after a read, which is to hold up nobody. */
 import type { Env } from '@quorate/env';
 import { CoreError } from '../protocol/errors.ts';
-import type { AwaitedKey } from './catch-up.ts';
-import { nameOf } from './entry.ts';
+import { nameOf, type RecordName } from './entry.ts';
 import { within } from './within.ts';
+
+export interface AwaitedKey extends RecordName {
+  /** Where many keys share one: that of this key. */
+  readonly record?: string;
+  readonly timeoutMs: number | undefined;
+}
 
 export class WaitingWrites {
   readonly #env: Pick<Env, 'clock' | 'timers'>;

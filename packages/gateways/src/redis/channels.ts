@@ -10,8 +10,12 @@ export interface Subscriber {
   hear(kind: Kind, name: string, message: Reply): void;
 }
 
+type Matches = (channel: string) => boolean;
+
 interface Topic {
   readonly subscribers: Set<Subscriber>;
+  /** Of a pattern. */
+  readonly matches: Matches | undefined;
   readonly listening: Disposable;
 }
 
@@ -26,15 +30,16 @@ export class Channels {
   /** How many clients of this node hear it; those of others are not counted. */
   publish(channel: string, message: string): number {
     this.#node.publish(channel, message, 'bytes');
-    const matching = [...this.#topics.pattern].filter(([pattern]) => globOf(pattern)(channel));
-    return matching.reduce((sum, [, { subscribers }]) => sum + subscribers.size, this.count('channel', channel));
+    const matching = [...this.#topics.pattern.values()].filter(({ matches }) => matches!(channel));
+    return matching.reduce((sum, { subscribers }) => sum + subscribers.size, this.count('channel', channel));
   }
 
   add(kind: Kind, name: string, subscriber: Subscriber): void {
     const found = this.#topics[kind].get(name);
     if (found !== undefined) return void found.subscribers.add(subscriber);
     const subscribers = new Set([subscriber]);
-    this.#topics[kind].set(name, { subscribers, listening: this.#listen(kind, name, subscribers) });
+    const matches = kind === 'pattern' ? globOf(name) : undefined;
+    this.#topics[kind].set(name, { subscribers, matches, listening: this.#listen(kind, name, subscribers, matches) });
   }
 
   remove(kind: Kind, name: string, subscriber: Subscriber): void {
@@ -54,14 +59,13 @@ export class Channels {
     return this.#topics[kind].get(name)?.subscribers.size ?? 0;
   }
 
-  #listen(kind: Kind, name: string, subscribers: ReadonlySet<Subscriber>): Disposable {
+  #listen(kind: Kind, name: string, subscribers: ReadonlySet<Subscriber>, matches?: Matches): Disposable {
     const tell = (items: readonly Reply[]): void => {
       const push = new Push(items);
       for (const subscriber of [...subscribers]) subscriber.hear(kind, name, push);
     };
-    if (kind === 'channel')
+    if (matches === undefined)
       return this.#node.listen(name, (message) => tell(['message', name, message as string]), 'bytes');
-    const matches = globOf(name);
     return this.#node.listenToAll((message, channel) => {
       if (matches(channel)) tell(['pmessage', name, channel, message as string]);
     }, 'bytes');

@@ -27,6 +27,8 @@ export class Keyspace implements Disposable {
   readonly #isInDoubt: (() => boolean) | undefined;
   /** Nobody else changes a key meanwhile: it is known who comes first. */
   readonly decides: boolean;
+  /** By all edits so far. */
+  writtenBytes = 0;
   readonly #orders: Orders = new Orders();
   readonly #mending: Mending;
   readonly #listeners: Set<KeyListener> = new Set();
@@ -80,6 +82,7 @@ export class Keyspace implements Disposable {
       // Not always: the cell that says so makes a write a third dearer, and a key larger.
       const mayMissExpiry = valueEdit.isSetToStay && this.#isInDoubt?.() === true;
       if (mayGetOldExpiry || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
+      this.writtenBytes += edit.writtenBytes;
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });
     return result as T;

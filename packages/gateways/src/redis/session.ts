@@ -20,6 +20,8 @@ import type { Attempt } from './waiters.ts';
 
 /** Commands of one client that wait for their answers. Beyond that no more are run. */
 const OWED_MAX = 10_000;
+/** What they may have written: a few bytes of `SETBIT` or `COPY` can write megabytes. */
+const WRITING_BYTES_MAX = 2 * 1024 * 1024;
 /** Those that wait for their turn. Beyond that no more are read. */
 const QUEUED_MAX = 1000;
 /** What they may have together, but for the last one. */
@@ -55,6 +57,7 @@ interface Place {
   version?: 2 | 3;
   bytes: Uint8Array | undefined;
   isMuted?: boolean;
+  writtenBytes?: number;
 }
 
 export class Session implements ConnectionHandler, Caller, Client {
@@ -81,6 +84,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   #commands: Uint8Array[][] = [];
   #next = 0;
   #queuedBytes = 0;
+  #writingBytes = 0;
   #isWorking = false;
   #willRead = false;
   /** The one before must be done first. */
@@ -253,7 +257,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   get #isFree(): boolean {
     if (this.#isAwaited || this.#isLeaving) return false;
-    return !this.#connection.congested && this.#places.length <= OWED_MAX;
+    return !this.#connection.congested && this.#places.length <= OWED_MAX && this.#writingBytes <= WRITING_BYTES_MAX;
   }
 
   /** Runs what can be run now, and hears its client as long as it keeps up with it. */
@@ -316,11 +320,14 @@ export class Session implements ConnectionHandler, Caller, Client {
       const isLater = this.#isLater(command, args, work);
       // Asked before it runs: then nothing is open any more.
       const isDecided = !isLater && (work !== undefined || (name === 'EXEC' && this.transaction.isDecided));
+      const { writtenBytes } = this.keyspace;
       const reply = isLater ? this.#queue(name, command, args, work) : this.#perform(name, command, args, work);
       if (reply === undefined) return;
       this.#mute(place);
       if (!(reply instanceof Promise)) return this.#answer(place, reply, true);
       this.#places.push(place);
+      place.writtenBytes = this.keyspace.writtenBytes - writtenBytes;
+      this.#writingBytes += place.writtenBytes;
       if (name !== 'HELLO') place.version = this.version;
       reply.then(
         (late) => this.#answer(place, late ?? null, false),
@@ -430,6 +437,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   #answer(place: Place, reply: Reply, isNew: boolean): void {
     place.bytes = place.isMuted === true || reply === UNANSWERED ? NOTHING : this.#encoded(reply, place.version);
+    this.#writingBytes -= place.writtenBytes ?? 0;
     if (isNew) this.#places.push(place);
     this.#flush();
   }

@@ -43,6 +43,14 @@ export class SortedList<T> {
     return this.#chunks.flat();
   }
 
+  /** With their indexes, for who may stop early. It must not change meanwhile. */
+  *from(end: 'first' | 'last'): Generator<readonly [T, number]> {
+    const isBack = end === 'last';
+    let index = isBack ? this.#size - 1 : 0;
+    for (const chunk of isBack ? this.#chunks.toReversed() : this.#chunks)
+      for (const item of isBack ? chunk.toReversed() : chunk) yield [item, isBack ? index-- : index++];
+  }
+
   /** How many come before the first for which `isBefore` is false. */
   countBefore(isBefore: (item: T) => boolean): number {
     const place = this.#chunkAfter(isBefore);

@@ -24,6 +24,8 @@ export interface StoreDiskOptions {
   readonly logBytes?: number | undefined;
   /** Awaited before a directory is tried, and disposed afterwards. */
   readonly enter?: ((path: string) => Promise<AsyncDisposable | undefined>) | undefined;
+  /** Awaited once it has one, before that is read. */
+  readonly onTaken?: ((path: string) => Promise<void>) | undefined;
 }
 
 export type DiskEnv = Pick<Env, 'disk' | 'log' | 'random' | 'clock' | 'timers' | 'tasks'>;
@@ -42,6 +44,7 @@ export async function openStorage(env: DiskEnv, options: StoreDiskOptions): Prom
   const directory = await firstFree(env, owner, options);
   let log: LogStore | undefined;
   try {
+    await options.onTaken?.(directory.path);
     const snapshots = await openSnapshotStore(env, directory.snapshotsPath, owner);
     const isGone = await hasLostItsLog(env.disk, directory);
     log = await openLogStore(env, directory.logPath, {

@@ -69,7 +69,7 @@ export class RedisSharing implements Sharing {
       if (value !== undefined)
         throw new EngineError(
           'unsupported',
-          `store "${name}": ${option} is for data that the processes hold themselves: how many copies there are is set in Redis`,
+          `store "${name}": ${option} is no option on Redis, where a store has only a type: how many copies there are is set in Redis`,
         );
     const checked = wellFormedKey(name, 'the name of a store');
     const places = new Places(this.#prefix, type, checked);

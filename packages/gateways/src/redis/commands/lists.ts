@@ -60,12 +60,8 @@ export const lists: Commands = {
     arity: 4,
     run: ([key, count, item], { keyspace }) =>
       keyspace.edit(nameOf(key!), (edit) => {
-        const { value } = edit;
-        const [most, wanted] = [clampedOf(count!), nameOf(item!)];
-        const places = placesOf(value).items;
-        if (most < 0) places.reverse();
-        const equal = places.filter(([place]) => nameOf(value.item(place)) === wanted);
-        const gone = most === 0 ? equal : equal.slice(0, Math.abs(most));
+        const most = clampedOf(count!);
+        const gone = equalTo(edit.value, nameOf(item!), most || Number.POSITIVE_INFINITY);
         for (const [place] of gone) edit.removeItem(place);
         return gone.length;
       }),
@@ -172,8 +168,8 @@ function insert(edit: ValueEdit, side: 'BEFORE' | 'AFTER', pivot: string, item: 
   const { value } = edit;
   const places = placesOf(value);
   if (places.size === 0) return 0;
-  const at = places.items.findIndex(([place]) => nameOf(value.item(place)) === pivot);
-  if (at < 0) return -1;
+  const at = equalTo(value, pivot, 1)[0]?.[1];
+  if (at === undefined) return -1;
   const next = side === 'AFTER' ? at + 1 : at;
   const length = places.size + 1;
   if (next === 0) put(edit, [item], 'left');
@@ -197,16 +193,21 @@ function positions([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Ca
   }
   const { RANK: rank, COUNT: count, MAXLEN: most } = options;
   const value = keyspace.read(nameOf(key!));
-  const places = placesOf(value).items.map(([place], at) => [place, at] as const);
-  if (rank < 0) places.reverse();
-  const wanted = nameOf(item!);
-  const found = places
-    .slice(0, most === 0 ? undefined : most)
-    .filter(([place]) => nameOf(value.item(place)) === wanted)
-    .slice(
-      Math.abs(rank) - 1,
-      count === undefined ? Math.abs(rank) : count === 0 ? undefined : Math.abs(rank) - 1 + count,
-    )
+  const passed = Math.abs(rank) - 1;
+  const wanted = count === 0 ? Number.POSITIVE_INFINITY : passed + (count ?? 1);
+  const found = equalTo(value, nameOf(item!), Math.sign(rank) * wanted, most)
+    .slice(passed)
     .map(([, at]) => at);
   return count === undefined ? (found[0] ?? null) : found;
+}
+
+/** Places and indexes of the first `count` such items, from the end if that is below 0; `among` so many, or all for 0. */
+function equalTo(value: Value, item: string, count: number, among: number = 0): (readonly [string, number])[] {
+  const found: (readonly [string, number])[] = [];
+  let seen = 0;
+  for (const [[place], at] of placesOf(value).from(count < 0 ? 'last' : 'first')) {
+    if (nameOf(value.item(place)) === item) found.push([place, at]);
+    if (found.length === Math.abs(count) || ++seen === among) break;
+  }
+  return found;
 }

@@ -1,16 +1,21 @@
 import { nameOf } from '../keyspace.ts';
 import { clampedOf } from '../numbers.ts';
 import { Refusal, type Reply } from '../reply.ts';
+import type { Value } from '../values.ts';
 import { type Caller, type Commands, syntaxError } from './command.ts';
 import { countedKeys } from './counted-keys.ts';
 import { drawMany, drawOne } from './draw.ts';
 import { scanInside } from './scan.ts';
 
-type Combine = (all: ReadonlySet<string>, members: ReadonlySet<string>) => ReadonlySet<string>;
+type Combine = (values: readonly Value[]) => readonly string[];
 
-const union: Combine = (all, members) => new Set([...all, ...members]);
-const common: Combine = (all, members) => new Set([...all].filter((one) => members.has(one)));
-const others: Combine = (all, members) => new Set([...all].filter((one) => !members.has(one)));
+const union: Combine = (values) => values.flatMap((value) => value.names('set'));
+const common: Combine = (values) => {
+  const smallest = values.reduce((a, b) => (b.order('set').size < a.order('set').size ? b : a));
+  return smallest.names('set').filter((one) => values.every((value) => value.hasMember(one)));
+};
+const others: Combine = ([first, ...rest]) =>
+  first!.names('set').filter((one) => !rest.some((value) => value.hasMember(one)));
 
 export const sets: Commands = {
   SADD: {
@@ -112,7 +117,9 @@ function limitOf([option, value, ...more]: readonly Uint8Array[]): number {
 }
 
 function combined(keys: readonly Uint8Array[], { keyspace }: Caller, combine: Combine): ReadonlySet<string> {
-  return keys.map((key): ReadonlySet<string> => new Set(keyspace.read(nameOf(key)).names('set'))).reduce(combine);
+  const values = keys.map((key) => keyspace.read(nameOf(key)));
+  for (const value of values) value.is('set');
+  return new Set(combine(values));
 }
 
 function store([target, ...keys]: readonly Uint8Array[], caller: Caller, combine: Combine): Promise<Reply> {

@@ -1,0 +1,46 @@
+import { DataNode } from '@quorate/cluster/store';
+import { createNodeEnv } from '@quorate/env/node';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Client } from './client.fixture.ts';
+import { Keyspace } from './keyspace.ts';
+import { startRedisGateway } from './server.ts';
+import { Value } from './values.ts';
+
+async function connected(): Promise<Client> {
+  const env = createNodeEnv({ log: { level: 'error' } });
+  const listen = { host: '127.0.0.1', port: 0 };
+  const node = await DataNode.start(env, { cluster: 'test', listen, seeds: [] });
+  const gateway = await startRedisGateway(env, node, listen);
+  const client = new Client(gateway.address.port);
+  onTestFinished(() =>
+    client
+      .close()
+      .then(() => gateway.close())
+      .then(() => node.stop()),
+  );
+  return client;
+}
+
+test('of small commands that write much, few are under way at a time', async () => {
+  const client = await connected();
+  const { edit } = Keyspace.prototype;
+  let [open, most] = [0, 0];
+  using _ = vi.spyOn(Keyspace.prototype, 'edit').mockImplementation(function (this: Keyspace, ...given) {
+    most = Math.max(most, ++open);
+    return edit.apply(this, given).finally(() => open--);
+  });
+  const answers = await client.says(...Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1`));
+  expect([answers, most]).toEqual([':0\r\n'.repeat(20), 3]);
+});
+
+test('a search looks no further than it must', async () => {
+  const client = await connected();
+  const many = Array.from({ length: 1000 }, (_, i) => i).join(' ');
+  await client.says(`RPUSH l ${many}`, `SADD large ${many}`, 'SADD small 7 x');
+  using item = vi.spyOn(Value.prototype, 'item');
+  using names = vi.spyOn(Value.prototype, 'names');
+  expect(
+    await client.says('LPOS l 998 RANK -1', 'LREM l 1 0', 'SINTERCARD 2 large small', 'SDIFFSTORE d small large'),
+  ).toBe(':998\r\n:1\r\n:1\r\n:1\r\n');
+  expect([item.mock.calls.length, names.mock.results.map(({ value }) => value.length)]).toEqual([3, [2, 2]]);
+});
