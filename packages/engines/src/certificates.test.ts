@@ -13,6 +13,12 @@ test('a server that does not speak TLS is told from one whose certificate is wro
   await expect(etcd({ endpoints: [`https://${address}`] }).engine.records.get('x')).rejects.toMatchObject(refusal);
   const keeper = zookeeper({ endpoints: [address], tls: {} });
   await expect(keeper.engine.records.get('x')).rejects.toMatchObject(refusal);
+  const tls = { cert: 'client.pem', key: 'client.key' };
+  for (const { engine } of [etcd({ endpoints: [`https://${address}`], tls }), zookeeper({ endpoints: [address], tls })])
+    await expect(engine.records.get('x')).rejects.toMatchObject({
+      code: 'refused',
+      message: expect.stringContaining('not paths'),
+    });
   await new Promise((resolve) => server.close(resolve));
 });
 
@@ -28,5 +34,6 @@ test('what the server can mend alone may pass, and what has nothing to do with c
   });
   for (const code of ['SELF_SIGNED_CERT_IN_CHAIN', 'CERT_SIGNATURE_FAILURE', 'INVALID_PURPOSE'])
     expect(faultOf(code)).toMatchObject({ retryable: false });
+  expect(faultOf('sslv3 alert certificate unknown')).toMatchObject({ retryable: false });
   expect(faultOf('ECONNREFUSED')).toBeUndefined();
 });

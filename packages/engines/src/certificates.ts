@@ -52,8 +52,17 @@ export function certificateFault(
     const names = cert?.subjectaltname ?? cert?.subject?.CN ?? 'nobody';
     return fault('refused', `${its} is for ${names}: use such an address, or give the name as ${option}.servername`);
   }
+  if (/^ERR_OSSL_(?:PEM|X509|UNSUPPORTED|BAD_DECRYPT)/.test(String(code)))
+    return fault(
+      'refused',
+      `${option}.cert and ${option}.key must be the texts of a certificate and of its key, not paths: ${message}`,
+    );
   // The server ends the connection by saying so.
-  if (/alert (?:number 116|number 42|certificate required|bad certificate|unknown ca)/i.test(message))
+  if (
+    /alert (?:number 116|number 4[236]|certificate (?:required|unknown)|(?:bad|unsupported) certificate|unknown ca)/i.test(
+      message,
+    )
+  )
     return fault(
       'refused',
       `${server} asks for a certificate of a CA that it trusts: give ${option}.cert and ${option}.key`,

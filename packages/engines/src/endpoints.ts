@@ -117,7 +117,9 @@ export class Endpoints {
     // Another one begins next time.
     if (this.#at === first) this.#at = (first + 1) % this.#urls.length;
     if (answer !== undefined) return answer;
-    throw failure;
+    throw failure instanceof EngineError
+      ? failure
+      : (certificateFault(this.#service, 'the server', failure) ?? failure);
   }
 
   /** Ends the connections that are idle: a server takes only so many from one address. */

@@ -59,7 +59,7 @@ export function leaseLost({ name, token }: Fence, advice: string = '', cause?: u
 /** For messages: what was given, short and in one line, and without the login of a URL. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') {
-    const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@');
+    const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@').replace(/(password=).*/is, '$1…');
     return text.length > 40 ? `'${text.slice(0, 40)}…'` : `'${text}'`;
   }
   if (typeof value === 'function') return value.name === '' ? 'a function' : `the function ${value.name}`;

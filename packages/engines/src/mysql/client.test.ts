@@ -17,6 +17,8 @@ test.each([
   ['a database that only reads', 3989, 'HY000', 'unavailable', true],
   ['a table that only reads', 1036, 'HY000', 'unavailable', true],
   ['a login that the network has held up', 1159, '08S01', 'unavailable', true],
+  ['a temporary file that cannot be made', 1, 'HY000', 'unavailable', true],
+  ['a temporary file that cannot be written', 3, 'HY000', 'unavailable', true],
   ['a packet that is too large', 1153, '08S01', 'refused', false],
   ['a statement that took too long on MariaDB', 1969, '70100', 'unavailable', true],
   ['a statement that took too long on MySQL', 3024, 'HY000', 'unavailable', true],

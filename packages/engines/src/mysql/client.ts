@@ -135,7 +135,11 @@ const ONLY_READS = new Set<unknown>([1036, 1290, 1792, 1836, 3989]);
 const READ_ONLY =
   'if the primary is elsewhere, the client must connect anew: end its connections on this server, or make a new pool';
 /** A network that fails, as the server sees it; a commit that was cut off; a shutdown or a `kill`, which may come after one; and a server that went away from a proxy in the middle of a statement. */
-const CUT_OFF = new Set<unknown>([1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013]);
+const CUT_OFF = new Set<unknown>([
+  ...[1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013],
+  // A file cannot be made or written, as in a full `tmpdir`: at a commit, too.
+  ...[1, 3, 14, 20, 23, 1004, 1026, 3675],
+]);
 /** To a database, to do something there, to a table or to a column of it. */
 const DENIED = new Set([1044, 1142, 1143, 1227]);
 const SYNTAX = 1064;

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
+import { certificateFault } from '../certificates.ts';
 import { type NodeRedisClient, type RedisClient, redis } from './index.ts';
 
 const MEMORY = 'maxmemory:0\r\nmaxmemory_policy:noeviction\r\n';
@@ -180,4 +181,16 @@ test('what falls into a MULTI of the application has an unknown outcome', async 
 
 test('an address in place of a client is shown without its password', () => {
   expect(() => redis('redis://app:secret@db' as never)).toThrow("not 'redis://…@db'");
+  expect(() => redis('db?password=secret' as never)).toThrow("not 'db?password=…'");
+});
+
+test('a certificate that is refused is not taken for a missing right to ask about eviction', async () => {
+  const client = clientOf('maxmemory:1\r\nmaxmemory_policy:allkeys-lru\r\n');
+  const asked = vi
+    .spyOn(client, 'evalSha')
+    .mockRejectedValue(certificateFault('Redis', 'db', { code: 'CERT_UNTRUSTED' }));
+  const shared = redis(client);
+  await expect(shared.prepare()).rejects.toThrow('certificate');
+  asked.mockRestore();
+  await expect(shared.prepare()).rejects.toThrow('noeviction');
 });

@@ -16,8 +16,8 @@ async function askEviction(
     memory = String(await run(MEMORY, keys.slice(0, 1)));
   } catch (error) {
     const { retryable, message } = error as EngineError;
-    // These say nothing of what the user may do, once the client is connected and let in.
-    if (retryable || /^Redis: (WRONGPASS|NOAUTH|MOVED) |call connect\(\)/.test(message)) throw error;
+    // Only a server that has let the client in says what its user may do.
+    if (retryable || !/^Redis: (?!WRONGPASS|NOAUTH|MOVED|DENIED)[A-Z]+(?: |$)/.test(message)) throw error;
     return askEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';

@@ -2,6 +2,7 @@
  * A session outlives its connections, and ends when the servers have heard nothing of it for its time. Nobody pings: it lives for as long as somebody asks
  * something by it, which is what a lease needs.
  */
+import { certificateFault } from '../certificates.ts';
 import { EngineError } from '../engine-error.ts';
 import { type Access, Connection, type Ticket, ZooKeeperRefusal } from './connection.ts';
 import { Hearing, type Timing } from './hearing.ts';
@@ -254,7 +255,8 @@ export class Session {
       } catch (error) {
         if (this.#isOver) throw error;
         // The others may have the right certificate.
-        if ((error as EngineError).code === 'refused') refusals.push(error);
+        const fault = error instanceof EngineError ? error : certificateFault('ZooKeeper', address.host, error);
+        if (fault?.code === 'refused') refusals.push(fault);
         failure = error;
         this.#at += 1;
       }
