@@ -474,7 +474,7 @@ test('a slow pause is not overtaken by the resume behind it', () =>
     const job = await shared.job('x', { everyMs: MINUTE_MS }, () => void runs++);
     const [put, delays] = [records.put.bind(records), [100]];
     records.put = (...all) => pause(env, delays.pop() ?? 0).then(() => put(...all));
-    await Promise.all([job.pause(), job.resume()]);
+    await Promise.all([job.pause(), pause(env, 10).then(() => job.resume())]);
     await pause(env, 3 * MINUTE_MS);
     expect(runs).toBeGreaterThan(1);
   }));

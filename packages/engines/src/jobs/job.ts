@@ -96,6 +96,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   #news = new AbortController();
   /** The last `pause` or `resume`: on a pool one could overtake the other. */
   #pausing: Promise<unknown> = Promise.resolve();
+  /** Of those that wait for it, the last counts. */
+  #nextPause: { readonly isPaused: true | undefined } | undefined;
   #ended: Promise<void> = Promise.resolve();
   /** Under which `work` runs at this moment. */
   #running: Held<Tx> | undefined;
@@ -192,11 +194,14 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   async #setPaused(isPaused: true | undefined): Promise<void> {
     const set = async (): Promise<void> => {
+      const wanted = this.#nextPause!.isPaused;
+      this.#nextPause = undefined;
       const now = await this.#now();
       // Also when it is so already: the opposite may have timed out, and still be on its way.
-      await this.#change((record) => withPause(register(record, this.#rules, now), isPaused, now));
+      await this.#change((record) => withPause(register(record, this.#rules, now), wanted, now));
     };
-    this.#pausing = this.#pausing.then(set, set);
+    if (this.#nextPause === undefined) this.#pausing = this.#pausing.then(set, set);
+    this.#nextPause = { isPaused };
     await this.#pausing;
   }
 

@@ -3,7 +3,7 @@ import { checkFunction } from '../arguments.ts';
 import { quietWhenClosed } from '../closing.ts';
 import { EngineError } from '../engine-error.ts';
 import { type EngineEnv, wait } from '../world.ts';
-import { type Held, isLost } from './held.ts';
+import type { Held } from './held.ts';
 import type { Lock, TakeOptions } from './lock.ts';
 
 /** Between two candidacies, when the engine could not be reached. */
@@ -44,7 +44,8 @@ export class Election<Tx = never> {
           return await lead(term);
         } finally {
           offAbort(signal, stop);
-          end = isLost(term.signal) ? 'lost' : 'in office';
+          // `signal` may be that of another hold.
+          end = isLost(term.signal) && term.signal.reason !== signal?.reason ? 'lost' : 'in office';
         }
       };
       try {
@@ -59,6 +60,11 @@ export class Election<Tx = never> {
       }
     }
   }
+}
+
+/** Not when the holder was asked to stop. */
+function isLost({ aborted, reason }: AbortSignal): boolean {
+  return aborted && reason instanceof EngineError && reason.code === 'lease-lost';
 }
 
 /** The compiler does not see what a callback has assigned. */

@@ -1,3 +1,4 @@
+import { offAbort, onAbort } from '@quorate/patterns/base';
 import { EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import type { Engine, Fence } from '../ports.ts';
 
@@ -7,6 +8,8 @@ interface Parts<Tx> {
   readonly engine: Engine<Tx>;
   /** It was entered by the token of another hold. */
   readonly isGuest?: boolean;
+  /** The hold of this process whose lease it uses. */
+  readonly outer?: Held<Tx>;
   end(): Promise<void>;
   /** In place of `end`: it was lost, and now its holder has stopped. */
   abandon?(): void;
@@ -27,6 +30,8 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   /** Why the holder is to stop, once it is. */
   #why: (() => unknown) | undefined;
   #ending: Promise<void> | undefined;
+  /** Before anybody is told so. */
+  #hasEnded = false;
   /** Until its holder has released it. */
   #isLost = false;
   #onOver: (() => void) | undefined;
@@ -91,6 +96,27 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
     return this.isOver && !this.#isLost;
   }
 
+  /** Neither lost nor released, whatever its signal says. @internal */
+  get isHad(): boolean {
+    return !this.#hasEnded && this.#parts.outer?.isHad !== false;
+  }
+
+  /** The one that has the lease. @internal */
+  get outermost(): Held<Tx> {
+    return this.#parts.outer?.outermost ?? this;
+  }
+
+  /** Another hold of the same lease, which is asked to stop with this one. @internal */
+  inner(own: Pick<Parts<Tx>, 'isGuest' | 'end'>): Held<Tx> {
+    const { name, token, signal } = this;
+    const stop = { handleEvent: () => inner.interrupt(signal.reason) };
+    const leave = (): void => offAbort(signal, stop);
+    const inner: Held<Tx> = new Held({ name, token, engine: this.#parts.engine, outer: this, leave, ...own });
+    if (signal.aborted) stop.handleEvent();
+    else onAbort(signal, stop);
+    return inner;
+  }
+
   /** For the one who holds it, whose `signal` says nothing more once it has been asked to stop. @internal */
   whenOver(listener: () => void): void {
     this.#onOver = listener;
@@ -117,6 +143,7 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   }
 
   async #end(why: () => EngineError, give: () => Promise<void>): Promise<void> {
+    this.#hasEnded = true;
     this.#stop(why);
     this.#onOver?.();
     try {
@@ -125,9 +152,4 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
       this.#parts.leave();
     }
   }
-}
-
-/** By the signal of a hold. Not when the holder was asked to stop. */
-export function isLost({ aborted, reason }: AbortSignal): boolean {
-  return aborted && reason instanceof EngineError && reason.code === 'lease-lost';
 }

@@ -5,13 +5,31 @@ import { LruMap } from '@quorate/patterns/resilience';
 const YIELD_MS = 50;
 /** Of more names than that the oldest are forgotten. */
 const WANTED_MAX = 10_000;
+/** Who has so long left is never passed. */
+const NEEDS_MAX_MS = 250;
+
+interface Waiter {
+  readonly signal: AbortSignal | undefined;
+  proceed(): void;
+}
+
+interface Line {
+  readonly waiters: Waiter[];
+  /** Whose turn it is, and how much of his time he had left then. */
+  first?: Waiter & { readonly hadMs: number };
+  /** Less has turned out too little to take the lock. */
+  needsMs: number;
+}
 
 /**
  * Who of this process has a name or wants it, first come first served. Only the first asks the engine, so that a thousand waiters cost one question at a time
  * and no connection.
  */
 export class Lines {
-  readonly #lines = new Map<string, (() => void)[]>();
+  /** Grows with each answer to who is first, and with each hold that ends. */
+  moves = 0;
+  readonly #lines = new Map<string, Line>();
+  readonly #deadlines = new WeakMap<AbortSignal, () => number>();
   /** Names of which the first in line knows that others have them. */
   readonly #refused = new Set<string>();
   readonly #closing = new AbortController();
@@ -66,11 +84,12 @@ export class Lines {
 
   /** Whether anybody stands behind the first. */
   hasWaiters(name: string): boolean {
-    return (this.#lines.get(name)?.length ?? 0) > 0;
+    return (this.#lines.get(name)?.waiters.length ?? 0) > 0;
   }
 
   /** Who is first in line says whether it waits for another process, rather than for the engine. */
   setRefused(name: string, isRefused: boolean): void {
+    this.moves += 1;
     if (isRefused) this.#refused.add(name);
     else this.#refused.delete(name);
   }
@@ -91,13 +110,18 @@ export class Lines {
     return since !== undefined && now - since < YIELD_MS;
   }
 
+  /** `signal` aborts when no time is left. */
+  noteDeadline(signal: AbortSignal, leftMs: () => number): void {
+    this.#deadlines.set(signal, leftMs);
+  }
+
   /** Resolves with the way out when it is one's turn; rejects with the signal's reason, having left the line. */
   async enter(name: string, signal: AbortSignal | undefined): Promise<() => void> {
     signal?.throwIfAborted();
     if (this.closing.aborted) await this.refuse();
-    const line = this.#lines.get(name);
+    const line = this.#lines.get(name)?.waiters;
     if (line === undefined) {
-      this.#lines.set(name, []);
+      this.#lines.set(name, { waiters: [], needsMs: 0 });
       return this.#wayOut(name);
     }
     await new Promise<void>((resolve, reject) => {
@@ -108,7 +132,7 @@ export class Lines {
       const abort = {
         handleEvent(): void {
           unfollow();
-          line.splice(line.indexOf(proceed), 1);
+          line.splice(line.indexOf(waiter), 1);
           reject(signals.find((each) => each?.aborted)?.reason);
         },
       };
@@ -116,8 +140,9 @@ export class Lines {
         unfollow();
         resolve();
       };
+      const waiter = { signal, proceed };
       for (const each of signals) onAbort(each, abort);
-      line.push(proceed);
+      line.push(waiter);
     });
     return this.#wayOut(name);
   }
@@ -131,10 +156,22 @@ export class Lines {
     };
   }
 
+  /** Where more come than are served, each would have his turn just before his time ends, and nobody would get the lock. So those are passed who are too late. */
   #next(name: string): void {
-    const next = this.#lines.get(name)?.shift();
-    this.#refused.delete(name);
-    if (next === undefined) this.#lines.delete(name);
-    else next();
+    const line = this.#lines.get(name)!;
+    const { first, waiters } = line;
+    const wasRefused = this.#refused.delete(name);
+    if (waiters.length === 0) return void this.#lines.delete(name);
+    if (first?.signal?.aborted === true && !wasRefused && first.hadMs < NEEDS_MAX_MS && this.#leftMs(first) < 1)
+      line.needsMs = Math.min(NEEDS_MAX_MS, Math.max(line.needsMs, 2 * first.hadMs + 1));
+    // If all are, the last.
+    const at = waiters.findIndex((waiter) => this.#leftMs(waiter) >= line.needsMs);
+    const next = (at === 0 ? waiters.shift() : waiters.splice(at, 1)[0])!;
+    line.first = { ...next, hadMs: this.#leftMs(next) };
+    next.proceed();
+  }
+
+  #leftMs({ signal }: Waiter): number {
+    return Math.max(0, (signal && this.#deadlines.get(signal)?.()) ?? Number.POSITIVE_INFINITY);
   }
 }

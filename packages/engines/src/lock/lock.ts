@@ -135,6 +135,7 @@ export class Lock<Tx = never> {
             let isOverdue = false;
             const out = (): void => {
               holdings.delete(held!);
+              lines.moves += 1;
               if (isUnfair && (engine.leases.awaited?.(this.name) ?? tenure.hasWaited))
                 lines.gaveBack(this.name, env.clock.monotonic());
               leave();

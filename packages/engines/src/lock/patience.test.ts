@@ -28,3 +28,17 @@ test('who gives up was refused where another has the lock, and has failed where 
       await expect(shared.lock(name).take({ waitMaxMs: 500 })).rejects.toThrow('500 ms');
     expect(outcomes).toEqual(['refused', 'failed']);
   }));
+
+test.each(['lock', 'write'])('a %s that more want than it can serve goes on serving, and blames no engine', (kind) =>
+  simulated(async (shared, env, { leases }) => {
+    const take = leases.take.bind(leases);
+    leases.take = (request) => pause(env, 10).then(() => take(request));
+    const lock = kind === 'lock' ? shared.lock('x') : shared.readWriteLock('x').write;
+    const calls: Promise<unknown>[] = [];
+    for (; calls.length < 600; await pause(env, 5))
+      calls.push(lock.run(() => pause(env, 10), { waitMaxMs: 500 }).catch(String));
+    const ends = (await Promise.all(calls)).slice(200, 500);
+    expect(ends.filter((end) => end === undefined).length).toBeGreaterThan(30);
+    expect(ends.join()).not.toContain('engine has');
+  }),
+);

@@ -42,9 +42,11 @@ export async function patiently<Tx, T>(
   const either = new AbortController();
   const abort = { handleEvent: () => either.abort(signal?.reason) };
   onAbort(signal, abort);
-  const giveUp = (): void => either.abort(whyNot(place, wanted, waitMaxMs));
-  const { env } = place;
-  const timer = env.timers.at(Instant.add(env.clock.monotonic(), waitMaxMs), giveUp);
+  const { env, lines } = place;
+  const began = { moves: lines.moves, isBehind: wanted.locks.some((lock) => !lines.isEmpty(lock)) };
+  const end = Instant.add(env.clock.monotonic(), waitMaxMs);
+  lines.noteDeadline(either.signal, () => end - env.clock.monotonic());
+  const timer = env.timers.at(end, () => either.abort(whyNot(place, wanted, waitMaxMs, began)));
   try {
     return await work(either.signal);
   } finally {
@@ -53,18 +55,25 @@ export async function patiently<Tx, T>(
   }
 }
 
-function whyNot<Tx>({ lines, holdings, engine }: Place<Tx>, wanted: Wanted, waitMaxMs: number): EngineError {
+function whyNot<Tx>(
+  { lines, holdings, engine }: Place<Tx>,
+  wanted: Wanted,
+  waitMaxMs: number,
+  began: { readonly moves: number; readonly isBehind: boolean },
+): EngineError {
   const { name, locks } = wanted;
   const notFree = (why: string): EngineError =>
     new EngineError('timed-out', `${name} was not free within ${waitMaxMs} ms: ${why}`, { outcome: 'not-applied' });
   if (wanted.isOurs()) return notFree('this process has it itself: release it there, or hand its held on');
   const isBehindHolder = [...holdings].some((held) => locks.includes(held.name) && lines.hasWaiters(held.name));
   if (isBehindHolder || locks.some((lock) => lines.isRefused(lock))) return notFree('somebody else has it');
+  const hasMoved = lines.moves > began.moves;
+  if (hasMoved && began.isBehind) return notFree('others of this process were before it');
   const why = engine.leases.obstacle ?? 'it is slow or away';
   const message = `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
   return new EngineError('timed-out', message, {
     outcome: 'not-applied',
-    cause: new EngineError('unavailable', 'no answer'),
+    cause: hasMoved ? undefined : new EngineError('unavailable', 'no answer'),
   });
 }
 

@@ -146,3 +146,30 @@ test('a leader who was asked to stop does not wait for himself', () =>
     };
     await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('within the lock x already');
   }));
+
+test('nor does one who is stopped by the end of another hold, and his result counts', () =>
+  simulated(async (_env, { shared }) => {
+    const other = await shared.lock('other').take();
+    const lead = () => other.release().then(() => shared.lock('x').take().catch(String));
+    expect(await shared.election('x').run(lead, { signal: other.signal })).toContain('within the lock x already');
+  }));
+
+test('reads that a reader has planned pass no writer once he has ended', () =>
+  simulated(async (env, { shared }) => {
+    const { read, write } = shared.readWriteLock('x');
+    let hasWritten = false;
+    const again = async (): Promise<void> => {
+      for (; !hasWritten; await pause(env, 100)) void read.run(() => pause(env, 300));
+    };
+    await read.run(() => void again());
+    expect(await write.run(() => (hasWritten = true), { waitMaxMs: 5000 })).toBe(true);
+  }));
+
+test('who releases an inner read keeps the outer one', () =>
+  simulated(async (_env, { shared }) => {
+    const { read } = shared.readWriteLock('x');
+    await read.run(async ({ signal }) => {
+      await read.run((inner) => inner.release());
+      expect([signal.aborted, (await shared.locks()).length]).toEqual([false, 1]);
+    });
+  }));

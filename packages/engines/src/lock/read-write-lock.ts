@@ -2,10 +2,10 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
-import { Held } from './held.ts';
+import type { Held } from './held.ts';
 import { Lock, type LockOptions, type Place } from './lock.ts';
 import { type LockTakeOptions, patiently, promptly, type TakeOptions } from './patience.ts';
-import { heldAround, runAndRelease, runWithin } from './scopes.ts';
+import { heldAround, runAndRelease } from './scopes.ts';
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
 
@@ -51,12 +51,11 @@ export class ReadWriteLock<Tx = never> {
     this.read = {
       take: async (taking) => {
         this.#refuseWithin([this.#gate.name]);
-        const outer = this.#readAround(taking);
-        return outer === undefined ? takeToRead(taking) : partOf(place, outer);
+        return partOf(this.#readAround(taking) ?? (await takeToRead(taking)));
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runShared(place, this.#readAround(taking) ?? (await this.read.take(taking)), fn);
+        return runAndRelease(place.lines, await this.read.take(taking), fn);
       },
     };
     this.write = {
@@ -75,7 +74,7 @@ export class ReadWriteLock<Tx = never> {
   #readAround(options: LockTakeOptions = {}): Held<Tx> | undefined {
     const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
     if (outer !== undefined) options.signal?.throwIfAborted();
-    return outer;
+    return outer?.outermost;
   }
 
   #takeBy(enter: (options: TakeOptions) => Promise<Held<Tx>>): Access<Tx>['take'] {
@@ -111,7 +110,7 @@ export class ReadWriteLock<Tx = never> {
         entered = await pass(gate, stop.signal);
         isIn = !gate.signal.aborted;
       } catch (error) {
-        if ((error as { code?: unknown }).code !== 'lease-lost') throw error;
+        if (Object(error).code !== 'lease-lost') throw error;
       } finally {
         for (const each of signals) offAbort(each, abort);
         if (!isIn || entered !== gate) await gate[Symbol.asyncDispose]();
@@ -136,36 +135,13 @@ export class ReadWriteLock<Tx = never> {
 /** How many have a place to read. */
 const users = new WeakMap<object, number>();
 
-/** Gives how to leave. The last one gives it back. */
-function use<Tx>(held: Held<Tx>): () => Promise<void> {
-  users.set(held, (users.get(held) ?? 0) + 1);
-  return async () => {
-    const left = users.get(held)! - 1;
-    users.set(held, left);
-    if (left === 0) await held.release();
+/** A hold of its own, of a place that others may have as well. The last one gives that back. */
+function partOf<Tx>(place: Held<Tx>): Held<Tx> {
+  users.set(place, (users.get(place) ?? 0) + 1);
+  const end = async (): Promise<void> => {
+    const left = users.get(place)! - 1;
+    users.set(place, left);
+    if (left === 0) await place.release();
   };
-}
-
-/** A hold of its own, of a place that others have as well. */
-function partOf<Tx>({ engine }: Place<Tx>, outer: Held<Tx>): Held<Tx> {
-  const { name, token, signal } = outer;
-  const follow = { handleEvent: () => part.interrupt(signal.reason) };
-  const part: Held<Tx> = new Held({ name, token, engine, end: use(outer), leave: () => offAbort(signal, follow) });
-  if (signal.aborted) follow.handleEvent();
-  else onAbort(signal, follow);
-  return part;
-}
-
-/** Runs `fn` within a place that others may have as well. */
-async function runShared<Tx, T>(
-  { lines }: Place<Tx>,
-  held: Held<Tx>,
-  fn: (held: Held<Tx>) => T | Promise<T>,
-): Promise<T> {
-  const leave = use(held);
-  try {
-    return await runWithin(lines, held, fn);
-  } finally {
-    await leave().catch(() => {});
-  }
+  return place.inner({ end });
 }

@@ -1,5 +1,4 @@
 /** Entering a lock by the token of its holder. Such a hold owns nothing: it neither renews the lease nor gives it back, and it ends when the holder's does. */
-import { offAbort, onAbort } from '@quorate/patterns/base';
 import { EngineError, invalid, leaseLost, shown } from '../engine-error.ts';
 import type { Fence } from '../ports.ts';
 import { limited, orAborted, rest } from '../world.ts';
@@ -24,19 +23,10 @@ export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: Abo
   signal?.throwIfAborted();
   const outer = [...place.holdings].find((held) => held.name === name && held.token === token && !held.isGuest);
   if (outer === undefined) return underOther(place, asked, signal);
-  if (!outer.isOver) return underOwn(place, outer);
+  // The holder is in this process: the engine need not be asked.
+  if (!outer.isOver) return outer.inner({ isGuest: true, end: async () => {} });
   await place.lines.brake();
   throw leaseLost(asked, ADVICE);
-}
-
-/** The holder is in this process: the engine need not be asked. */
-function underOwn<Tx>({ engine }: Place<Tx>, { name, token, signal }: Held<Tx>): Held<Tx> {
-  const stop = { handleEvent: () => inner.interrupt(signal.reason) };
-  const leave = (): void => offAbort(signal, stop);
-  const inner: Held<Tx> = new Held({ name, token, engine, isGuest: true, end: async () => {}, leave });
-  if (signal.aborted) stop.handleEvent();
-  else onAbort(signal, stop);
-  return inner;
 }
 
 async function underOther<Tx>(place: Place<Tx>, asked: Reentry, signal: AbortSignal | undefined): Promise<Held<Tx>> {

@@ -1,6 +1,6 @@
 /** What code runs within: whoever takes that again would wait for itself, for ever. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
-import { type Held, isLost } from './held.ts';
+import type { Held } from './held.ts';
 import type { Lines } from './line.ts';
 
 interface Scope {
@@ -73,18 +73,13 @@ export function isWithin<Tx>(lines: Lines, held: Held<Tx>): boolean {
   return false;
 }
 
-/** What this code runs within and still has, the innermost first, of those that are called so. */
+/** What this code runs within and still has, the innermost first, of those that are called so. Nothing after `close`, of which everybody is to be told. */
 export function heldAround<Tx>(lines: Lines, isMeant: (name: string) => boolean): Held<Tx>[] {
   const found: Held<Tx>[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer) {
     const { held } = scope;
     if (held === undefined || scope.lines !== lines) continue;
-    if (isMeant(held.name) && isStillHad(lines, held)) found.push(held as unknown as Held<Tx>);
+    if (isMeant(held.name) && held.isHad && !lines.closing.aborted) found.push(held as unknown as Held<Tx>);
   }
   return found;
-}
-
-/** Also by who was asked to stop; but after `close` everybody is told that. */
-function isStillHad({ closing }: Lines, { signal, isOver }: Held<never>): boolean {
-  return !signal.aborted || !(isOver || isLost(signal) || closing.aborted);
 }

@@ -23,7 +23,9 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
       const hasGivenUp =
         takes && error.code === 'timed-out' && error.outcome === 'not-applied' && error.cause === undefined;
       const isRefusal = WORK.includes(kind) ? error.code === 'closed' : REFUSALS.includes(error.code);
-      return hasGivenUp || isRefusal ? 'refused' : 'failed';
+      // The signal of another hold.
+      const wasAborted = takes && error.code === 'lease-lost';
+      return hasGivenUp || wasAborted || isRefusal ? 'refused' : 'failed';
     }
     // The reason of a signal, or what a step was refused with.
     return takes || name === 'SagaRefusal' ? 'refused' : 'failed';

@@ -11,3 +11,10 @@ test('fifty instances may each change a setting at the same moment', () =>
     await pause(env, 2000);
     expect(Object.values(all[0]!.values)).not.toContain(false);
   }));
+
+test('a setting may be called as a part of every object is', () =>
+  simulated(async (shared) => {
+    const settings = await shared.settings('odd', { constructor: null, other: 0 });
+    await settings.set({ other: 1 } as never);
+    expect(settings.values.constructor).toBeNull();
+  }));

@@ -139,7 +139,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#changed = changed;
     this.#revision = revision;
     const alike = Object.entries(this.#defaults).map(([setting, preset]) => {
-      const value = changed[setting];
+      const value = Object.hasOwn(changed, setting) ? changed[setting] : undefined;
       return [setting, value !== undefined && isAlike(value, preset) ? value : preset];
     });
     const values = copyOf(Object.fromEntries(alike) as T);
