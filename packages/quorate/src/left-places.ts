@@ -1,7 +1,7 @@
 /** Nobody can tell which place of a data directory has all that was acknowledged. So what is in those that nobody has is merged into one's own: docs/decisions/0017. */
 import { StorageError } from '@quorate/cluster/storage';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
-import type { Env } from '@quorate/env';
+import { DiskError, type Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import { type Holders, holderOf, MERGED, noteHolder, placesThere, those, VISIT_MS, visit } from './place-holders.ts';
 
@@ -87,7 +87,9 @@ export class LeftPlaces implements AsyncDisposable {
         this.#own.adopt(this.#cluster, place, () => noteHolder(env.disk, place, MERGED)),
       );
     } catch (error) {
-      const isHeld = error instanceof StorageError && error.code === 'in-use';
+      const isHeld =
+        (error instanceof StorageError && error.code === 'in-use') ||
+        (error instanceof DiskError && error.code === 'locked');
       if (!isHeld) this.#others.delete(place);
       else if (!MAY_BE_DEAD.test(error.message) || this.#warnedOf.has(place) || (await hasMet(env, this.#node, place)))
         return;

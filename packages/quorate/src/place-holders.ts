@@ -59,14 +59,14 @@ export async function writeNote(disk: Disk, path: string, text: string): Promise
 }
 
 /** Held while a place's lock is tried, and for as long as somebody only visits: else who starts would pass over a place that is free, with its shares. */
-async function doorOf(env: Env, place: string, waitMs: number): Promise<AsyncDisposable | 'taken' | undefined> {
+async function doorOf(env: Env, place: string, waitMs: number): Promise<AsyncDisposable | DiskError | undefined> {
   if (!(await env.disk.exists(place).catch(() => false))) return undefined;
   for (const until = env.clock.monotonic() + waitMs; ; await aMoment(env)) {
     try {
       return await env.disk.lock(join(place, 'door-lock'));
     } catch (error) {
       if (!(error instanceof DiskError && error.code === 'locked')) return undefined;
-      if (env.clock.monotonic() >= until) return 'taken';
+      if (env.clock.monotonic() >= until) return error;
     }
   }
 }
@@ -74,18 +74,19 @@ async function doorOf(env: Env, place: string, waitMs: number): Promise<AsyncDis
 /** For who wants to stay. */
 export async function enter(env: Env, place: string): Promise<AsyncDisposable | undefined> {
   const soon = await doorOf(env, place, VISIT_MS);
-  if (soon !== 'taken') return soon;
+  if (!(soon instanceof DiskError)) return soon;
   env.log.warn('another process is reading this place, or stands still there: waiting for up to a minute', {
-    at: place,
+    reason: soon.message,
   });
   const late = await doorOf(env, place, DOOR_MS - VISIT_MS);
-  return late === 'taken' ? undefined : late;
+  return late instanceof DiskError ? undefined : late;
 }
 
-/** False when another visitor stays for longer than `waitMs`. */
-export async function visit<T>(env: Env, place: string, waitMs: number, look: () => Promise<T>): Promise<T | false> {
+/** Rejects with `DiskError`, `locked`, when another visitor stays for longer than `waitMs`. */
+export async function visit<T>(env: Env, place: string, waitMs: number, look: () => Promise<T>): Promise<T> {
   const door = await doorOf(env, place, waitMs);
-  return door !== 'taken' && look().finally(() => door?.[Symbol.asyncDispose]().then(undefined, () => {}));
+  if (door instanceof DiskError) throw door;
+  return look().finally(() => door?.[Symbol.asyncDispose]().then(undefined, () => {}));
 }
 
 export const isFree = (env: Env, place: string): Promise<boolean> =>
@@ -93,7 +94,7 @@ export const isFree = (env: Env, place: string): Promise<boolean> =>
     const lock = await lockDataDirectory(env.disk, place).catch(() => undefined);
     await lock?.[Symbol.asyncDispose]();
     return lock !== undefined;
-  });
+  }).catch(() => false);
 
 export const aMoment = ({ clock, timers }: Env): Promise<void> =>
   new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { certificateFault } from '../certificates.ts';
+import { connectionsOf } from './client.ts';
 import { type NodeRedisClient, type RedisClient, redis } from './index.ts';
 
 const MEMORY = 'maxmemory:0\r\nmaxmemory_policy:noeviction\r\n';
@@ -193,4 +194,9 @@ test('a certificate that is refused is not taken for a missing right to ask abou
   await expect(shared.prepare()).rejects.toThrow('certificate');
   asked.mockRestore();
   await expect(shared.prepare()).rejects.toThrow('noeviction');
+});
+
+test('the Sentinel client of redis is not trusted to keep the order of calls', () => {
+  const clients = [clientOf(MEMORY), { ...clientOf(MEMORY), getSentinelNode() {} }];
+  expect(clients.map(connectionsOf)).toEqual(['one', 'several']);
 });

@@ -75,10 +75,11 @@ function pointToMaster(client: RedisClient, key: string): void {
   if (cluster.masters !== undefined) cluster.renameNX?.(key, key).catch(() => {});
 }
 
-/** Several: a cluster of ioredis or of `redis`, or a pool. */
+/** Several: a cluster of ioredis or of `redis`, a pool, or the Sentinel client of `redis`, which repeats a command behind later ones. */
 export function connectionsOf(client: RedisClient): 'one' | 'several' {
   const isSeveral =
-    (client as { isCluster?: unknown }).isCluster === true || 'masters' in client || 'totalClients' in client;
+    (client as { isCluster?: unknown }).isCluster === true ||
+    ['masters', 'totalClients', 'getSentinelNode'].some((sign) => sign in client);
   return isSeveral ? 'several' : 'one';
 }
 

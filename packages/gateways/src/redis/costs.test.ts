@@ -1,3 +1,5 @@
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -6,12 +8,15 @@ import { Keyspace } from './keyspace.ts';
 import { startRedisGateway } from './server.ts';
 import { Value } from './values.ts';
 
+let port = 0;
+
 async function connected(): Promise<Client> {
   const env = createNodeEnv({ log: { level: 'error' } });
   const listen = { host: '127.0.0.1', port: 0 };
   const node = await DataNode.start(env, { cluster: 'test', listen, seeds: [] });
   const gateway = await startRedisGateway(env, node, listen);
-  const client = new Client(gateway.address.port);
+  port = gateway.address.port;
+  const client = new Client(port);
   onTestFinished(() =>
     client
       .close()
@@ -43,4 +48,18 @@ test('a search looks no further than it must', async () => {
     await client.says('LPOS l 998 RANK -1', 'LREM l 1 0', 'SINTERCARD 2 large small', 'SDIFFSTORE d small large'),
   ).toBe(':998\r\n:1\r\n:1\r\n:1\r\n');
   expect([item.mock.calls.length, names.mock.results.map(({ value }) => value.length)]).toEqual([3, [2, 2]]);
+});
+
+test('what is held back is done though its client has gone, who is forgotten then', async () => {
+  const client = await connected();
+  const { edit } = Keyspace.prototype;
+  using _ = vi.spyOn(Keyspace.prototype, 'edit').mockImplementation(function (this: Keyspace, ...given) {
+    return edit.apply(this, given).finally(() => sleep(20));
+  });
+  const socket = connect(port, '127.0.0.1');
+  socket.write(Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1\r\n`).join(''), () =>
+    socket.destroy(),
+  );
+  await expect.poll(() => client.says('BITCOUNT seen'), { timeout: 20_000 }).toBe(':20\r\n');
+  await expect.poll(() => client.says('INFO clients'), { timeout: 20_000 }).toContain('connected_clients:1');
 });

@@ -92,6 +92,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   #isLeaving = false;
   /** He says no more, and may still listen. */
   #hasEnded = false;
+  #isGone = false;
   /** Nothing is read from it. */
   #isHeld = false;
   /** While the last command waits for a key. */
@@ -193,6 +194,14 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   closed(): void {
+    this.#isGone = true;
+    // What waits only until earlier writes are done is run all the same.
+    if (this.#writingBytes > WRITING_BYTES_MAX && !this.#isAwaited && !this.#isLeaving) this.ended();
+    else this.#close();
+  }
+
+  #close(): void {
+    if (!this.#isGone) return this.#connection.close();
     this.#isLeaving = true;
     this.#hold(0);
     this.#endWait?.();
@@ -257,7 +266,8 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   get #isFree(): boolean {
     if (this.#isAwaited || this.#isLeaving) return false;
-    return !this.#connection.congested && this.#places.length <= OWED_MAX && this.#writingBytes <= WRITING_BYTES_MAX;
+    if (this.#connection.congested && !this.#isGone) return false;
+    return this.#places.length <= OWED_MAX && this.#writingBytes <= WRITING_BYTES_MAX;
   }
 
   /** Runs what can be run now, and hears its client as long as it keeps up with it. */
@@ -270,7 +280,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.port.waiters.serve();
     }
     this.#isWorking = false;
-    if (this.#isLeaving && this.#places.length === 0) this.#connection.close();
+    if (this.#isLeaving && this.#places.length === 0) this.#close();
     this.#args = [];
     if (this.#next === this.#commands.length) {
       this.#commands = [];
@@ -452,7 +462,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   #flush(): void {
     while (this.#places[0]?.bytes !== undefined) this.#connection.write(this.#places.shift()!.bytes!);
-    if (this.#isLeaving && this.#places.length === 0) this.#connection.close();
+    if (this.#isLeaving && this.#places.length === 0) this.#close();
     else this.#work();
   }
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Machine } from './machine.ts';
 import { parseScript } from './parser.ts';
+import { Scripts } from './scripts.ts';
 import { type ScriptValue, Table, toReply } from './values.ts';
 
 /** What a script returns, with `KEYS` a and b, and `ARGV` 7 and x. What it asks Redis comes back as a list. */
@@ -77,4 +78,14 @@ test('a script that goes as deep as it may is run', async () => {
   let deep = '1';
   for (let i = 0; i < 40; i++) deep = `(${deep}${chain})`;
   expect(await run(`return ${deep}`)).toBe(1601);
+});
+
+test('a script that is used outlasts a megabyte of others', () => {
+  const scripts = new Scripts();
+  const [used, unused] = [1, 2].map((n) => scripts.load(Buffer.from(`return ${n}`)));
+  for (let i = 0; i < 30; i++) {
+    scripts.load(Buffer.from(`return ${i} -- ${'x'.repeat(50_000)}`));
+    expect(scripts.find(used!)).toBeDefined();
+  }
+  expect(scripts.find(unused!)).toBeUndefined();
 });

@@ -20,7 +20,7 @@ export class Scripts {
   /** Its digest. Throws when nobody could run it. */
   load(source: Uint8Array): string {
     const digest = hexOf(SHA1.of(source));
-    if (this.#held.has(digest)) return digest;
+    if (this.find(digest) !== undefined) return digest;
     if (source.length > SCRIPT_BYTES_MAX) throw new Refusal('ERR a script may have 64 KB here');
     this.#held.set(digest, { script: parseScript(nameOf(source)), bytes: source.length });
     this.#bytes += source.length;
@@ -28,8 +28,12 @@ export class Scripts {
     return digest;
   }
 
-  find(digest: string): Block | undefined {
-    return this.#held.get(digest.toLowerCase())?.script;
+  /** It is then the last to be forgotten. */
+  find(anyCase: string): Block | undefined {
+    const digest = anyCase.toLowerCase();
+    const held = this.#held.get(digest);
+    if (this.#held.delete(digest)) this.#held.set(digest, held!);
+    return held?.script;
   }
 
   clear(): void {
