@@ -145,3 +145,20 @@ test('a request that times out before its handler has begun leaves its key free'
   await sleep(400);
   expect([await post(), begun]).toEqual([200, [1]]);
 });
+
+test('what a preHandler of Fastify begins for a repetition, its onSend ends, and changes nothing of the answer', async () => {
+  const app = fastify();
+  let [open, sent, runs] = [0, 0, 0];
+  app.addHook('preHandler', async () => void open++);
+  app.addHook('onSend', async (_request, reply, payload) => {
+    open -= 1;
+    reply.header('x-sent', ++sent);
+    return `[${payload}]`;
+  });
+  await app.register(idempotency(memory()));
+  app.post('/pay', async () => ++runs);
+  const pay = (payload: object) =>
+    app.inject({ method: 'POST', url: '/pay', headers: { 'idempotency-key': 'k' }, payload });
+  for (const _ of [1, 2]) expect(await pay({})).toMatchObject({ body: '[1]', headers: { 'x-sent': '1' } });
+  expect([(await pay({ other: 1 })).statusCode, open, runs]).toEqual([422, 0, 1]);
+});

@@ -4,8 +4,8 @@ import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { FollowedResponse } from './followed-response.ts';
 import { withFiles } from './parsed.ts';
-import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
-import { follow, isTooLate, send, timedOut } from './responses.ts';
+import { type Answer, BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
+import { follow, isTooLate, sendInstead, timedOut } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
 
 interface Request {
@@ -22,6 +22,8 @@ interface Reply {
   readonly raw: ServerResponse;
   getHeaders(): Readonly<Record<string, unknown>>;
   header(name: string, value: string): unknown;
+  code(status: number): unknown;
+  send(payload: unknown): unknown;
   hijack(): unknown;
 }
 export interface FastifyLike {
@@ -80,9 +82,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
       return undefined;
     }
-    // As it was sent the first time: hooks that change what is sent have done so.
-    send(reply.raw, verdict.answer);
-    reply.hijack();
+    await replay(reply, verdict.answer);
     return reply;
   };
   instance.addHook('preHandler', async (request) => {
@@ -96,6 +96,17 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     if (body !== undefined) bodies.set(request, { body });
     return undefined;
   });
+}
+
+/** As it was sent the first time, whatever `onSend` hooks make of it now. They run all the same: they may end what earlier hooks have begun, such as a transaction. */
+async function replay(reply: Reply, answer: Answer): Promise<void> {
+  const sending = sendInstead(reply.raw, answer);
+  const body = Buffer.from(answer.body);
+  reply.code(answer.status);
+  for (const [name, value] of answer.headers) if (/^(?:content-|idempotent-)/i.test(name)) reply.header(name, value);
+  reply.send(body.equals(Buffer.from(String(body))) ? String(body) : body);
+  await sending;
+  reply.hijack();
 }
 
 /**

@@ -122,3 +122,11 @@ test('a repetition with its key twice gets the answer, with headers that HTTP/2 
     'idempotent-replayed': 'true',
   });
 });
+
+test('a Retry-After that earlier middleware gives to all answers does not say that nothing was done', async () => {
+  const [shared, preset] = [memory(), [['retry-after', '5']] as const];
+  const first = await judge(shared, { ...payment(), preset }, {});
+  if (first === undefined || 'answer' in first) return expect.fail('nobody has answered yet');
+  await keepAnswer(first.claim, { status: 500, headers: preset, body: new Uint8Array() });
+  expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status: 500 } });
+});

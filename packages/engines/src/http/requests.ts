@@ -150,9 +150,9 @@ async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Pro
 
 const warnedOf = new WeakSet<object>();
 
-function warnOnce(sender: object, warning: string): void {
-  if (!warnedOf.has(sender)) globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_IDEMPOTENCY' });
-  warnedOf.add(sender);
+export function warnOnce(about: object, warning: string): void {
+  if (!warnedOf.has(about)) globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_IDEMPOTENCY' });
+  warnedOf.add(about);
 }
 
 /** Nothing was done. By these properties Express, Fastify and Hono answer with 503 and not with 500, unless the application has an answer of its own. */
@@ -170,7 +170,7 @@ export async function keepAnswer({ key, preset, uploadRead }: Claimed, answer: A
   const upload = uploadRead?.();
   const kept = { ...without(preset, answer), upload };
   // The work is done: its sender gets the answer, also when nobody else will.
-  await (invitesRepeat(answer) ? key.drop() : key.keep(encode(kept), encode({ ...TOO_LARGE, upload }))).catch(() => {});
+  await (invitesRepeat(kept) ? key.drop() : key.keep(encode(kept), encode({ ...TOO_LARGE, upload }))).catch(() => {});
 }
 
 /** Who comes again with the key, as the answer says, would get the same one for ever. All other errors are answers, as the draft has it: some of the work may have been done. */

@@ -14,6 +14,7 @@ import {
   invitesRepeat,
   keepAnswer,
   type Verdict,
+  warnOnce,
 } from './requests.ts';
 
 export function send(response: ServerResponse, answer: Answer): void {
@@ -22,6 +23,22 @@ export function send(response: ServerResponse, answer: Answer): void {
   // Before the end: together with it, Node.js garbles file names that are not ASCII.
   response.writeHead(answer.status);
   response.end(answer.body);
+}
+
+/** Sends it in place of whatever is written from now on, when that ends. */
+export async function sendInstead(response: ServerResponse, answer: Answer): Promise<void> {
+  const { end, write, writeHead } = response;
+  await new Promise<void>((resolve) => {
+    const drop = (...parameters: unknown[]): true => {
+      const written = parameters.at(-1);
+      if (typeof written === 'function') queueMicrotask(written as Method);
+      return true;
+    };
+    Object.assign(response, { writeHead: () => response, write: drop, end: () => resolve() });
+  });
+  Object.assign(response, { end, write, writeHead });
+  for (const name of response.getHeaderNames()) response.removeHeader(name);
+  send(response, answer);
 }
 
 /** A time limit has answered while the engine was asked. Nothing has been done, so the key is given back. */
@@ -43,6 +60,9 @@ export const timedOut: WeakSet<IncomingMessage> = new WeakSet();
 /** `timedout`: of Express's `connect-timeout`. */
 const goesOn = (request: IncomingMessage & { timedout?: unknown }): boolean =>
   timedOut.has(request) || request.timedout === true;
+
+const HEADER_AT_END =
+  'an answer was cut off: middleware that changes headers within res.end must come after idempotency';
 
 /** Told of responses that nobody has any more, so that nobody can end them. */
 const lost = new FinalizationRegistry<Claimed>(giveUp);
@@ -144,7 +164,10 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
         own.write = write;
         end.apply(response, parameters);
       })
-      .catch((error: unknown) => destroy.call(response, error))
+      .catch((error: unknown) => {
+        if (Object(error).code === 'ERR_HTTP_HEADERS_SENT') warnOnce(follow, HEADER_AT_END);
+        destroy.call(response, error);
+      })
       .finally(letGo);
     return response;
   };
