@@ -187,3 +187,12 @@ test('who has the latest place waits for one that is still reading an earlier on
   };
   expect(await Promise.all([read(), read()])).toEqual([1, 1]);
 });
+
+test('a process that is the only seed waits too', async () => {
+  const { start, old } = await firstOfDirectory();
+  const free = await start({ dataDir: undefined });
+  await free.stop();
+  setTimeout(() => void old.stop(), 500);
+  await using seed = await start({ port: Number(free.address.split(':')[1]), seeds: [free.address] });
+  expect(await seed.store('s').keys()).toEqual(['old']);
+});

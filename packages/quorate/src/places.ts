@@ -44,17 +44,28 @@ async function usesIn(disk: Disk, directory: string): Promise<{ readonly place: 
   return (await Promise.all(uses)).sort((a, b) => b.use - a.use);
 }
 
-/** Whether one of the `later` places, which others had, has become free before `node` has got the data of one of them. Who has one may be busy, or about to end: so that is waited for. */
+interface Company {
+  readonly cluster: string;
+  /** Seeds were named, if only this process itself. Else nobody is waited for. */
+  readonly isExpected: boolean;
+}
+
+/** Of new ones that was not known at first. */
+const ownAmong = (env: Env, places: readonly string[], { cluster }: Company): Promise<string[]> =>
+  those(places, async (place) => (await StoreDisk.isOf(env, place, cluster)) !== false);
+
+/** Whether one of the later places, which were `passed` since others had them, has become free before `node` has got the data of one of them. Who has one may be busy, or about to end: so that is waited for. */
 export async function hasMissedPlace(
   env: Env,
   node: DataNode,
-  later: readonly string[],
-  seeds: readonly string[],
+  passed: readonly string[],
+  company: Company,
 ): Promise<boolean> {
+  const later = await ownAmong(env, passed, company);
   if (later.length === 0) return false;
   const isAny = async (is: (place: string) => Promise<boolean>): Promise<boolean> =>
     (await those(later, is)).length > 0;
-  const waitsOn = patience(env, node, seeds);
+  const waitsOn = patience(env, node, company);
   while (!(await isAny((place) => hasMet(env, node, place)))) {
     if (await isAny((place) => isFree(env, place))) return true;
     if (await waitsOn()) continue;
@@ -68,11 +79,11 @@ export async function hasMissedPlace(
 }
 
 /** Those who start at the same time have places that would else have been merged. This process must have noted its address: they wait for it as well. */
-export async function awaitFellows(env: Env, node: DataNode, before: Holders, seeds: readonly string[]): Promise<void> {
-  const waitsOn = patience(env, node, seeds);
+export async function awaitFellows(env: Env, node: DataNode, before: Holders, company: Company): Promise<void> {
+  const waitsOn = patience(env, node, company);
   const isAwaited = async (place: string): Promise<boolean> =>
     ![MERGED, node.address].includes((await holderOf(env.disk, place))!) && !(await hasMet(env, node, place));
-  let places = await those([...before.keys()], async (place) => {
+  let places = await those(await ownAmong(env, [...before.keys()], company), async (place) => {
     const holder = await holderOf(env.disk, place);
     return before.get(place) !== MERGED && (holder === STARTING || holder !== before.get(place));
   });
@@ -86,9 +97,9 @@ export async function awaitFellows(env: Env, node: DataNode, before: Holders, se
 }
 
 /** Gives what waits for a moment; that is false when nothing has come for too long, or nobody can be found. */
-function patience(env: Env, node: DataNode, seeds: readonly string[]): () => Promise<boolean> {
+function patience(env: Env, node: DataNode, { isExpected }: Company): () => Promise<boolean> {
   const { clock } = env;
-  let until = clock.monotonic() + (seeds.some((seed) => seed !== node.address) ? MEET_MS : 0);
+  let until = clock.monotonic() + (isExpected ? MEET_MS : 0);
   let received = 0;
   const isUnheard = (member: string): boolean => member !== node.address && !node.hasDataOf(member);
   return async () => {

@@ -100,7 +100,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     );
     if (disk === undefined) return sharing(node, env);
     const later = directories.slice(0, directories.indexOf(disk.path));
-    if (await hasMissedPlace(env, node, later, seeds)) {
+    const company = { cluster, isExpected: given.seeds === undefined ? ports.length > 1 : seeds.length > 0 };
+    if (await hasMissedPlace(env, node, later, company)) {
       await sharing(node, env).stop();
       return startWithoutCore(given);
     }
@@ -108,7 +109,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     await left.adopt(holders);
     // A disk that fails says so by its log.
     await noteHolder(env.disk, disk.path, node.address).catch(() => {});
-    await awaitFellows(env, node, holders, seeds);
+    await awaitFellows(env, node, holders, company);
     return sharing(node, env, left, await noteUse(env, disk.path, node));
   } catch (error) {
     await disk?.close();

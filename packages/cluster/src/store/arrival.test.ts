@@ -157,3 +157,11 @@ test('two that are empty do not take each other for all there is', async () => {
   await apps.world.run({ forMs: 120_000 });
   expect(filling()).toEqual([false, false, false]);
 });
+
+test('a start does not wait for one who has died after giving its data', async () => {
+  const apps = new SimApps('ab');
+  await apps.world.run({ forMs: 250 });
+  apps.world.node('a').kill();
+  await apps.world.run({ forMs: 2000 });
+  expect(apps.running.has('b')).toBe(true);
+});

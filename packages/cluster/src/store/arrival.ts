@@ -34,6 +34,11 @@ export async function arrive(env: Env, { members, replicator, disk, seeds }: Arr
     return;
   }
   if (seeds.every((seed) => seed === members.self)) return;
+  // It may end right afterwards, and count as there for some seconds more.
+  let hasHeard = replicator.heard.size > 0;
+  const hearing = replicator.onHeard(() => {
+    hasHeard = true;
+  });
   // Not only until somebody answers: that may be another one who has just started, and has nothing either.
   await pause(env, LOOK_MS);
   const until = async (forMs: number, isDone: () => boolean): Promise<void> => {
@@ -44,5 +49,6 @@ export async function arrive(env: Env, { members, replicator, disk, seeds }: Arr
   const { heard, reachable } = replicator;
   // One of them may be dead, which nobody knows yet.
   await until(PATIENCE_MS, () => reachable.size >= members.others.size);
-  await until(CATCH_UP_MS, () => members.others.size === 0 || (heard.size > 0 && heard.size === reachable.size));
+  await until(CATCH_UP_MS, () => members.others.size === 0 || (hasHeard && heard.size === reachable.size));
+  hearing[Symbol.dispose]();
 }
