@@ -2,6 +2,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
 import type { Held } from '../lock/held.ts';
+import type { Lines } from '../lock/line.ts';
 import type { Lock } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 
@@ -16,7 +17,30 @@ export interface Wish {
   readonly signal: AbortSignal | undefined;
 }
 
-export class Permits<Tx> {
+/** Those that somebody waits for. */
+const wanted = new WeakMap<Lines, Map<string, unknown>>();
+
+/** All callers with that `key` stand in one line, also when each has made an object of its own: else each would ask for all permits. */
+export async function takePermit<Tx>(
+  lines: Lines,
+  key: string,
+  locks: readonly Lock<Tx>[],
+  wish: Wish,
+): Promise<Held<Tx> | undefined> {
+  const all = wanted.get(lines) ?? new Map<string, unknown>();
+  const permits = (all.get(key) as Permits<Tx> | undefined) ?? new Permits(locks);
+  wanted.set(lines, all.set(key, permits));
+  permits.callers += 1;
+  try {
+    return await permits.take(wish);
+  } finally {
+    permits.callers -= 1;
+    if (permits.callers === 0) all.delete(key);
+  }
+}
+
+class Permits<Tx> {
+  callers = 0;
   readonly #locks: readonly Lock<Tx>[];
   readonly #kernel: LeaseSemaphore<Caller<Tx>>;
   /** Of the questions that are under way. */

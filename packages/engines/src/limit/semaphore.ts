@@ -5,7 +5,7 @@ import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { type LockTakeOptions, patiently, type TakeOptions } from '../lock/patience.ts';
 import { heldAround, runAndRelease } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
-import { Permits } from './permits.ts';
+import { takePermit } from './permits.ts';
 
 export interface SemaphoreOptions extends LockOptions {
   /** How many may hold it at a time, from 1 to 100. All instances must say the same. */
@@ -30,7 +30,8 @@ export class Semaphore<Tx = never> {
   readonly name: string;
   readonly size: number;
   readonly #locks: readonly Lock<Tx>[];
-  readonly #permits: Permits<Tx>;
+  /** The same for all objects that may stand for each other. */
+  readonly #key: string;
   readonly #place: Place<Tx>;
 
   constructor(place: Place<Tx>, name: string, options: SemaphoreOptions) {
@@ -40,7 +41,7 @@ export class Semaphore<Tx = never> {
     this.size = size;
     this.#place = place;
     this.#locks = Array.from({ length: size }, (_, i) => Lock.permit(place, `semaphore/${i}/${name}`, options));
-    this.#permits = new Permits(this.#locks);
+    this.#key = JSON.stringify([name, size, options.ttlMs, options.timeoutMs]);
   }
 
   /** Undefined when all permits are taken. */
@@ -80,7 +81,7 @@ export class Semaphore<Tx = never> {
 
   #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
     const first = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
-    return this.#observed(waits, () => this.#permits.take({ first, waits, signal }));
+    return this.#observed(waits, () => takePermit(this.#place.lines, this.#key, this.#locks, { first, waits, signal }));
   }
 
   #observed<T>(waits: boolean, work: () => Promise<T>): Promise<T> {

@@ -72,6 +72,7 @@ export class ReadWriteLock<Tx = never> {
 
   /** The place that this code has already. Another might be had only after a writer who waits for that one. */
   #readAround(options: LockTakeOptions = {}): Held<Tx> | undefined {
+    checkKnown('take', options, TAKE);
     const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
     if (outer !== undefined) options.signal?.throwIfAborted();
     return outer?.outermost;
