@@ -5,7 +5,7 @@ import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import express, { type Express } from 'express';
 import fastify, { type FastifyReply, type FastifyRequest } from 'fastify';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 
 const KEY = { 'idempotency-key': 'a' };
 
@@ -146,19 +146,14 @@ test('a request that times out before its handler has begun leaves its key free'
   expect([await post(), begun]).toEqual([200, [1]]);
 });
 
-test('what a preHandler of Fastify begins for a repetition, its onSend ends, and changes nothing of the answer', async () => {
+test('no onSend hook of Fastify runs for a repetition, of which a route with a transaction is warned', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const app = fastify();
-  let [open, sent, runs] = [0, 0, 0];
-  app.addHook('preHandler', async () => void open++);
-  app.addHook('onSend', async (_request, reply, payload) => {
-    open -= 1;
-    reply.header('x-sent', ++sent);
-    return `[${payload}]`;
-  });
+  let sent = 0;
+  app.addHook('preHandler', async (request) => void Object.assign(request, { pg: {} }));
+  app.addHook('onSend', async () => void sent++);
   await app.register(idempotency(memory()));
-  app.post('/pay', async () => ++runs);
-  const pay = (payload: object) =>
-    app.inject({ method: 'POST', url: '/pay', headers: { 'idempotency-key': 'k' }, payload });
-  for (const _ of [1, 2]) expect(await pay({})).toMatchObject({ body: '[1]', headers: { 'x-sent': '1' } });
-  expect([(await pay({ other: 1 })).statusCode, open, runs]).toEqual([422, 0, 1]);
+  app.post('/', async () => 'paid');
+  for (const _ of [1, 2]) await app.inject({ method: 'POST', url: '/', headers: KEY });
+  expect([sent, warn.mock.calls.map(([text]) => text)]).toEqual([1, [expect.stringContaining('pg.transact()')]]);
 });

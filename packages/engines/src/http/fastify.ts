@@ -4,8 +4,8 @@ import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { FollowedResponse } from './followed-response.ts';
 import { withFiles } from './parsed.ts';
-import { type Answer, BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
-import { follow, isTooLate, sendInstead, timedOut } from './responses.ts';
+import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge, warnOnce } from './requests.ts';
+import { follow, isTooLate, send, timedOut } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
 
 interface Request {
@@ -16,14 +16,14 @@ interface Request {
   readonly body?: unknown;
   readonly file?: unknown;
   readonly files?: unknown;
+  /** Of `@fastify/postgres`, in a route that says `transact`. */
+  readonly pg?: unknown;
   readonly is404?: boolean;
 }
 interface Reply {
   readonly raw: ServerResponse;
   getHeaders(): Readonly<Record<string, unknown>>;
   header(name: string, value: string): unknown;
-  code(status: number): unknown;
-  send(payload: unknown): unknown;
   hijack(): unknown;
 }
 export interface FastifyLike {
@@ -34,6 +34,9 @@ export interface FastifyLike {
     hook: (request: Request, reply: Reply, payload: unknown, done: (error: unknown, payload?: unknown) => void) => void,
   ): unknown;
 }
+
+const LEFT_OPEN =
+  'no onSend hook runs for a repetition, so each leaves the connection of pg: { transact } open: call app.pg.transact() within the handler instead';
 
 /** For all routes of the instance: the body is there from `preHandler` on, and what is not valid has been refused. */
 export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions, instance: FastifyLike): void {
@@ -63,6 +66,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     const { method, url, headers } = request;
     const key = headers['idempotency-key'] as string | undefined;
     const accepted = headers['accept-encoding'] as string | undefined;
+    if (key !== undefined && request.pg) warnOnce(instance, LEFT_OPEN);
     const preset = headersOf(reply.getHeaders());
     const asked = {
       method,
@@ -82,7 +86,9 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
       return undefined;
     }
-    await replay(reply, verdict.answer);
+    // As it was sent the first time: hooks that change what is sent have done so, and that of sessions would save an old one.
+    send(reply.raw, verdict.answer);
+    reply.hijack();
     return reply;
   };
   instance.addHook('preHandler', async (request) => {
@@ -96,17 +102,6 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     if (body !== undefined) bodies.set(request, { body });
     return undefined;
   });
-}
-
-/** As it was sent the first time, whatever `onSend` hooks make of it now. They run all the same: they may end what earlier hooks have begun, such as a transaction. */
-async function replay(reply: Reply, answer: Answer): Promise<void> {
-  const sending = sendInstead(reply.raw, answer);
-  const body = Buffer.from(answer.body);
-  reply.code(answer.status);
-  for (const [name, value] of answer.headers) if (/^(?:content-|idempotent-)/i.test(name)) reply.header(name, value);
-  reply.send(body.equals(Buffer.from(String(body))) ? String(body) : body);
-  await sending;
-  reply.hijack();
 }
 
 /**

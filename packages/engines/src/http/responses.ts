@@ -25,22 +25,6 @@ export function send(response: ServerResponse, answer: Answer): void {
   response.end(answer.body);
 }
 
-/** Sends it in place of whatever is written from now on, when that ends. */
-export async function sendInstead(response: ServerResponse, answer: Answer): Promise<void> {
-  const { end, write, writeHead } = response;
-  await new Promise<void>((resolve) => {
-    const drop = (...parameters: unknown[]): true => {
-      const written = parameters.at(-1);
-      if (typeof written === 'function') queueMicrotask(written as Method);
-      return true;
-    };
-    Object.assign(response, { writeHead: () => response, write: drop, end: () => resolve() });
-  });
-  Object.assign(response, { end, write, writeHead });
-  for (const name of response.getHeaderNames()) response.removeHeader(name);
-  send(response, answer);
-}
-
 /** A time limit has answered while the engine was asked. Nothing has been done, so the key is given back. */
 export async function isTooLate(response: ServerResponse, verdict: NonNullable<Verdict>): Promise<boolean> {
   if (!response.writableEnded) return false;

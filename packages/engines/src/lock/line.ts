@@ -7,6 +7,8 @@ const YIELD_MS = 50;
 const WANTED_MAX = 10_000;
 /** Who has so long left is never passed. */
 const NEEDS_MAX_MS = 250;
+/** With each turn that has gone well: one slow answer is not to count for ever. */
+const NEEDS_KEPT = 0.9;
 
 interface Waiter {
   readonly signal: AbortSignal | undefined;
@@ -164,6 +166,7 @@ export class Lines {
     if (waiters.length === 0) return void this.#lines.delete(name);
     if (first?.signal?.aborted === true && !wasRefused && first.hadMs < NEEDS_MAX_MS && this.#leftMs(first) < 1)
       line.needsMs = Math.min(NEEDS_MAX_MS, Math.max(line.needsMs, 2 * first.hadMs + 1));
+    else line.needsMs *= NEEDS_KEPT;
     // If all are, the last.
     const at = waiters.findIndex((waiter) => this.#leftMs(waiter) >= line.needsMs);
     const next = (at === 0 ? waiters.shift() : waiters.splice(at, 1)[0])!;

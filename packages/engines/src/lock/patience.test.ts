@@ -42,3 +42,21 @@ test.each(['lock', 'write'])('a %s that more want than it can serve goes on serv
     expect(ends.join()).not.toContain('engine has');
   }),
 );
+
+test('one slow answer does not let those without a time limit pass the others for ever', () =>
+  simulated(async (shared, env, { leases }) => {
+    const [take, delays] = [leases.take.bind(leases), [1, 1, 300]];
+    leases.take = (request) => pause(env, delays.shift() ?? 1).then(() => take(request));
+    const lock = shared.lock('x');
+    const work = async (): Promise<void> => {
+      for (let i = 0; i < 200; i++) await lock.run(() => pause(env, 5));
+    };
+    const working = [work(), work()];
+    const hasty = () => lock.run(() => 'served', { waitMaxMs: 200 });
+    const first = hasty();
+    working.push(work());
+    await expect(first).rejects.toMatchObject({ code: 'timed-out' });
+    await pause(env, 1500);
+    expect(await hasty()).toBe('served');
+    await Promise.all(working);
+  }));

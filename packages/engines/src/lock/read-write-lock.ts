@@ -1,5 +1,5 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { checkFunction, checkKnown, type Names } from '../arguments.ts';
+import { checkFrom, checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
 import type { Held } from './held.ts';
@@ -74,8 +74,10 @@ export class ReadWriteLock<Tx = never> {
   #readAround(options: LockTakeOptions = {}): Held<Tx> | undefined {
     checkKnown('take', options, TAKE);
     const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
-    if (outer !== undefined) options.signal?.throwIfAborted();
-    return outer?.outermost;
+    if (outer === undefined) return undefined;
+    if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
+    options.signal?.throwIfAborted();
+    return outer.outermost;
   }
 
   #takeBy(enter: (options: TakeOptions) => Promise<Held<Tx>>): Access<Tx>['take'] {
