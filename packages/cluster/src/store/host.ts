@@ -192,6 +192,8 @@ export class Host implements StoreHost {
     this.#partitions?.sayStopping();
     const called = this.#partitions?.order.ended();
     if (called !== undefined) await within(this.#env, CALLED_MS, called);
+    const reconnected = this.standstill.over();
+    if (reconnected !== undefined) await reconnected;
     const until = this.monotonic() + FLUSH_MS;
     const ends: boolean[] = [];
     const compared = this.replicator.compareWithEach().map((each) => each.then((isDone) => ends.push(isDone)));

@@ -18,6 +18,9 @@ const FORGET_MS = 600_000;
 /** Between looks at all rooms, also those that nobody asks for any more. */
 const SWEEP_MS = FORGET_MS / 2;
 
+/** More go when others hear that their process has left: one by one they would take the time of its last writes. */
+const LEAVING_MAX = 2000;
+
 /** `names`: of the entries that may have changed; undefined when that can be any. */
 type Listener = (names: readonly string[] | undefined) => void;
 
@@ -64,7 +67,10 @@ export class Presences {
     members.onChange(({ member }) => {
       if (members.others.has(member)) this.#gone.delete(member);
       else this.#gone.set(member, this.#gone.get(member) ?? host.monotonic());
-      for (const listeners of this.#listeners.values()) for (const listener of listeners) listener(undefined);
+      for (const [room, listeners] of this.#listeners) {
+        const names = this.#rooms.names(room).filter((name) => name.startsWith(`${member} `));
+        if (names.length > 0) for (const listener of listeners) listener(names);
+      }
       this.#sweepLater();
     });
     host.whileThere(PRESENCE, () => ({ [Symbol.dispose]: () => this.#close() }));
@@ -124,7 +130,8 @@ export class Presences {
 
   /** Before the process leaves: others need not wait until they miss it. */
   async leaveAll(): Promise<void> {
-    await Promise.all([...this.#own].flatMap(([room, own]) => [...own.keys()].map((id) => this.leave(room, id))));
+    const all = [...this.#own].flatMap(([room, own]) => [...own.keys()].map((id) => [room, id] as const));
+    if (all.length <= LEAVING_MAX) await Promise.all(all.map(([room, id]) => this.leave(room, id)));
   }
 
   /** Sorted by id. */

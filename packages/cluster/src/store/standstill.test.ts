@@ -77,3 +77,18 @@ test('writes that all owners have stood still for, not long enough to be given u
   await addAll();
   expect(await apps.within('a', (node) => counts(node).getMany(KEYS))).toEqual(KEYS.map(() => 2));
 });
+
+test('what it writes then arrives, though it stops at once', async () => {
+  let all!: SimApps;
+  await afterStandstill(
+    (node) =>
+      node
+        .store('notes')
+        .set('last', 1)
+        .then(() => node.stop()),
+    (apps) => {
+      all = apps;
+    },
+  );
+  expect(await all.within('b', (node) => node.store('notes').keys())).toEqual(['last']);
+});
