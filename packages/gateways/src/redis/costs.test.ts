@@ -63,3 +63,20 @@ test('what is held back is done though its client has gone, who is forgotten the
   await expect.poll(() => client.says('BITCOUNT seen'), { timeout: 20_000 }).toBe(':20\r\n');
   await expect.poll(() => client.says('INFO clients'), { timeout: 20_000 }).toContain('connected_clients:1');
 });
+
+test('few answers are made while an earlier one is missing; all before a broken command are given', async () => {
+  await (await connected()).says('SETBIT large 8000000 1');
+  using read = vi.spyOn(Keyspace.prototype, 'read');
+  const { edit } = Keyspace.prototype;
+  let readMeanwhile = 0;
+  using _ = vi.spyOn(Keyspace.prototype, 'edit').mockImplementation(async function (this: Keyspace, ...given) {
+    const result = await edit.apply(this, given);
+    readMeanwhile = read.mock.calls.filter(([key]) => key === 'large').length;
+    return result;
+  });
+  const socket = connect(port, '127.0.0.1');
+  socket.write(`SET a 1\r\n${'GET large\r\n'.repeat(10)}*x\r\n`);
+  const heard = Buffer.concat(await socket.toArray()).toString('latin1');
+  expect([readMeanwhile, heard.split('$1000001').length - 1]).toEqual([3, 10]);
+  expect(heard.slice(-200)).toContain('-ERR Protocol error');
+});

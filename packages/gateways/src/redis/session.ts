@@ -22,6 +22,8 @@ import type { Attempt } from './waiters.ts';
 const OWED_MAX = 10_000;
 /** What they may have written: a few bytes of `SETBIT` or `COPY` can write megabytes. */
 const WRITING_BYTES_MAX = 2 * 1024 * 1024;
+/** Of answers that wait for an earlier one, where the connection does not count them. */
+const ANSWERED_BYTES_MAX = 2 * 1024 * 1024;
 /** Those that wait for their turn. Beyond that no more are read. */
 const QUEUED_MAX = 1000;
 /** What they may have together, but for the last one. */
@@ -47,6 +49,7 @@ const FILLING = 'LOADING this node has begun without its data, and is getting th
 /** And `PING`, which probes ask. */
 const needsData = (name: string): boolean => keySpecOf(name) !== undefined || /^(FLUSH|PING)/.test(name);
 
+const NO_HTTP = 'ERR Protocol error: this port speaks Redis, not HTTP';
 const NOTHING: Uint8Array = new Uint8Array(0);
 /** For a wait that ends with its connection: its time is not over, and clients ask again. */
 const UNANSWERED: Reply = [];
@@ -85,6 +88,9 @@ export class Session implements ConnectionHandler, Caller, Client {
   #next = 0;
   #queuedBytes = 0;
   #writingBytes = 0;
+  #answeredBytes = 0;
+  /** For what could not be read, once all before it has run. */
+  #lastWord: Refusal | undefined;
   #isWorking = false;
   #willRead = false;
   /** The one before must be done first. */
@@ -156,10 +162,11 @@ export class Session implements ConnectionHandler, Caller, Client {
     return this.#places.length;
   }
   get owedBytes(): number {
-    return this.#connection.bufferedBytes;
+    return this.#connection.bufferedBytes + this.#answeredBytes;
   }
 
   data(chunk: Uint8Array): void {
+    if (this.#lastWord !== undefined) return;
     try {
       // Its queue may never be empty.
       this.#commands.splice(0, this.#next);
@@ -176,8 +183,10 @@ export class Session implements ConnectionHandler, Caller, Client {
       if (!(error instanceof ProtocolError)) throw error;
       // What came before it counts, wherever the network has cut.
       this.#work();
-      this.#answer({ bytes: undefined }, new Refusal(`ERR Protocol error: ${error.message}`), true);
-      this.leave();
+      const refusal = new Refusal(`ERR Protocol error: ${error.message}`);
+      if (!this.#waitsForWrites) return this.#turnAway(refusal);
+      this.#lastWord = refusal;
+      this.ended();
     }
   }
 
@@ -196,7 +205,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   closed(): void {
     this.#isGone = true;
     // What waits only until earlier writes are done is run all the same.
-    if (this.#writingBytes > WRITING_BYTES_MAX && !this.#isAwaited && !this.#isLeaving) this.ended();
+    if (this.#waitsForWrites) this.ended();
     else this.#close();
   }
 
@@ -219,7 +228,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   /** Tells what nobody has asked for: messages, and what others do. No more once he may not hear it, or does not take it. */
   tell(reply: Reply): void {
-    if (this.#connection.bufferedBytes > UNHEARD_BYTES_MAX) {
+    if (this.owedBytes > UNHEARD_BYTES_MAX) {
       this.port.env.log.warn('a client of Redis is cut off: it does not take what it listens to', {
         from: this.address,
       });
@@ -229,7 +238,9 @@ export class Session implements ConnectionHandler, Caller, Client {
     if (this.login.objection !== undefined) return this.leave();
     // Before the answer to a wait, which may never come.
     const isBehindWait = this.#endWait !== undefined && this.#places.at(-1)?.bytes === undefined;
-    this.#places.splice(isBehindWait ? -1 : this.#places.length, 0, { bytes: this.#encoded(reply) });
+    const bytes = this.#encoded(reply);
+    this.#answeredBytes += bytes.length;
+    this.#places.splice(isBehindWait ? -1 : this.#places.length, 0, { bytes });
     this.#flush();
   }
 
@@ -267,7 +278,13 @@ export class Session implements ConnectionHandler, Caller, Client {
   get #isFree(): boolean {
     if (this.#isAwaited || this.#isLeaving) return false;
     if (this.#connection.congested && !this.#isGone) return false;
-    return this.#places.length <= OWED_MAX && this.#writingBytes <= WRITING_BYTES_MAX;
+    return this.#places.length <= OWED_MAX && !this.#waitsForWrites;
+  }
+
+  /** And for nothing else. */
+  get #waitsForWrites(): boolean {
+    const isTooMuch = this.#writingBytes > WRITING_BYTES_MAX || this.#answeredBytes > ANSWERED_BYTES_MAX;
+    return isTooMuch && !this.#isAwaited && !this.#isLeaving;
   }
 
   /** Runs what can be run now, and hears its client as long as it keeps up with it. */
@@ -275,7 +292,9 @@ export class Session implements ConnectionHandler, Caller, Client {
     if (this.#isWorking) return;
     this.#isWorking = true;
     while (this.#next < this.#commands.length && this.#isFree) {
-      const [name, ...args] = this.#commands[this.#next++]!;
+      const command = this.#commands[this.#next++]!;
+      if (this.#queuedBytes > 0) this.#queuedBytes = Math.max(0, this.#queuedBytes - sizeOf(command));
+      const [name, ...args] = command;
       this.keyspace.atOneTime(() => this.#run(nameOf(name!), args));
       this.port.waiters.serve();
     }
@@ -286,6 +305,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#commands = [];
       this.#next = 0;
       this.#queuedBytes = 0;
+      if (this.#lastWord !== undefined && !this.#isLeaving) return this.#turnAway(this.#lastWord);
       if (this.#reader.isHalted) this.#readOn();
       else if (this.#hasEnded && !this.#isLeaving) return this.leave();
     }
@@ -318,7 +338,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     const place: Place = { bytes: undefined };
     const name = given.toUpperCase();
     // Any web page can make a browser send a request here, and the lines of its body would be commands.
-    if (name === 'POST' || name === 'HOST:') return this.#turnAwayHttp();
+    if (name === 'POST' || name === 'HOST:') return this.#turnAway(new Refusal(NO_HTTP));
     this.port.commands += 1;
     this.#args = args;
     this.lastMs = this.port.nowMs;
@@ -356,8 +376,9 @@ export class Session implements ConnectionHandler, Caller, Client {
     place.isMuted = true;
   }
 
-  #turnAwayHttp(): void {
-    this.#answer({ bytes: undefined }, new Refusal('ERR Protocol error: this port speaks Redis, not HTTP'), true);
+  #turnAway(refusal: Refusal): void {
+    this.#isLeaving = true;
+    this.#answer({ bytes: undefined }, refusal, true);
     this.leave();
   }
 
@@ -448,6 +469,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   #answer(place: Place, reply: Reply, isNew: boolean): void {
     place.bytes = place.isMuted === true || reply === UNANSWERED ? NOTHING : this.#encoded(reply, place.version);
     this.#writingBytes -= place.writtenBytes ?? 0;
+    this.#answeredBytes += place.bytes.length;
     if (isNew) this.#places.push(place);
     this.#flush();
   }
@@ -461,7 +483,11 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   #flush(): void {
-    while (this.#places[0]?.bytes !== undefined) this.#connection.write(this.#places.shift()!.bytes!);
+    while (this.#places[0]?.bytes !== undefined) {
+      const bytes = this.#places.shift()!.bytes!;
+      this.#answeredBytes -= bytes.length;
+      this.#connection.write(bytes);
+    }
     if (this.#isLeaving && this.#places.length === 0) this.#close();
     else this.#work();
   }
