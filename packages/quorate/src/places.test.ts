@@ -170,6 +170,33 @@ test('each start names the lock of a holder who cannot be asked, and merges his 
   await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
 
+test('so it does with the lock of one who only visited', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const visitor = {
+    ...JSON.parse(readFileSync(join(dataDir, '1', 'lock'), 'utf8')),
+    host: 'far away',
+    socket: undefined,
+  };
+  for (const node of [old, await start()]) await node.stop();
+  const lock = join(dataDir, '1', 'door-lock');
+  writeFileSync(lock, JSON.stringify(visitor));
+  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  await using again = await start();
+  expect(said.mock.calls.join()).toContain(`remove ${lock}`);
+  rmSync(lock);
+  await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
+});
+
+test('two applications that start at once in an empty directory miss nothing of each other', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const starts = ['a', 'b'].map((cluster) => start({ cluster, dataDir: `${dataDir}-empty`, seeds: [old.address] }));
+  const started = (await Promise.allSettled(starts)).filter((each) => each.status === 'fulfilled');
+  for (const { value } of started) await value.stop();
+  expect(started).not.toEqual([]);
+  expect(said.mock.calls.join()).not.toContain('may miss keys');
+});
+
 test('who has the latest place waits for one that is still reading an earlier one', async () => {
   const { start, old } = await firstOfDirectory();
   for (const node of [old, await start()]) await node.stop();

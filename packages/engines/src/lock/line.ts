@@ -21,6 +21,8 @@ interface Line {
   first?: Waiter & { readonly hadMs: number };
   /** Less has turned out too little to take the lock. */
   needsMs: number;
+  /** Of the last question, until one is answered. */
+  failure?: Error | undefined;
 }
 
 /**
@@ -92,8 +94,18 @@ export class Lines {
   /** Who is first in line says whether it waits for another process, rather than for the engine. */
   setRefused(name: string, isRefused: boolean): void {
     this.moves += 1;
+    this.noteFailure(name, undefined);
     if (isRefused) this.#refused.add(name);
     else this.#refused.delete(name);
+  }
+
+  noteFailure(name: string, failure: Error | undefined): void {
+    const line = this.#lines.get(name);
+    if (line !== undefined) line.failure = failure;
+  }
+
+  failureOf(name: string): Error | undefined {
+    return this.#lines.get(name)?.failure;
   }
 
   isRefused(name: string): boolean {

@@ -120,13 +120,15 @@ describe('a lock', () => {
     ['several', (shared) => shared.lockAll(['x', 'y'])],
     ['a semaphore', (shared) => shared.semaphore('x', { size: 2 })],
     ['a read-write lock', (shared) => shared.readWriteLock('x').write],
-  ])('is not said to be held when the engine is only slow: %s', (_what, wanted) =>
+  ])('is not said to be held when the engine is only slow, or full: %s', (_what, wanted) =>
     simulated(async (shared, env) => {
       const link = new PortLink();
       link.set('hold');
       await expect(wanted(new Coordinator(link.before(shared.engine), env)).take({ waitMaxMs: 100 })).rejects.toThrow(
         'was not taken within 100 ms, and may be free: the engine has not answered in time',
       );
+      shared.engine.leases.take = () => Promise.reject(new EngineError('unavailable', 'it is full'));
+      await expect(wanted(shared).take({ waitMaxMs: 100 })).rejects.toThrow(/may be free.*it is full/);
     }),
   );
 

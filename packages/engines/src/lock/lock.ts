@@ -160,6 +160,7 @@ export class Lock<Tx = never> {
           },
           refused: () => resolve(undefined),
           waiting: () => lines.setRefused(this.name, true),
+          hindered: (error) => lines.noteFailure(this.name, error),
           failed: reject,
         });
         abort = {

@@ -69,11 +69,12 @@ function whyNot<Tx>(
   if (isBehindHolder || locks.some((lock) => lines.isRefused(lock))) return notFree('somebody else has it');
   const hasMoved = lines.moves > began.moves;
   if (hasMoved && began.isBehind) return notFree('others of this process were before it');
-  const why = engine.leases.obstacle ?? 'it is slow or away';
+  const failure = locks.map((lock) => lines.failureOf(lock)).find(Boolean);
+  const why = engine.leases.obstacle ?? failure?.message ?? 'it is slow or away';
   const message = `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
   return new EngineError('timed-out', message, {
     outcome: 'not-applied',
-    cause: hasMoved ? undefined : new EngineError('unavailable', 'no answer'),
+    cause: hasMoved ? undefined : new EngineError('unavailable', 'no answer', { cause: failure }),
   });
 }
 

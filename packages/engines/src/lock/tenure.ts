@@ -29,6 +29,8 @@ export interface TenureEvents {
   refused(): void;
   /** It waits on, because of others. */
   waiting(): void;
+  /** It asks again, after that. */
+  hindered(error: EngineError): void;
   failed(error: unknown): void;
 }
 
@@ -351,6 +353,7 @@ export class Tenure {
       if (this.#mayHaveArrived) void releaseOrOwe(this.#leases, this.#owed);
       return this.#events.failed(error);
     }
+    this.#events.hindered(error);
     this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });
   }
 
