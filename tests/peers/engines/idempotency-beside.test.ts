@@ -157,3 +157,28 @@ test('no onSend hook of Fastify runs for a repetition, of which a route with a t
   for (const _ of [1, 2]) await app.inject({ method: 'POST', url: '/', headers: KEY });
   expect([sent, warn.mock.calls.map(([text]) => text)]).toEqual([1, [expect.stringContaining('pg.transact()')]]);
 });
+
+test('Fastify warns when middleware does the work of a request, and not when it refuses one', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const app = fastify();
+  await app.register(idempotency(memory()));
+  app.addHook('onRequest', ({ url }, { raw }, done) =>
+    url === '/' ? done() : raw.writeHead(Number(url.slice(1))).end(),
+  );
+  app.post('/', async () => 'paid');
+  const warnings: number[] = [];
+  for (const url of ['/', '/', '/401', '/200', '/200']) {
+    await app.inject({ method: 'POST', url, headers: KEY });
+    warnings.push(warn.mock.calls.length);
+  }
+  expect(warnings).toEqual([0, 0, 0, 1, 1]);
+});
+
+test('an answer arrives though its handler ends the connection behind it', async () => {
+  const app = express().use(idempotency(memory()));
+  app.post('/', ({ socket }, response) => {
+    response.sendStatus(201);
+    socket.end();
+  });
+  expect(await (await served(app))()).toBe(201);
+});

@@ -4,7 +4,7 @@ import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { FollowedResponse } from './followed-response.ts';
 import { withFiles } from './parsed.ts';
-import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge, warnOnce } from './requests.ts';
+import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge, warnOnce, wasJudged } from './requests.ts';
 import { follow, isTooLate, send, timedOut } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
 
@@ -28,7 +28,7 @@ interface Reply {
 }
 export interface FastifyLike {
   addHook(name: 'onError', hook: (request: Request, reply: Reply, error: unknown) => Promise<void>): unknown;
-  addHook(name: 'preHandler', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
+  addHook(name: 'preHandler' | 'onResponse', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
   addHook(
     name: 'onSend',
     hook: (request: Request, reply: Reply, payload: unknown, done: (error: unknown, payload?: unknown) => void) => void,
@@ -37,6 +37,8 @@ export interface FastifyLike {
 
 const LEFT_OPEN =
   'no onSend hook runs for a repetition, so each leaves the connection of pg: { transact } open: call app.pg.transact() within the handler instead';
+const PASSED_BY =
+  'a request with a key was answered before a route of Fastify was reached, and is carried out each time: routes of Express need an idempotency in their own router';
 
 /** For all routes of the instance: the body is there from `preHandler` on, and what is not valid has been refused. */
 export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions, instance: FastifyLike): void {
@@ -61,6 +63,10 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     if (code === 'FST_ERR_HANDLER_TIMEOUT') timedOut.add(request.raw);
     // Fastify has cut a stream off for a client that has left, and would answer in its place.
     if (code === 'ERR_STREAM_PREMATURE_CLOSE' && hasLeft(reply.raw)) followed.get(reply)?.();
+  });
+  instance.addHook('onResponse', async ({ method, headers }, { raw }) => {
+    const isDone = isConcerned(method) && headers['idempotency-key'] !== undefined && raw.statusCode < 300;
+    if (isDone && !wasJudged(raw)) warnOnce(followed, PASSED_BY);
   });
   const hook = async (request: Request, reply: Reply): Promise<unknown> => {
     const { method, url, headers } = request;

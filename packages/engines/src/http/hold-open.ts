@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 const ENDING_MS = 1000;
 
 /**
- * Express, and handlers of errors, cut the connection of a handler that fails after its answer. That would have left by then, were it not held back: so the cut waits. What this
+ * Express, and handlers of errors, cut the connection of a handler that fails after its answer, and some handlers end it themselves. That would have left by then, were it not held back: so the cut waits. What this
  * gives is to be called when the answer has been ended.
  */
 export function holdOpen({ httpVersionMajor, socket }: IncomingMessage, response: ServerResponse): () => void {
@@ -17,15 +17,20 @@ export function holdOpen({ httpVersionMajor, socket }: IncomingMessage, response
     isCut = true;
     return error === undefined ? socket : ofSocket.call(socket, error);
   };
+  let isEnded = false;
+  socket.end = () => {
+    isEnded = true;
+    return socket;
+  };
   response.destroy = () => {
     isCut = true;
     return response;
   };
   return () => {
-    Reflect.deleteProperty(socket, 'destroy');
+    for (const name of ['destroy', 'end']) Reflect.deleteProperty(socket, name);
     response.destroy = ofResponse;
-    if (!isCut) return;
-    const cut = (): void => void socket.destroy();
+    if (!isCut && !isEnded) return;
+    const cut = (): void => void (isCut ? socket.destroy() : socket.end());
     if (response.writableEnded) return cut();
     response.once('finish', cut);
     setTimeout(cut, ENDING_MS).unref();

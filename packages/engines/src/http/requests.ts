@@ -76,6 +76,11 @@ const isKept = ([name]: readonly [string, string]): boolean => !OWN_HEADERS.incl
 /** What has been claimed for a request: the middleware may stand before all of an application, and again before a part of it. */
 const claimed = new WeakMap<object, { readonly shared: object; readonly name: string }[]>();
 
+const judged = new WeakSet<object>();
+
+/** Whether any `idempotency` has seen its key. */
+export const wasJudged = (exchange: object): boolean => judged.has(exchange);
+
 export function checkIdempotency({ sender, ttlMs, keepMs }: IdempotencyOptions): void {
   if (sender !== undefined) checkFunction('sender', sender);
   if (ttlMs !== undefined) checkAbove('ttlMs', ttlMs, 0);
@@ -83,6 +88,7 @@ export function checkIdempotency({ sender, ttlMs, keepMs }: IdempotencyOptions):
 }
 
 export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
+  if (asked.key !== undefined) judged.add(asked.exchange);
   const verdict = await verdictOn(shared, asked, options);
   return verdict !== undefined && 'answer' in verdict ? { answer: after(asked.preset ?? [], verdict.answer) } : verdict;
 }

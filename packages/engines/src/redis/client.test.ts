@@ -200,3 +200,11 @@ test('the Sentinel client of redis is not trusted to keep the order of calls', (
   const clients = [clientOf(MEMORY), { ...clientOf(MEMORY), getSentinelNode() {} }];
   expect(clients.map(connectionsOf)).toEqual(['one', 'several']);
 });
+
+test('a client that selects another database is one warning', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const client = { ...clientOf(MEMORY, async () => 1), status: 'ready', condition: { select: 2 } };
+  const { leases } = redis(client).engine;
+  for (client.condition.select of [2, 2, 3, 4]) await leases.renew('x', 1n, 1);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('from database 2 to 3'), { code: 'QUORATE_POOL' }]]);
+});

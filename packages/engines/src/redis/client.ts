@@ -37,7 +37,11 @@ export function orderedScriptOf(text: string): Script {
 export function runOf(client: RedisClient): Run {
   const sender = senderOf(client);
   const faults = Faults.of(client);
-  const send: Send = (...command) => faults.during(() => sender(...command));
+  const noteDatabase = followingDatabase(client);
+  const send: Send = (...command) => {
+    noteDatabase();
+    return faults.during(() => sender(...command));
+  };
   const failure = (error: unknown, [key]: readonly string[]): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
     return translated(error);
@@ -54,6 +58,22 @@ export function runOf(client: RedisClient): Run {
     } catch (error) {
       throw failure(error, keys);
     }
+  };
+}
+
+/** Gives what warns, once, when the client has selected another one since the last time. Only ioredis tells. */
+function followingDatabase(client: object): () => void {
+  let first: number | undefined;
+  let hasWarned = false;
+  return () => {
+    const { status, condition } = client as { status?: string; condition?: { select?: number | string } };
+    if (hasWarned || status !== 'ready') return;
+    const present = Number(condition?.select) || 0;
+    first ??= present;
+    hasWarned = present !== first;
+    if (!hasWarned) return;
+    const what = `the client of Redis has gone from database ${first} to ${present}, where locks and keys count anew`;
+    process.emitWarning(`${what}: give the engine a client of its own`, { code: 'QUORATE_POOL' });
   };
 }
 
