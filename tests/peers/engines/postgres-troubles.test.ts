@@ -150,6 +150,13 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await ann!.once('k', others)).toEqual(['done', 'in-progress', 'in-progress']);
   });
 
+  test('sessions share their keys however they quote names', async () => {
+    const [plain, quoting] = ['off', 'on'].map((is) => postgres(open({ options: `-c quote_all_identifiers=${is}` })));
+    await plain!.prepare();
+    const other = () => quoting!.once('quoted', () => 'done').catch(({ code }) => code);
+    expect(await plain!.once('quoted', other)).toBe('in-progress');
+  });
+
   test('an application that listens to no errors goes on when all its connections are cut, also within a transaction', async () => {
     const settings = { host: server.host, port: server.port, user: 'postgres', application_name: 'cut' };
     const pool = new pg.Pool(settings);

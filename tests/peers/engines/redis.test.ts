@@ -258,6 +258,19 @@ function testServer(program: string): void {
     }
   });
 
+  test('a server that is full takes the answer of work that has been done, and no other record', async () => {
+    const small = await RedisServer.start(program);
+    const client = new Redis(small.port, '127.0.0.1');
+    try {
+      const shared = redis(client);
+      expect(await shared.once('k', () => client.config('SET', 'maxmemory', '1'))).toBe('OK');
+      await expect(shared.engine.records.put('new', Uint8Array.of(1), 0n)).rejects.toThrow('OOM');
+    } finally {
+      client.disconnect();
+      await small.stop();
+    }
+  });
+
   test('a server that may delete any key is refused to a user who has the keys of stores alone, too', async () => {
     const user = ['--user', 'default', 'on', 'nopass', '~{quorate/*', '+@all'];
     const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru', ...user);

@@ -74,3 +74,7 @@ test('users may be switched off, and on again, under a running application', asy
   for (token of ['first', undefined, 'second']) expect(await calls.ask('/v3/kv/range', {})).toHaveProperty('header');
   server.close();
 });
+
+test('a write that meets the quota may have been applied', () => {
+  expect(translated(new Refusal(8, 'mvcc: database space exceeded')).outcome).toBe('unknown');
+});

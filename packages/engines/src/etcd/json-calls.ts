@@ -182,7 +182,8 @@ export function translated(error: Refusal): EngineError {
     return new EngineError('unavailable', `etcd: ${message}`, { ...details, outcome: 'not-applied' });
   if (/space exceeded/.test(message)) {
     const advice = 'compact and defragment it, then take its alarm away with etcdctl alarm disarm';
-    return new EngineError('unavailable', `etcd: ${message}: ${advice}`, { ...details, outcome: 'not-applied' });
+    // The write that meets the quota is applied all the same.
+    return new EngineError('unavailable', `etcd: ${message}: ${advice}`, details);
   }
   if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: give a shorter ttlMs`, details);
   // gRPC refuses what is very large with the code of a server that has too much to do.

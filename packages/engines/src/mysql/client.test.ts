@@ -5,6 +5,7 @@ test.each([
   ['nothing', undefined, 'client must be a pool of mysql2'],
   ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'hand it to postgres()'],
   ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'take mysql2'],
+  ['a cluster of pools with callbacks', { query: () => {}, _cluster: {} }, 'take that of mysql2/promise'],
   ['a pool of mariadb', { query: () => {}, importFile: () => {} }, 'take mysql2'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => mysql(client as never)).toThrow(message);
@@ -128,4 +129,11 @@ test('a connection that breaks under a large value names the limit that it may h
   const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }).engine;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toThrow('max_allowed_packet is above 2000002');
   await expect(records.put('x', new Uint8Array(1), 0n)).rejects.toThrow(/ECONNRESET$/);
+});
+
+test('once begins no work when the removal of its trial row was interrupted', async () => {
+  const query = async ({ sql }: { sql: string }) => [{ affectedRows: sql.startsWith('delete') ? 0 : 1 }];
+  const pool = { query, getConnection: async () => ({ query, release() {} }) };
+  const done = mysql(pool as never).once('k', () => expect.unreachable());
+  await expect(done).rejects.toMatchObject({ message: 'MySQL: a statement was interrupted', retryable: true });
 });

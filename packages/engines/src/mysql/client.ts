@@ -52,6 +52,8 @@ export function queryOf(client: MysqlClient, what: string): Query {
     throw invalid(`${what} is one of the package mariadb: take mysql2, which works with MariaDB too`);
   if (asking === client && ('_allConnections' in client || '_protocol' in client))
     throw invalid(`${what} is one of the package mysql, which answers by callbacks only: take mysql2`);
+  if (asking === client && '_cluster' in client)
+    throw invalid(`${what} is a cluster of pools that answers by callbacks only: take that of mysql2/promise`);
   const ask = (sql: string, values?: readonly unknown[]): Promise<[unknown, unknown]> =>
     (asking as MysqlPromiseClient).query({ sql, values, ...ROWS } as unknown as string);
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.

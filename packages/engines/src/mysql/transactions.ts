@@ -112,8 +112,9 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
     const insert = `insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`;
     if (!isMine || (await query(insert, key)).count === 0) return storedIn((await query(read, key)).rows);
-    await query(`delete from ${this.#record} where name = ?`, key);
-    return undefined;
+    if ((await query(`delete from ${this.#record} where name = ?`, key)).count > 0) return undefined;
+    // So MariaDB may answer what `kill query` has met.
+    throw new EngineError('unavailable', 'MySQL: a statement was interrupted', { outcome: 'not-applied' });
   }
 }
 

@@ -38,7 +38,7 @@ const ROLLBACK_MS = 5000;
 
 const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)).schema`;
 /** Locks are of the whole database: so that of a name is called after the schema in which the table is, whether that was said or is found by `search_path`. Earlier builds spelled it so. */
-const CLAIMED = `concat('"' || btrim(nullif(${SCHEMA}, 'public'), '"') || '".', 'quorate_record ', $1::text)`;
+const CLAIMED = `concat('"' || nullif(btrim(${SCHEMA}, '"'), 'public') || '".', 'quorate_record ', $1::text)`;
 
 export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly client: PostgresClient;

@@ -15,7 +15,7 @@ const LOST = `ARGV[1] ~= '' and redis.call('hget', KEYS[1], 'token') ~= ARGV[1]`
 /**
  * KEYS lease, last, revisions, values, index, removal, expiry; ARGV token, key, expected revision, id, value or '' to remove. Gives {result, revision}. With a
  * record goes the id of its writer; that of who removed it is kept for longer than a client tries to send something. A new record has no end, whatever the one
- * before had.
+ * before had. A full server lets a script pass whose first write removes: so does a new record under a lease, which is the result of work that has been done.
  */
 const PUT = scriptOf(`${GROWN}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
@@ -23,7 +23,7 @@ if id == ARGV[4] then return {1, present} end
 if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
 if ${LOST} then return {-1, present} end
 if present ~= ARGV[3] then return {0, present} end
-if ARGV[5] == '' or present == '0' then redis.call('zrem', KEYS[7], ARGV[2]) end
+if ARGV[5] == '' or (present == '0' and ARGV[1] ~= '') then redis.call('zrem', KEYS[7], ARGV[2]) end
 if ARGV[5] == '' then
   redis.call('hdel', KEYS[3], ARGV[2])
   redis.call('hdel', KEYS[4], ARGV[2])
@@ -34,7 +34,10 @@ end
 local revision = grown(KEYS[2])
 redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
 redis.call('hset', KEYS[4], ARGV[2], ARGV[5])
-if present == '0' then redis.call('zadd', KEYS[5], 0, ARGV[2]) end
+if present == '0' then
+  redis.call('zadd', KEYS[5], 0, ARGV[2])
+  redis.call('zrem', KEYS[7], ARGV[2])
+end
 return {1, revision}`);
 
 /** KEYS revisions, values, index, expiry. Removes so many records at most whose time is up. */
