@@ -80,3 +80,20 @@ test('few answers are made while an earlier one is missing; all before a broken 
   expect([readMeanwhile, heard.split('$1000001').length - 1]).toEqual([3, 10]);
   expect(heard.slice(-200)).toContain('-ERR Protocol error');
 });
+
+test.each([['GETEX large EX 600'], ['MULTI', 'GET large', 'EXEC']])(
+  'few are made before any is given: %s',
+  async (...asked) => {
+    const client = await connected();
+    await client.says('SETBIT large 8000000 1');
+    const { read } = Keyspace.prototype;
+    let [open, most] = [0, 0];
+    using _ = vi.spyOn(Keyspace.prototype, 'read').mockImplementation(function (this: Keyspace, key) {
+      most = Math.max(most, ++open);
+      queueMicrotask(() => open--);
+      return read.call(this, key);
+    });
+    await client.says(...Array.from({ length: 10 }, () => asked).flat());
+    expect(most).toBe(3);
+  },
+);

@@ -34,7 +34,7 @@ test('FLUSHALL also takes away a key of which only an expiry is left', async () 
   const store = node.cells('keys');
   using keyspace = new Keyspace(store, () => 0);
   await store.edit('rest', (edit) => edit.set('x', bytesFromBinary('')));
-  await commands['FLUSHALL']!.run([], { keyspace } as Caller);
+  await commands['FLUSHALL']!.run([], { keyspace, transaction: { isRunning: false } } as Caller);
   expect([store.names, keyspace.size]).toEqual([[], 0]);
 });
 

@@ -3,6 +3,7 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { Mending } from './mending.ts';
 import { Orders } from './orders.ts';
+import { weightOf } from './reply.ts';
 import { ValueEdit } from './value-edit.ts';
 import { Value } from './values.ts';
 
@@ -27,8 +28,10 @@ export class Keyspace implements Disposable {
   readonly #isInDoubt: (() => boolean) | undefined;
   /** Nobody else changes a key meanwhile: it is known who comes first. */
   readonly decides: boolean;
-  /** By all edits so far. */
-  writtenBytes = 0;
+  /** What all edits so far have written, and the answers that were held back. */
+  loadBytes = 0;
+  /** Within `atOneTime`. */
+  #standingMs: number | undefined;
   readonly #orders: Orders = new Orders();
   readonly #mending: Mending;
   readonly #listeners: Set<KeyListener> = new Set();
@@ -44,7 +47,7 @@ export class Keyspace implements Disposable {
     this.#wallMs = wallMs;
     this.#mending = new Mending({
       store,
-      nowMs: wallMs,
+      nowMs: () => this.nowMs,
       valueIn: (key, cells) => this.#valueOf(key, cells),
       edit: (key, change) => this.edit(key, change),
     });
@@ -64,7 +67,7 @@ export class Keyspace implements Disposable {
   }
 
   get nowMs(): number {
-    return this.#wallMs();
+    return this.#standingMs ?? this.#wallMs();
   }
 
   read(key: string): Value {
@@ -82,7 +85,7 @@ export class Keyspace implements Disposable {
       // Not always: the cell that says so makes a write a third dearer, and a key larger.
       const mayMissExpiry = valueEdit.isSetToStay && this.#isInDoubt?.() === true;
       if (mayGetOldExpiry || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
-      this.writtenBytes += edit.writtenBytes;
+      this.loadBytes += edit.writtenBytes;
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });
     return result as T;
@@ -94,9 +97,21 @@ export class Keyspace implements Disposable {
     return 0;
   }
 
-  /** Of two commands that set the same keys at two nodes, one wins with all of them. */
+  /** Counts an answer that is known now, and is given only when writes are done. */
+  heldBack<T>(answer: T): T {
+    this.loadBytes += weightOf(answer);
+    return answer;
+  }
+
+  /** No key expires meanwhile. Of two commands that set the same keys at two nodes, one wins with all of them. */
   atOneTime(command: () => void): void {
-    this.#store.atOneTime(command);
+    const outer = this.#standingMs;
+    this.#standingMs = this.nowMs;
+    try {
+      this.#store.atOneTime(command);
+    } finally {
+      this.#standingMs = outer;
+    }
   }
 
   /** Calls `listener` with each key that changes, on whichever node. */

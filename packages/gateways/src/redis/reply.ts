@@ -67,6 +67,14 @@ const OK_BYTES: Uint8Array = bytesFromBinary('+OK\r\n');
 const SHORT_BYTES_MAX = 1024;
 const BYTES_MAX = 256 * 1024 * 1024;
 
+/** About how many bytes it has. */
+export function weightOf(reply: unknown): number {
+  let bytes = 8;
+  if (typeof reply === 'string' || reply instanceof Uint8Array) return bytes + reply.length;
+  if (Symbol.iterator in Object(reply)) for (const part of reply as Iterable<unknown>) bytes += weightOf(part);
+  return bytes;
+}
+
 /** Throws when it is too large to be sent. */
 export function encodeReply(reply: Reply, version: 2 | 3): Uint8Array {
   if (reply === OK) return OK_BYTES;

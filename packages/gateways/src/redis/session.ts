@@ -1,7 +1,7 @@
 /** One client: its commands in their order, and the answers in the same. */
 
 import type { Connection, ConnectionHandler } from '@quorate/env';
-import { Instant, type RandomNumber, reasonOf } from '@quorate/patterns/base';
+import { type RandomNumber, reasonOf } from '@quorate/patterns/base';
 import type { Kind } from './channels.ts';
 import { type Caller, type Command, checkCount, withKeys } from './commands/command.ts';
 import { keySpecOf } from './commands/specs.ts';
@@ -9,6 +9,7 @@ import { commands } from './commands/table.ts';
 import type { Consistent, Work } from './consistent/consistent.ts';
 import { type Demand, underPattern } from './demands.ts';
 import { binaryOf, type Keyspace, nameOf } from './keyspace.ts';
+import { whileLoading } from './loading.ts';
 import type { Login } from './login.ts';
 import type { Client, Port } from './port.ts';
 import { encodeReply, Refusal, type Reply, refusalOf } from './reply.ts';
@@ -20,7 +21,7 @@ import type { Attempt } from './waiters.ts';
 
 /** Commands of one client that wait for their answers. Beyond that no more are run. */
 const OWED_MAX = 10_000;
-/** What they may have written: a few bytes of `SETBIT` or `COPY` can write megabytes. */
+/** What they may have written, or read for their answers: a few bytes of `SETBIT`, `COPY` or `GETEX` can make megabytes. */
 const WRITING_BYTES_MAX = 2 * 1024 * 1024;
 /** Of answers that wait for an earlier one, where the connection does not count them. */
 const ANSWERED_BYTES_MAX = 2 * 1024 * 1024;
@@ -34,10 +35,6 @@ const COMMAND_BYTES_MAX = 64 * 1024 * 1024;
 const STRANGER_BYTES_MAX = 64 * 1024;
 /** Of messages that a subscriber does not take. */
 const UNHEARD_BYTES_MAX = 32 * 1024 * 1024;
-
-/** How long a new client waits for a node that does not know its users yet: at a start, the first election is over by then. */
-const LOADING_WAIT_MS = 3000;
-const LOADING_LOOK_MS = 20;
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
@@ -60,7 +57,7 @@ interface Place {
   version?: 2 | 3;
   bytes: Uint8Array | undefined;
   isMuted?: boolean;
-  writtenBytes?: number;
+  loadBytes?: number;
 }
 
 export class Session implements ConnectionHandler, Caller, Client {
@@ -133,14 +130,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     if (!login.isLoading) return;
     this.#isHeld = true;
     connection.pause();
-    this.#await(this.#whileLoading());
-  }
-
-  async #whileLoading(): Promise<void> {
-    const { clock, timers } = this.port.env;
-    const until = Instant.add(clock.monotonic(), LOADING_WAIT_MS);
-    do await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), LOADING_LOOK_MS), resolve));
-    while (this.login.isLoading && !this.#isLeaving && clock.monotonic() < until);
+    this.#await(whileLoading(port.env, () => login.isLoading && !this.#isLeaving));
   }
 
   get keyspace(): Keyspace {
@@ -184,7 +174,8 @@ export class Session implements ConnectionHandler, Caller, Client {
       // What came before it counts, wherever the network has cut.
       this.#work();
       const refusal = new Refusal(`ERR Protocol error: ${error.message}`);
-      if (!this.#waitsForWrites) return this.#turnAway(refusal);
+      const goesOnSoon = this.#waitsForWrites || (this.#isAwaited && this.#endWait === undefined);
+      if (!goesOnSoon) return this.#turnAway(refusal);
       this.#lastWord = refusal;
       this.ended();
     }
@@ -350,14 +341,14 @@ export class Session implements ConnectionHandler, Caller, Client {
       const isLater = this.#isLater(command, args, work);
       // Asked before it runs: then nothing is open any more.
       const isDecided = !isLater && (work !== undefined || (name === 'EXEC' && this.transaction.isDecided));
-      const { writtenBytes } = this.keyspace;
+      const { loadBytes } = this.keyspace;
       const reply = isLater ? this.#queue(name, command, args, work) : this.#perform(name, command, args, work);
       if (reply === undefined) return;
       this.#mute(place);
       if (!(reply instanceof Promise)) return this.#answer(place, reply, true);
       this.#places.push(place);
-      place.writtenBytes = this.keyspace.writtenBytes - writtenBytes;
-      this.#writingBytes += place.writtenBytes;
+      place.loadBytes = this.keyspace.loadBytes - loadBytes;
+      this.#writingBytes += place.loadBytes;
       if (name !== 'HELLO') place.version = this.version;
       reply.then(
         (late) => this.#answer(place, late ?? null, false),
@@ -402,7 +393,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   #queue(name: string, command: Command, args: readonly Uint8Array[], work: Work | undefined): Reply {
     const trail = this.#trail;
     const run = (keyspace?: Keyspace): ReturnType<Run> =>
-      command.run(args, keyspace === undefined ? this : withKeys(this, keyspace));
+      this.keyspace.heldBack(command.run(args, keyspace === undefined ? this : withKeys(this, keyspace)));
     const told = (told: Run): ReturnType<Run> => (trail === undefined ? told() : trail.run(name, args, told));
     const objection = (): Refusal | undefined => {
       const found = command.isOpen === true ? undefined : this.login.objectionTo(name, args);
@@ -468,7 +459,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   #answer(place: Place, reply: Reply, isNew: boolean): void {
     place.bytes = place.isMuted === true || reply === UNANSWERED ? NOTHING : this.#encoded(reply, place.version);
-    this.#writingBytes -= place.writtenBytes ?? 0;
+    this.#writingBytes -= place.loadBytes ?? 0;
     this.#answeredBytes += place.bytes.length;
     if (isNew) this.#places.push(place);
     this.#flush();

@@ -15,12 +15,14 @@ interface Waiter {
 
 export class Waiters implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'tasks'>;
+  readonly #keyspace: Keyspace;
   readonly #byKey: Map<string, Set<Waiter>> = new Map();
   readonly #listening: Disposable;
   #changed: Set<string> = new Set();
 
   constructor(env: Pick<Env, 'clock' | 'timers' | 'tasks'>, keyspace: Keyspace) {
     this.#env = env;
+    this.#keyspace = keyspace;
     this.#listening = keyspace.onChange((key) => {
       if (!this.#byKey.has(key)) return;
       // Not within the change.
@@ -67,6 +69,10 @@ export class Waiters implements Disposable {
 
   /** After each command: else the next one of a pipeline would take what somebody waits for. */
   serve(): void {
+    if (this.#changed.size > 0) this.#keyspace.atOneTime(() => this.#serveAll());
+  }
+
+  #serveAll(): void {
     // What one of them moves, another may wait for.
     while (this.#changed.size > 0) {
       const keys = this.#changed;

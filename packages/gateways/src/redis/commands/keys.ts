@@ -8,7 +8,7 @@ import { type Caller, type Command, type Commands, notAlone, refusal, syntaxErro
 import { expiryCondition } from './expiries.ts';
 import { scanOptions } from './scan.ts';
 
-/** Keys that are removed at one go: others are served between. */
+/** Keys that are removed at one go: others are served between, but for a transaction. */
 const REMOVED_AT_ONCE = 1000;
 
 const remove: Command = {
@@ -28,11 +28,12 @@ const count: Command = {
 
 const removeAll: Command = {
   arity: -1,
-  run: async ([option, ...more], { keyspace }) => {
+  isAwaited: true,
+  run: async ([option, ...more], { keyspace, transaction }) => {
     if (more.length > 0 || (option !== undefined && !/^(A?SYNC)$/i.test(nameOf(option)))) throw syntaxError();
     const keys = keyspace.stored;
     while (keys.length > 0) {
-      const some = keys.splice(-REMOVED_AT_ONCE);
+      const some = keys.splice(transaction.isRunning ? 0 : -REMOVED_AT_ONCE);
       await Promise.all(some.map((key) => keyspace.edit(key, (edit) => edit.clear())));
     }
     return OK;

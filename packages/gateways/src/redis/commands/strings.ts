@@ -189,7 +189,7 @@ function getAndExpire(
   if (text === undefined || unit === undefined) return text ?? null;
   return keyspace.edit(nameOf(key!), (edit) => {
     edit.expireAt(expiresAt);
-    return text;
+    return keyspace.heldBack(text);
   });
 }
 
