@@ -1,6 +1,7 @@
 /** What servers of Socket.IO tell each other, over the channels that processes share. */
 import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
 import { fromText, toText } from './messages.ts';
+import { RollCalls } from './roll-calls.ts';
 
 /** A channel, as far as it is needed here. */
 export interface Heard {
@@ -71,6 +72,12 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #there: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
   readonly #fetching: Set<Promise<unknown>> = new Set();
+  readonly #rollCalls: RollCalls = new RollCalls();
+  /** To clients, until `serverCount` is asked for it. */
+  #question: { readonly id: string; readonly timeoutMs: number } | undefined;
+  readonly #options: SocketIoOptions;
+  /** Asks in place of this one once that is closed, and is there for no longer. */
+  #deputy: SharedAdapter | undefined;
   #isClosed = false;
   /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
   #hasAskedHere = false;
@@ -89,6 +96,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     // Missed messages are not sent again. With `connectionStateRecovery` this private method would give each event an offset that there is not.
     Object.assign(this, { addOffsetIfNecessary() {} });
     this.#shared = shared;
+    this.#options = { key, ...options };
     this.#name = key + namespace.name;
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
@@ -106,13 +114,13 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     });
     const messages = this.#follow(this.#all, (text) => {
       const message = fromText(text) as ClusterMessage;
-      if (message.type === MessageType.ADAPTER_CLOSE) this.#there.delete(message.uid);
+      if (message.type === MessageType.ADAPTER_CLOSE) this.#hasLeft(message.uid);
       this.onMessage(message);
       if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined && message.uid !== this.uid)
         this.#forgetLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
-      text === ECHO ? this.#met() : this.onResponse(fromText(text) as ClusterResponse),
+      text === ECHO ? this.#met() : this.#answered(fromText(text) as ClusterResponse),
     );
     let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
@@ -138,7 +146,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   async doPublish(message: ClusterMessage): Promise<string> {
     const isLate = this.#isClosed && message.type !== MessageType.ADAPTER_CLOSE;
     const text = textOf(isLate ? { ...message, uid: NO_SERVER } : message);
-    if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) this.#held ??= this.#meeting;
+    if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) {
+      this.#held ??= this.#meeting;
+      this.#question = { id: message.data.requestId, timeoutMs: message.data.opts.flags?.timeout ?? 0 };
+    }
     if (this.#held !== undefined) await this.#held;
     await this.#all.publish(text).catch((error: unknown) => {
       this.#warn('other servers of Socket.IO have missed a message', error);
@@ -181,16 +192,21 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   override fetchSockets(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
+    if (this.#isClosed && options.flags?.local !== true) return this.#fetchByDeputy(options);
     const fetched = super.fetchSockets(options);
     this.#fetching.add(fetched);
     return fetched.finally(() => this.#fetching.delete(fetched));
   }
 
   override async serverCount(): Promise<number> {
-    const isHere = this.#hasAskedHere;
+    const [isHere, question] = [this.#hasAskedHere, this.#question];
+    this.#question = undefined;
     this.#hasAskedHere = false;
     if (isHere) return 1;
     await this.#meeting;
+    // Private in the base class, which counts these.
+    const others = Reflect.get(this, 'nodesMap') as ReadonlyMap<string, number> | undefined;
+    if (question !== undefined) this.#rollCalls.begin(question.id, others?.keys() ?? [], question.timeoutMs);
     return super.serverCount();
   }
 
@@ -210,6 +226,30 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.#isClosed = true;
     this.#present.leave(this.uid).catch(unlessItEnds);
     for (const each of this.#listening) void each.return?.();
+  }
+
+  /** A namespace may be closed before the handlers of `disconnect` run, which ask who is still there. */
+  async #fetchByDeputy(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
+    const deaf = { _onServerSideEmit: { value() {} } };
+    this.#deputy ??= new SharedAdapter(Object.create(this.nsp, deaf) as Namespace, this.#shared, this.#options);
+    const deputy = this.#deputy;
+    try {
+      return await deputy.fetchSockets(options);
+    } finally {
+      if (this.#deputy === deputy) this.#deputy = undefined;
+      void deputy.close();
+    }
+  }
+
+  #answered(response: ClusterResponse): void {
+    if (this.#rollCalls.hear(response.data.requestId, response.uid)) this.onResponse(response);
+  }
+
+  #hasLeft(uid: string): void {
+    this.#there.delete(uid);
+    const answer = { uid, nsp: this.nsp.name, type: MessageType.BROADCAST_CLIENT_COUNT } as const;
+    for (const requestId of this.#rollCalls.excuse(uid))
+      this.onResponse({ ...answer, data: { requestId, clientCount: 0 } });
   }
 
   #tell({ flags }: BroadcastOptions, message: Parameters<SharedAdapter['publish']>[0]): void {

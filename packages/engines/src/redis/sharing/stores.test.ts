@@ -11,3 +11,9 @@ test.each([
   for (const key of 'ab') await store.set(key, 1, options as never);
   expect(warn).toHaveBeenCalledTimes(times);
 });
+
+test('the server is given no time that it cannot count', async () => {
+  const call = vi.fn(async (..._words: unknown[]) => 1);
+  await redis({ call }).store('codes', { type: 'expiring' }).set('a', 1, { ttlMs: Number.MAX_VALUE });
+  expect(call.mock.lastCall).toContain(String(Number.MAX_SAFE_INTEGER));
+});

@@ -316,6 +316,7 @@ export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implement
   }
 }
 
+/** What is longer than the server can count is for ever all the same. */
 function leftOf({ ttlMs }: EndOptions = {}): string {
-  return ttlMs === undefined ? '' : String(Math.ceil(checkAbove('ttlMs', ttlMs, 0)));
+  return ttlMs === undefined ? '' : String(Math.min(Math.ceil(checkAbove('ttlMs', ttlMs, 0)), Number.MAX_SAFE_INTEGER));
 }

@@ -116,3 +116,17 @@ test('ioredis is not asked during its handshake, and is one warning when it has 
   expect(subscribe).toHaveBeenCalledWith('a');
   expect(warn.mock.calls).toEqual([[expect.stringContaining('has given up'), { code: 'QUORATE_SUBSCRIBER' }]]);
 });
+
+test('a connection that answers no probe is ended, and one that does is not', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const [subscribe, destroy] = [vi.fn(async () => {}), vi.fn()];
+  const client = { subscribe, unsubscribe: subscribe, call: subscribe, status: 'ready', stream: { destroy } };
+  Subscriptions.of(Object.assign(new EventEmitter(), client)).listen('a', vi.fn(), vi.fn());
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect(destroy).not.toHaveBeenCalled();
+  subscribe.mockReturnValue(new Promise(() => {}));
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect([destroy.mock.calls.length, warn.mock.calls.length]).toEqual([1, 1]);
+});

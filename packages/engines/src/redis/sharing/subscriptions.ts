@@ -1,5 +1,6 @@
 /** The channels of one connection that only listens. It has each for as long as somebody listens: a channel for each user must not pile up on the server. */
 import type { EventEmitter } from 'node:events';
+import type { Socket } from 'node:net';
 import { translated } from '../client.ts';
 import { Faults } from '../faults.ts';
 import { type IoredisSubscriber, listenBy, type RedisSubscriber, subscribeWith } from '../subscriber.ts';
@@ -16,6 +17,8 @@ type Tell = (message: unknown) => void;
 
 /** Proxies forget a connection on which nothing is said, most after a minute and more; and only by sending does its client find that out, and connect anew. */
 const PROBE_MS = 15_000;
+/** More than one, before which this process may have stood still. */
+const UNANSWERED_PROBES = 2;
 
 /** Several may have been given the same connection, and none may end what another listens to. */
 const known: WeakMap<RedisSubscriber, Subscriptions> = new WeakMap();
@@ -31,6 +34,8 @@ export class Subscriptions {
   /** Those whose end was lost with the connection: `redis` has them again on the next one. */
   readonly #unended: Map<Tell, string> = new Map();
   #hadEnded = false;
+  /** Times to probe since the server was asked what it has not answered. */
+  #unanswered = 0;
   #settling: Promise<void> | undefined;
   /** While somebody listens. It keeps no process from ending. */
   #probing: ReturnType<typeof setInterval> | undefined;
@@ -74,7 +79,8 @@ export class Subscriptions {
   /** Clusters and sentinels would send a `PING` over another connection. */
   async #probe(): Promise<void> {
     const [channel] = this.#subscribed.keys();
-    if (channel === undefined || this.#settling !== undefined) return;
+    if (this.#settling !== undefined) return this.#noteSilence();
+    if (channel === undefined) return;
     const hasEnded = (this.#subscriber as { status?: unknown }).status === 'end';
     if (hasEnded && !this.#hadEnded)
       process.emitWarning('the subscriber has given up its connection, and nothing is heard: call its connect()', {
@@ -85,6 +91,19 @@ export class Subscriptions {
     const listening = this.listen(`${channel}:probe`, ignore, ignore);
     await this.#settling;
     listening[Symbol.dispose]();
+  }
+
+  /** A probe that is not acknowledged keeps TCP's keep-alive from ending a connection that a firewall has lost. Only ioredis lets that be done from outside. */
+  #noteSilence(): void {
+    const { status, isReady, stream } = this.#subscriber as { status?: string; isReady?: boolean; stream?: Socket };
+    this.#unanswered = status === 'ready' || isReady === true ? this.#unanswered + 1 : 0;
+    if (this.#unanswered !== UNANSWERED_PROBES) return;
+    const remedy =
+      stream === undefined ? 'give it a socketTimeout of 30000, and a reconnectStrategy' : 'it connects anew';
+    process.emitWarning(`the subscriber has had no answer for half a minute, and may hear nothing: ${remedy}`, {
+      code: 'QUORATE_SUBSCRIBER',
+    });
+    stream?.destroy();
   }
 
   /** Resolves when the server has been told all that has changed. Undefined when it has. */
@@ -102,6 +121,7 @@ export class Subscriptions {
     while (this.#changed.size > 0) {
       const channels = [...this.#changed];
       this.#changed.clear();
+      this.#unanswered = 0;
       await Promise.allSettled(channels.map((each) => this.#begin(each)));
       await Promise.allSettled(channels.map((each) => this.#end(each)));
     }

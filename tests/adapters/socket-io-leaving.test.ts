@@ -1,0 +1,42 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { socketIoAdapter } from '@quorate/adapters/socket.io';
+import { startNode } from 'quorate';
+import { Server } from 'socket.io';
+import { io } from 'socket.io-client';
+import { expect, onTestFinished, test } from 'vitest';
+
+/** The one that stays has a client. */
+async function twoServers() {
+  const node = await startNode({ core: false, port: 0, seeds: [] });
+  const http = createServer().listen(0, '127.0.0.1');
+  await once(http, 'listening');
+  const adapter = socketIoAdapter(node) as never;
+  const [staying, leaving] = [new Server(http, { adapter }), new Server(createServer(), { adapter })];
+  const client = io(`http://127.0.0.1:${(http.address() as AddressInfo).port}`, { transports: ['websocket'] });
+  client.on('ready?', (answer) => answer('yes'));
+  onTestFinished(async () => {
+    client.close();
+    await staying.close();
+    await node.stop();
+  });
+  await expect.poll(() => leaving.fetchSockets(), { timeout: 20_000 }).toHaveLength(1);
+  return { node, staying, leaving };
+}
+
+test('a question to clients does not wait for a server that has just left', async () => {
+  const { staying, leaving } = await twoServers();
+  void leaving.of('/').adapter.close();
+  expect(await staying.timeout(20_000).emitWithAck('ready?')).toEqual(['yes']);
+});
+
+test('a namespace that is closed learns who is still there, and does not count afterwards', async () => {
+  const { node, staying, leaving } = await twoServers();
+  await leaving.of('/').adapter.close();
+  for (const sockets of await Promise.all([leaving.fetchSockets(), leaving.fetchSockets()]))
+    expect(sockets).toHaveLength(1);
+  await expect.poll(() => staying.of('/').adapter.serverCount(), { timeout: 20_000 }).toBe(1);
+  await node.stop();
+  expect(await leaving.fetchSockets()).toEqual([]);
+});
