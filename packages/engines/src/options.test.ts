@@ -100,3 +100,11 @@ test('options where a call takes none are a warning that says where they belong'
     expect.stringMatching(/^pollMs: not used.* relay/),
   ]);
 });
+
+test('times that are none are named', async () => {
+  await using shared = memory();
+  await expect(shared.register('web', 1, { ttlMs: Number.NaN })).rejects.toThrow('ttlMs must be a number');
+  await expect(shared.job('j', { everyMs: 60_000, baseMs: 1 / 0 }, () => {})).rejects.toThrow(
+    'baseMs must be a number',
+  );
+});

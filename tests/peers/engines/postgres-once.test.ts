@@ -110,11 +110,25 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await pause(20);
     const tx = await wide.connect();
     await tx.query('begin');
-    await shared.once('other', () => 1, { tx, keepMs: 1 });
+    // Without a pool it has nowhere else to do that.
+    await postgres(tx).once('other', () => 1, { tx, keepMs: 1 });
     const during = await remind('new');
     await tx.query('commit');
     tx.release();
     expect([during, await remind('new')]).toEqual(['in-progress', 'new']);
+  });
+
+  test('removes old answers beside a transaction of the caller, which may stay open for long', async () => {
+    const wide = widePool('read committed');
+    const shared = postgres(wide);
+    await shared.once('stale', () => 'old', { keepMs: 1 });
+    await pause(20);
+    const tx = await wide.connect();
+    onTestFinished(() => tx.release(true));
+    await tx.query('begin');
+    await shared.once('import', () => 1, { tx, keepMs: 60_000 });
+    await expect.poll(() => shared.engine.records.get('once/stale'), { timeout: 30_000 }).toBeUndefined();
+    expect(await shared.once('stale', () => 'new', { keepMs: 1 })).toBe('new');
   });
 
   test('leaves no transaction open in a pool of postgres.js 3 whose pipelines are full', async () => {

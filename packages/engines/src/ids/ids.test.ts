@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
-import { WallTime } from '@quorate/patterns/base';
+import { Instant, WallTime } from '@quorate/patterns/base';
 import { World } from '@quorate/sim/world';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
@@ -158,3 +158,11 @@ test('ids go on after the clock was put forward, before the engine is asked agai
   });
   expect(await world.settle(made, 60_000)).toBe(20_000);
 });
+
+test('a number that runs out within a call is unavailable', () =>
+  simulated(async ({ clock }, open) => {
+    const ids = await open().shared.ids('orders');
+    const now = clock.monotonic();
+    using _ = vi.spyOn(clock, 'monotonic').mockReturnValueOnce(now).mockReturnValue(Instant.add(now, 3_600_000));
+    expect(codeOf(() => ids.next())).toBe('unavailable');
+  }));

@@ -101,15 +101,15 @@ export class Ids implements AsyncDisposable {
     if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
     const { clock } = this.#env;
     const generator = this.#generator;
-    if (generator === undefined || !this.#hasNumber) {
+    const grant = this.#lease.grant(clock.monotonic());
+    if (generator === undefined || grant === undefined || !this.#hasNumber) {
       const cause = this.#problem;
       const why = cause === undefined ? 'it was not renewed in time, or the engine has forgotten it' : messageOf(cause);
       const message = `${this.name}: this process has lost its number, and has no other yet: ${why}`;
       throw new EngineError('unavailable', message, { outcome: 'not-applied', cause });
     }
     // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it, and leave room for more.
-    const { notAfter } = this.#lease.grant(clock.monotonic())!;
-    const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, notAfter - AHEAD_MS / 2)));
+    const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, grant.notAfter - AHEAD_MS / 2)));
     if (id.kind === 'id') return id.toString();
     const message = `${this.name}: all ids are used up that were set aside until the engine is asked again: more than four million a second`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied', retryAfterMs: id.ms });

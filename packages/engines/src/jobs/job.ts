@@ -114,7 +114,8 @@ export class Job<Tx = never> implements AsyncDisposable {
       if (!Number.isInteger(value) || value < 1 || value > 1000)
         throw invalid(`${what} must be a whole number from 1 to 1000, not ${shown(value)}`);
     for (const [what, value] of Object.entries({ baseMs, capMs }))
-      if (!(value >= 0)) throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
+      if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
+        throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
     const { runningMax = Number.POSITIVE_INFINITY } = options;
     if (Math.floor(runningMax) !== runningMax || runningMax < 1)
       throw invalid(`runningMax must be a whole number from 1 on, not ${shown(runningMax)}`);

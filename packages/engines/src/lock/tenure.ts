@@ -265,7 +265,8 @@ export class Tenure {
         if (this.#isOver && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, this.#owed);
       }
     };
-    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}`, take).then(
+    const behind = this.#silentMs > 0 ? `, after ${this.#silentMs} ms behind others` : '';
+    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}${behind}`, take).then(
       (taken) => this.#answered(id, sentAt, taken),
       (error: unknown) => this.#failed(id, error),
     );

@@ -31,12 +31,12 @@ export function hasEndsIn({ expiry }: Tables): HasEnds {
   };
 }
 
-/** Other transactions fail at a row that somebody has removed since they began to look. */
+/** In other transactions a look at the rows of others may be a conflict. */
 const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
 
 /** Parts of a `with` that remove some whose time is up, but for `$1`. Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`. */
-const swept = ({ record, lease, expiry }: Tables, condition: string): string => `due as materialized (
-  select key from ${expiry} where ${condition} and until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
+const swept = ({ record, lease, expiry }: Tables): string => `due as materialized (
+  select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
 ), old as materialized (
   select key from ${record} where key in (select key from due) for update skip locked
 ), over as materialized (
@@ -56,6 +56,7 @@ export class PostgresRecords implements Records {
   readonly #removeIfOver: string;
   readonly #isOver: string;
   readonly #hasEnds: HasEnds;
+  #sweepsOwed = 0;
 
   /** `hasEnds`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
   constructor(query: Query, tables: Tables, hasEnds: HasEnds, outside?: PostgresRecords) {
@@ -94,12 +95,16 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
 select exists (select from removed) as done, not exists (select from due)
   and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
-    this.#sweep = `with ${swept(tables, 'true')} select`;
-    const sweeps = outside === undefined ? 'true' : SEES_ANEW;
+    this.#sweep = `with ${swept(tables)} select not exists (select from due) as done`;
+    // Within a transaction it would keep the rows of others locked, or fail at those that were removed since it began to look.
+    const rest =
+      outside === undefined
+        ? `, ${swept(tables)} select true as done`
+        : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
     this.#expire = `with noted as (
   insert into ${expiry} (key, until) values ($1, ${END('$2')})
   on conflict (key) do update set until = excluded.until
-), ${swept(tables, sweeps)} select ${sweeps} as done`;
+)${rest}`;
   }
 
   /** Rejects with `in-progress` while another transaction is removing it. */
@@ -116,8 +121,18 @@ select exists (select from removed) as done, not exists (select from due)
   /** Who adds one takes some away whose time is up, so that there is never much to do. */
   async expire(key: string, afterMs: number): Promise<void> {
     const [row] = await this.#query(this.#expire, [key, afterMs]);
-    // Not awaited: its connection may be this one, once that is free. What it fails to remove is left to the next.
-    if (row?.['done'] === false) this.#outside!.#query(this.#sweep, [key]).catch(() => {});
+    // Not awaited: its connection may be this one, once that is free.
+    if (row?.['done'] === false) void this.#outside!.#sweepInTurn();
+  }
+
+  /** With one connection, however many ask. What it fails to remove is left to the next. */
+  async #sweepInTurn(): Promise<void> {
+    if (++this.#sweepsOwed > 1) return;
+    while (this.#sweepsOwed > 0) {
+      const owed = this.#sweepsOwed;
+      const [row] = await this.#query(this.#sweep, ['']).catch(() => []);
+      this.#sweepsOwed -= row?.['done'] === false ? 1 : owed;
+    }
   }
 
   async get(key: string): Promise<Stored | undefined> {

@@ -1,5 +1,5 @@
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import { checkJson, checkName } from '../arguments.ts';
+import { checkAbove, checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
@@ -107,7 +107,7 @@ export class Registration<V> implements AsyncDisposable {
     checkName(`${service}/${this.id}`, 'the service with the id');
     this.#value = checkJson('value', value);
     this.#place = place;
-    this.#ttlMs = ttlMs ?? 10_000;
+    this.#ttlMs = checkAbove('ttlMs', ttlMs ?? 10_000, 0);
   }
 
   /** Says something else of itself. Others see it a moment later. Should the engine refuse it, that is a warning, and they see what it said before. */
