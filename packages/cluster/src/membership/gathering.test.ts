@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../store/apps.fixture.ts';
+import { Gathering } from './gathering.ts';
 
 test('who waits for three processes goes on when data reaches all of them', async () => {
   const apps = new SimApps('abc');
@@ -29,4 +30,11 @@ test('who waits in vain is told who is there, or that the wait was ended', async
     await Promise.all([node.stop(), ready]);
   });
   await expect(stopped).rejects.toMatchObject({ code: 'stopped' });
+});
+
+test('seeds are not blamed for one whose data is on its way', async () => {
+  const { world } = new SimApps('a');
+  const [present, seen] = [() => ['a'], () => ['a', 'b']];
+  const ready = world.node('a').call((env) => new Gathering(env, present, seen).until({ members: 2 }));
+  await expect(world.settle(ready)).rejects.toThrow('the data of b has not arrived yet');
 });

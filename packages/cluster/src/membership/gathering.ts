@@ -25,10 +25,16 @@ class Awaited extends Waiter<void> {
 
 export class Gathering implements Disposable {
   readonly #present: () => readonly string[];
+  readonly #seen: () => readonly string[];
   readonly #waiting: WaitingList;
 
-  /** `present`: who is there, this process included. */
-  constructor(env: Pick<Env, 'clock' | 'timers'>, present: () => readonly string[]) {
+  /** `present`: who is there, this process included. `seen`: also those whose data is not yet. */
+  constructor(
+    env: Pick<Env, 'clock' | 'timers'>,
+    present: () => readonly string[],
+    seen: () => readonly string[] = present,
+  ) {
+    this.#seen = seen;
     this.#present = present;
     this.#waiting = new WaitingList(env, WAITING_MAX, () => this.#missing());
   }
@@ -56,9 +62,11 @@ export class Gathering implements Disposable {
   #missing(): CoreError {
     const present = this.#present();
     const there = present.length === 1 ? `only this one, ${present[0]}, is there` : `there are ${present.join(', ')}`;
-    return new CoreError(
-      'unavailable',
-      `${there}; the others need one of these among their seeds, the same cluster, the same key, and a way for UDP as for TCP`,
-    );
+    const coming = this.#seen().filter((each) => !present.includes(each));
+    const advice =
+      coming.length > 0
+        ? `the data of ${coming.join(', ')} has not arrived yet: that needs a longer timeoutMs, or a way for TCP`
+        : 'the others need one of these among their seeds, the same cluster, the same key, and a way for UDP as for TCP';
+    return new CoreError('unavailable', `${there}; ${advice}`);
   }
 }

@@ -30,6 +30,8 @@ export interface Counterpart {
   /** Tells this comparison from those with others. */
   readonly name?: string;
   ask(question: number, payload: Uint8Array): Promise<Uint8Array>;
+  /** It has not taken all that it was given. */
+  refused?(): void;
 }
 
 /**
@@ -105,6 +107,7 @@ async function give(records: Records, wanted: readonly RecordName[], other: Coun
     const given = new ByteWriter(1024);
     writeChanges(part, given);
     const [taken] = await other.ask(Question.changes, given.take());
+    if (taken === Taken.refused) other.refused?.();
     isNew ||= taken === Taken.new;
   }
   return isNew;

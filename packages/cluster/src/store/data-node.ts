@@ -94,7 +94,11 @@ export class DataNode implements AsyncDisposable {
       isSpread: (store) => this.#replicas.get(store) !== undefined,
       wallMs: () => env.clock.wall(),
     });
-    this.#gathering = new Gathering(env, () => this.members.filter(isHeard));
+    this.#gathering = new Gathering(
+      env,
+      () => this.members.filter(isHeard),
+      () => this.members,
+    );
     this.#filling = new Filling(env, this.#host, transport, config.disk);
     replicator.onHeard(() => this.#gathering.look());
     members.onChange(() => {

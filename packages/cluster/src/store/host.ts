@@ -172,7 +172,7 @@ export class Host implements StoreHost {
       until ??= this.monotonic() + NOBODY_MS;
       if (this.monotonic() < until) continue;
       const message =
-        'no other process has taken all that this one has: they do not answer, drain too, or their disks have failed';
+        'no other process has taken all that this one has: they do not answer, drain too, have a store under another type, or their disks have failed';
       throw new CoreError('unavailable', message, { retryable: true });
     }
   }

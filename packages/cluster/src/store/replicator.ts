@@ -64,12 +64,18 @@ export interface ReplicationCounts {
 const GOING = 1;
 /** In its place, unless no changes were sent: they are in memory only. */
 const IN_MEMORY = 2;
+/** Each comparison brings again all that was refused. */
+const COMPLAIN_MS = 60_000;
 
 export class Replicator implements Disposable {
   readonly #options: ReplicatorOptions;
   readonly #reachable: Set<NodeId> = new Set();
   readonly #comparing: Map<NodeId, Promise<boolean>> = new Map();
   readonly #heard: Set<NodeId> = new Set();
+  /** In the last comparison with them: they have a store under another type. */
+  readonly #refusing: Set<NodeId> = new Set();
+  /** By store, when it was last said that its changes are refused here. */
+  readonly #complaints: Map<string, number> = new Map();
   readonly #hearing: Set<() => void> = new Set();
   readonly #started: Disposable;
   readonly counts: ReplicationCounts = { changesSent: 0, changesReceived: 0, comparisons: 0, differences: 0 };
@@ -93,6 +99,7 @@ export class Replicator implements Disposable {
     transport.answer(Channels.store, (from, payload, reply) => this.#answer(from, payload, reply));
     this.#started = transport.onReachable((peer, isReachable) => {
       this.#heard.delete(peer);
+      this.#refusing.delete(peer);
       if (!isReachable) return void this.#reachable.delete(peer);
       this.#reachable.add(peer);
       // One of the two is enough.
@@ -193,7 +200,7 @@ export class Replicator implements Disposable {
     writeChanges([], nothing);
     const payload = nothing.take();
     const given = [...this.#reachable].map(async (peer) => {
-      if (!(await this.#compareAnew(peer))) return undefined;
+      if (!(await this.#compareAnew(peer)) || this.#refusing.has(peer)) return undefined;
       // Changes are acknowledged once all before them is written.
       return this.#ask(peer, Question.changes, payload).catch(() => undefined);
     });
@@ -253,7 +260,7 @@ export class Replicator implements Disposable {
 
   /** One that cannot be taken holds up no other. */
   #take(changes: readonly Change[]): number {
-    const { env, records } = this.#options;
+    const { records } = this.#options;
     let taken: number = Taken.known;
     this.counts.changesReceived += changes.length;
     for (const change of changes)
@@ -262,13 +269,20 @@ export class Replicator implements Disposable {
       } catch (error) {
         if (!(error instanceof TypeError)) throw error;
         taken = Taken.refused;
-        env.log.warn('a change cannot be taken', { key: change.key, reason: error.message });
+        this.#complain(change, error.message);
       }
     const corrections = records.takeCorrections();
     for (const correction of corrections) void this.spread(correction, 1, ASK_MS);
     // Before whatever ends the comparison.
     if (corrections.length > 0) this.#send();
     return taken;
+  }
+
+  #complain({ namespace, key }: Change, reason: string): void {
+    const { clock, log } = this.#options.env;
+    if (clock.monotonic() - (this.#complaints.get(namespace) ?? Number.NEGATIVE_INFINITY) < COMPLAIN_MS) return;
+    this.#complaints.set(namespace, clock.monotonic());
+    log.warn('a change cannot be taken', { key, reason });
   }
 
   /** Lets the process do other things while its tree is brought up to date. Undefined when there is little to do. */
@@ -350,7 +364,11 @@ export class Replicator implements Disposable {
   }
 
   async #settle(peer: NodeId): Promise<boolean> {
+    let hasRefused = false;
     const other = {
+      refused() {
+        hasRefused = true;
+      },
       name: `${this.#options.transport.self} ${peer}`,
       ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload),
     };
@@ -358,6 +376,8 @@ export class Replicator implements Disposable {
       const freshened = this.#freshened();
       if (freshened !== undefined) await freshened;
       const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
+      if (hasRefused) this.#refusing.add(peer);
+      else this.#refusing.delete(peer);
       this.counts.comparisons += 1;
       if (isNew) this.counts.differences += 1;
       if (!this.#heard.has(peer)) this.#shareDoubt(new ByteReader(await other.ask(Question.settled, this.#doubt())));
