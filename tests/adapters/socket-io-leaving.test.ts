@@ -38,5 +38,5 @@ test('a namespace that is closed learns who is still there, and does not count a
     expect(sockets).toHaveLength(1);
   await expect.poll(() => staying.of('/').adapter.serverCount(), { timeout: 20_000 }).toBe(1);
   await node.stop();
-  expect(await leaving.fetchSockets()).toEqual([]);
+  await expect(leaving.fetchSockets()).rejects.toMatchObject({ code: 'stopped' });
 });

@@ -206,7 +206,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     await this.#meeting;
     // Private in the base class, which counts these.
     const others = Reflect.get(this, 'nodesMap') as ReadonlyMap<string, number> | undefined;
-    if (question !== undefined) this.#rollCalls.begin(question.id, others?.keys() ?? [], question.timeoutMs);
+    if (question && others) this.#rollCalls.begin(question.id, others.keys(), question.timeoutMs);
     return super.serverCount();
   }
 
@@ -230,11 +230,14 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   /** A namespace may be closed before the handlers of `disconnect` run, which ask who is still there. */
   async #fetchByDeputy(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
+    if ((await super.serverCount()) === 1) return [];
     const deaf = { _onServerSideEmit: { value() {} } };
     this.#deputy ??= new SharedAdapter(Object.create(this.nsp, deaf) as Namespace, this.#shared, this.#options);
     const deputy = this.#deputy;
     try {
-      return await deputy.fetchSockets(options);
+      // That rejects when nothing is shared any more, where the answer would be that nobody is there.
+      const [sockets] = await Promise.all([deputy.fetchSockets(options), this.#present.join(deputy.uid)]);
+      return sockets;
     } finally {
       if (this.#deputy === deputy) this.#deputy = undefined;
       void deputy.close();

@@ -117,7 +117,10 @@ test('ioredis is not asked during its handshake, and is one warning when it has 
   expect(warn.mock.calls).toEqual([[expect.stringContaining('has given up'), { code: 'QUORATE_SUBSCRIBER' }]]);
 });
 
-test('a connection that answers no probe is ended, and one that does is not', async () => {
+test.each([
+  ['waits', () => new Promise<void>(() => {})],
+  ['gives up', () => Promise.reject(new Error('Command timed out'))],
+])('a connection is ended when it answers no probe, and its client %s', async (_how, unanswered) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -126,7 +129,7 @@ test('a connection that answers no probe is ended, and one that does is not', as
   Subscriptions.of(Object.assign(new EventEmitter(), client)).listen('a', vi.fn(), vi.fn());
   await vi.advanceTimersByTimeAsync(120_000);
   expect(destroy).not.toHaveBeenCalled();
-  subscribe.mockReturnValue(new Promise(() => {}));
-  await vi.advanceTimersByTimeAsync(120_000);
+  subscribe.mockImplementation(unanswered);
+  await vi.advanceTimersByTimeAsync(50_000);
   expect([destroy.mock.calls.length, warn.mock.calls.length]).toEqual([1, 1]);
 });

@@ -13,6 +13,15 @@ interface Listener {
   readonly begun: (() => void) | undefined;
 }
 
+/** Of either client. */
+interface Inside {
+  readonly status?: string;
+  readonly isReady?: boolean;
+  readonly stream?: Socket;
+  /** Of a `Cluster` of ioredis. */
+  readonly subscriber?: { getInstance?(): Inside | null };
+}
+
 type Tell = (message: unknown) => void;
 
 /** Proxies forget a connection on which nothing is said, most after a minute and more; and only by sending does its client find that out, and connect anew. */
@@ -87,15 +96,19 @@ export class Subscriptions {
         code: 'QUORATE_SUBSCRIBER',
       });
     this.#hadEnded = hasEnded;
-    const ignore = (): void => {};
-    const listening = this.listen(`${channel}:probe`, ignore, ignore);
+    const failed = ({ message }: Error): void => {
+      // As by `commandTimeout`.
+      if (message.includes('timed out')) this.#noteSilence();
+      else this.#unanswered = 0;
+    };
+    const listening = this.listen(`${channel}:probe`, () => {}, failed);
     await this.#settling;
     listening[Symbol.dispose]();
   }
 
   /** A probe that is not acknowledged keeps TCP's keep-alive from ending a connection that a firewall has lost. Only ioredis lets that be done from outside. */
   #noteSilence(): void {
-    const { status, isReady, stream } = this.#subscriber as { status?: string; isReady?: boolean; stream?: Socket };
+    const { status, isReady, subscriber, stream = subscriber?.getInstance?.()?.stream } = this.#subscriber as Inside;
     this.#unanswered = status === 'ready' || isReady === true ? this.#unanswered + 1 : 0;
     if (this.#unanswered !== UNANSWERED_PROBES) return;
     const remedy =
@@ -103,7 +116,9 @@ export class Subscriptions {
     process.emitWarning(`the subscriber has had no answer for half a minute, and may hear nothing: ${remedy}`, {
       code: 'QUORATE_SUBSCRIBER',
     });
-    stream?.destroy();
+    if (stream === undefined) return;
+    stream.destroy();
+    this.#unanswered = 0;
   }
 
   /** Resolves when the server has been told all that has changed. Undefined when it has. */
@@ -121,7 +136,6 @@ export class Subscriptions {
     while (this.#changed.size > 0) {
       const channels = [...this.#changed];
       this.#changed.clear();
-      this.#unanswered = 0;
       await Promise.allSettled(channels.map((each) => this.#begin(each)));
       await Promise.allSettled(channels.map((each) => this.#end(each)));
     }
@@ -158,6 +172,7 @@ export class Subscriptions {
   }
 
   #tellBegun(channel: string): void {
+    this.#unanswered = 0;
     for (const { begun } of [...(this.#listeners.get(channel) ?? [])]) begun?.();
   }
 
@@ -172,7 +187,9 @@ export class Subscriptions {
     const isOver = tell !== undefined && !this.#listeners.has(channel);
     if (isOver) this.#subscribed.delete(channel);
     if (isIoredis(subscriber)) {
-      if (isOver) await Faults.of(subscriber).during(async () => subscriber.unsubscribe?.(channel));
+      if (!isOver) return;
+      await Faults.of(subscriber).during(async () => subscriber.unsubscribe?.(channel));
+      this.#unanswered = 0;
       return;
     }
     const ending = [...this.#unended].flatMap(([each, of]) => (of === channel ? [each] : []));
@@ -180,6 +197,7 @@ export class Subscriptions {
       this.#unended.delete(each);
       try {
         await subscriber.unsubscribe(channel, each);
+        this.#unanswered = 0;
       } catch {
         this.#unended.set(each, channel);
       }
