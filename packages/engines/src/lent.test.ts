@@ -66,3 +66,12 @@ test.each(['release', 'end', Symbol.asyncDispose] as const)(
     expect(isBack).toBe(false);
   },
 );
+
+test('a query that the work has wrapped is its own', async () => {
+  const query = async (): Promise<number> => 1;
+  const connection = { query };
+  const tx = lend(new Loan(), connection, ['query']);
+  const plain = tx.query;
+  tx.query = async () => (await plain()) + 1;
+  expect([await tx.query(), connection.query]).toEqual([2, query]);
+});

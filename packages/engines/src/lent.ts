@@ -76,8 +76,13 @@ export function lend<C extends object>(
         (error) => callback(error),
       );
     };
+  /** By the work, as to log its queries. On the connection they would outlast the loan. */
+  const replaced = new Map<unknown, unknown>();
   return new Proxy(connection, {
+    set: (target, property, value) =>
+      asks.includes(property as string) ? Boolean(replaced.set(property, value)) : Reflect.set(target, property, value),
     get(target, property) {
+      if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);
       // It goes back when the transaction has ended, and no sooner.
       if (own !== undefined && GIVINGS_BACK.has(property)) return keep;

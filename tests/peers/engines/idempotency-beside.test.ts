@@ -162,12 +162,13 @@ test('Fastify warns when middleware does the work of a request, and not when it 
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const app = fastify();
   await app.register(idempotency(memory()));
+  app.decorate('use', () => {});
   app.addHook('onRequest', ({ url }, { raw }, done) =>
     url === '/' ? done() : raw.writeHead(Number(url.slice(1))).end(),
   );
   app.post('/', async () => 'paid');
   const warnings: number[] = [];
-  for (const url of ['/', '/', '/401', '/200', '/200']) {
+  for (const url of ['/', '/', '/401', '/303', '/200']) {
     await app.inject({ method: 'POST', url, headers: KEY });
     warnings.push(warn.mock.calls.length);
   }
@@ -176,9 +177,11 @@ test('Fastify warns when middleware does the work of a request, and not when it 
 
 test('an answer arrives though its handler ends the connection behind it', async () => {
   const app = express().use(idempotency(memory()));
+  const ended = vi.fn();
   app.post('/', ({ socket }, response) => {
     response.sendStatus(201);
-    socket.end();
+    socket.end(ended);
   });
   expect(await (await served(app))()).toBe(201);
+  await expect.poll(() => ended).toHaveBeenCalledOnce();
 });

@@ -102,3 +102,8 @@ test('an answer whose clone is itself reaches the first client too', async () =>
   const ask = async () => (await app.request('/', { method: 'POST', headers: { 'idempotency-key': 'a' } })).text();
   expect([await ask(), await ask()]).toEqual(['paid', 'paid']);
 });
+
+test('the body of a 204 is not looked at', async () => {
+  const post = served(() => Object.assign(new Response(null, { status: 204 }), { clone: () => expect.unreachable() }));
+  expect([(await post()).status, (await post()).status]).toEqual([204, 204]);
+});

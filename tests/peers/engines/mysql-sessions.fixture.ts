@@ -71,6 +71,33 @@ export function testSessions(port: () => number): void {
     expect(lists.map(({ length }) => length)).toEqual([2, 2, 2]);
   });
 
+  test('nothing outlasts the rollback for another branch that has failed', async () => {
+    const { pool, tx, shared } = await opened('branches');
+    const send = (key: string) => shared.outbox().send(tx, { key, body: 1 });
+    for (const branch of [send, (key: string) => shared.once(key, () => 1, { tx })])
+      for (const before of [0, 1, 2, 3, 4]) {
+        await tx.beginTransaction();
+        const failing = async () => {
+          for (let i = 0; i <= before; i++) await tx.query('select 1');
+          await tx.rollback();
+        };
+        await Promise.allSettled([failing(), branch('a'), branch('b')]);
+      }
+    expect((await pool.query('select name from quorate_record union all select name from quorate_outbox'))[0]).toEqual(
+      [],
+    );
+  });
+
+  test('no answer is kept by the next transaction, and no trace of work that has failed', async () => {
+    const { pool, tx, shared } = await opened('next');
+    await expect(shared.once('a', () => tx.query('rollback and chain'), { tx })).rejects.toThrow('has ended');
+    await expect(shared.once('b', () => Promise.reject(new Error('no')), { tx })).rejects.toThrow('no');
+    await tx.query('commit and chain');
+    expect((await pool.query('select name from quorate_record'))[0]).toEqual([]);
+    await pool.query("insert into quorate_record values ('once/a', '', 0), ('once/b', '', 0)");
+    expect([await shared.once('a', () => 1), await shared.once('b', () => 2, { tx })]).toEqual([1, 2]);
+  });
+
   test('close waits for calls of once, also for those that wait for a connection', async () => {
     const { shared } = await opened('closing');
     let done = 0;

@@ -131,6 +131,30 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await shared.once('stale', () => 'new', { keepMs: 1 })).toBe('new');
   });
 
+  test('leaves few old answers, however many wait for a connection', async () => {
+    const shared = postgres(pool);
+    await pool.query("insert into quorate_expiry select 'old ' || n, now() from generate_series(1, 400) n");
+    let left = 0;
+    for (const round of 'abc') {
+      await Promise.all(Array.from({ length: 50 }, (_, i) => shared.once(round + i, () => 1, { keepMs: 600_000 })));
+      left = (await pool.query("select from quorate_expiry where key like 'old %'")).rowCount!;
+    }
+    expect(left).toBe(0);
+  });
+
+  test('leaves no answer to the next transaction of its connection, and does not begin outside of any', async () => {
+    const wide = widePool('read committed');
+    const [shared, tx] = [postgres(wide), await wide.connect()];
+    onTestFinished(() => tx.release(true));
+    await tx.query('begin');
+    const work = () => tx.query('rollback and chain').then(() => shared.once('of the next', () => 1, { tx }));
+    await expect(shared.once('k', work, { tx })).rejects.toThrow('has ended');
+    await tx.query('commit');
+    const outside = { query: tx.query.bind(tx) };
+    await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow('is no transaction');
+    expect(await shared.once('k', () => 'anew')).toBe('anew');
+  });
+
   test('leaves no transaction open in a pool of postgres.js 3 whose pipelines are full', async () => {
     const sql = postgresJs3({ ...settings(), max: 2, fetch_types: false, onnotice() {} });
     const shared = postgres(sql);

@@ -27,3 +27,5 @@ export function after(preset: HeaderList, answer: Answer): Answer {
   const left = preset.filter(([name]) => name.toLowerCase() === 'set-cookie' || !own.has(name.toLowerCase()));
   return { ...answer, headers: [...left, ...answer.headers] };
 }
+
+export const HAVE_NO_BODY: readonly number[] = [204, 205, 304];

@@ -19,6 +19,8 @@ interface Request {
   /** Of `@fastify/postgres`, in a route that says `transact`. */
   readonly pg?: unknown;
   readonly is404?: boolean;
+  /** `use`: of `@fastify/express` and `@fastify/middie`. */
+  readonly server?: { readonly use?: unknown };
 }
 interface Reply {
   readonly raw: ServerResponse;
@@ -64,9 +66,9 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     // Fastify has cut a stream off for a client that has left, and would answer in its place.
     if (code === 'ERR_STREAM_PREMATURE_CLOSE' && hasLeft(reply.raw)) followed.get(reply)?.();
   });
-  instance.addHook('onResponse', async ({ method, headers }, { raw }) => {
-    const isDone = isConcerned(method) && headers['idempotency-key'] !== undefined && raw.statusCode < 300;
-    if (isDone && !wasJudged(raw)) warnOnce(followed, PASSED_BY);
+  instance.addHook('onResponse', async ({ method, headers, server }, { raw }) => {
+    const isDone = isConcerned(method) && headers['idempotency-key'] !== undefined && raw.statusCode < 400;
+    if (isDone && server?.use !== undefined && !wasJudged(raw)) warnOnce(followed, PASSED_BY);
   });
   const hook = async (request: Request, reply: Reply): Promise<unknown> => {
     const { method, url, headers } = request;

@@ -1,3 +1,4 @@
+import { HAVE_NO_BODY } from './answer.ts';
 import { type Answer, BROKEN_OFF } from './requests.ts';
 
 export interface Client {
@@ -23,6 +24,7 @@ export class FollowedResponse {
 
   /** As `streamSSE` and `streamText` say. Other bodies cannot be told from those that are there at once. */
   get isStreamed(): boolean {
+    if (HAVE_NO_BODY.includes(this.#response.status)) return false;
     const { headers, body } = this.#response;
     const isEvents = headers.get('content-type')?.startsWith('text/event-stream') === true;
     return (isEvents || headers.has('transfer-encoding')) && body !== null && !body.locked && !this.isUsedUp;
@@ -49,6 +51,8 @@ export class FollowedResponse {
     const response = this.#response;
     if (response.headers.has('x-hono-already-sent')) return BROKEN_OFF;
     const head = { status: response.status, headers: [...response.headers] };
+    // Hono's server lets these have one, and throws when it is looked at.
+    if (HAVE_NO_BODY.includes(head.status)) return { ...head, body: new Uint8Array(0) };
     const copy = response.clone();
     this.isUsedUp = copy === response;
     const reader = copy.body?.getReader();

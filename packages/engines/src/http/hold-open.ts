@@ -17,9 +17,9 @@ export function holdOpen({ httpVersionMajor, socket }: IncomingMessage, response
     isCut = true;
     return error === undefined ? socket : ofSocket.call(socket, error);
   };
-  let isEnded = false;
-  socket.end = () => {
-    isEnded = true;
+  let ending: unknown[] | undefined;
+  socket.end = (...given: unknown[]) => {
+    ending ??= given;
     return socket;
   };
   response.destroy = () => {
@@ -29,8 +29,8 @@ export function holdOpen({ httpVersionMajor, socket }: IncomingMessage, response
   return () => {
     for (const name of ['destroy', 'end']) Reflect.deleteProperty(socket, name);
     response.destroy = ofResponse;
-    if (!isCut && !isEnded) return;
-    const cut = (): void => void (isCut ? socket.destroy() : socket.end());
+    if (!isCut && ending === undefined) return;
+    const cut = (): void => void (isCut ? socket.destroy() : socket.end(...(ending!.splice(0) as [])));
     if (response.writableEnded) return cut();
     response.once('finish', cut);
     setTimeout(cut, ENDING_MS).unref();

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { isBytes } from '@quorate/patterns/base';
+import { HAVE_NO_BODY } from './answer.ts';
 import { holdOpen } from './hold-open.ts';
 import { Leaving } from './leaving.ts';
 import {
@@ -201,8 +202,6 @@ function writeOwnHead(response: ServerResponse, length: number): void {
 /** As tRPC and Koa end an answer that they do not write, since nobody would read it. */
 const lacksBody = ({ status, headers, body }: Answer): boolean =>
   body.length === 0 && (status === 200 || headers.some(([name]) => name.toLowerCase() === 'content-type'));
-
-const HAVE_NO_BODY = [204, 205, 304];
 
 const lengthOf = ({ headers }: Head): string | undefined =>
   headers.find(([name]) => name.toLowerCase() === 'content-length')?.[1];

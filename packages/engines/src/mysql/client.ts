@@ -84,31 +84,6 @@ export function undoneBy(error: unknown): EngineError | undefined {
   return new EngineError('unavailable', message, { outcome: 'not-applied', cause: error });
 }
 
-/** For what means something only in a transaction: outside, each statement would be one of its own. */
-export function queryWithin(tx: MysqlClient): Query {
-  const outside = (): EngineError =>
-    invalid('tx must be a connection within a transaction: what getConnection() gives, after beginTransaction()');
-  if (typeof tx === 'object' && tx !== null && 'getConnection' in tx) throw outside();
-  const query = queryOf(tx, 'tx');
-  return async (sql, values) => {
-    // What is written outside stays, whatever is said afterwards. `begin` may be on its way; and an error that has undone the transaction, as a deadlock, does not say so.
-    if (isOutside(tx) || !sql.startsWith('select')) await query('select 1');
-    if (isOutside(tx)) throw outside();
-    const result = await query(sql, values);
-    if (isOutside(tx)) throw outside();
-    return result;
-  };
-}
-
-const IN_TRANSACTION = 1;
-const AUTOCOMMIT = 2;
-
-/** As the server said with its last answer. Older versions of mysql2 do not keep that. */
-function isOutside(tx: MysqlClient): boolean {
-  const { serverStatus } = ((tx as { connection?: unknown }).connection ?? tx) as { serverStatus?: unknown };
-  return typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
-}
-
 export async function asked<T>(call: () => Promise<T>, values: readonly unknown[] = []): Promise<T> {
   try {
     return await call();

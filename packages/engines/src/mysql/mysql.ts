@@ -34,7 +34,6 @@ import {
   type MysqlPromiseClient,
   type Query,
   queryOf,
-  queryWithin,
   type Result,
 } from './client.ts';
 import { ALL, bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
@@ -43,6 +42,7 @@ import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions } from './transactions.ts';
+import { queryWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
 

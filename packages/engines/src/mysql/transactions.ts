@@ -4,19 +4,12 @@
  */
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import type { Claimed, Transactions } from '../once/transactions.ts';
+import { anotherTransaction, type Claimed, type Pinned, type Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
-import {
-  asked,
-  type MysqlClient,
-  type MysqlPromiseClient,
-  queryOf,
-  queryWithin,
-  saysReadOnly,
-  undoneBy,
-} from './client.ts';
-import { bytes } from './expressions.ts';
+import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, saysReadOnly, undoneBy } from './client.ts';
+import { bytes, GROWN } from './expressions.ts';
 import { storedIn } from './stored.ts';
+import { queryWithin } from './within.ts';
 
 /** Names that are claimed share so many rows, so that a claim never has to insert one, and wait. */
 export const CLAIMS = 10_000;
@@ -104,17 +97,35 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
 
   /**
    * No plain read: the first one fixes what the transaction sees, and work that waits for a row of its own would not see what it has waited for. A read that locks, and
-   * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead.
+   * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead. In a transaction of the caller it stays there, for `pin`.
    */
   async find(tx: MysqlClient, name: string, { isMine, isNew }: Claimed): Promise<Stored | undefined> {
     const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
     const key = [bytes(name)];
     const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
     const insert = `insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`;
-    if (!isMine || (await query(insert, key)).count === 0) return storedIn((await query(read, key)).rows);
-    if ((await query(`delete from ${this.#record} where name = ?`, key)).count > 0) return undefined;
+    if (!isMine || (await query(insert, key)).count === 0) {
+      const stored = storedIn((await query(read, key)).rows);
+      // Else it is such a row, which somebody has committed.
+      if (stored !== undefined || !isMine) return stored;
+    }
+    if (!isNew || (await query(`delete from ${this.#record} where name = ?`, key)).count > 0) return undefined;
     // So MariaDB may answer what `kill query` has met.
     throw new EngineError('unavailable', 'MySQL: a statement was interrupted', { outcome: 'not-applied' });
+  }
+
+  /** The row of `find` is gone with its transaction. */
+  async pin(tx: MysqlClient, name: string): Promise<Pinned> {
+    const [query, key, tried] = [queryWithin(tx), bytes(name), 'where name = ? and rev = 0'];
+    return {
+      add: async (value) => {
+        const update = `update ${this.#record} set value = ?, rev = ${GROWN('0')} ${tried}`;
+        if ((await query(update, [Buffer.from(value), key])).count > 0) return true;
+        if ((await query(`select 1 from ${this.#record} where name = ?`, [key])).count > 0) return false;
+        throw anotherTransaction();
+      },
+      drop: () => query(`delete from ${this.#record} ${tried}`, [key]),
+    };
   }
 }
 

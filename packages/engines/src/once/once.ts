@@ -202,9 +202,16 @@ async function onceWithin<Tx>(
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));
   if (latest !== undefined) return latest;
-  const reply = textOf(engine, key, await whole(await fn(tx)));
+  const pinned = isNew ? undefined : await transactions.pin?.(tx, name);
+  let reply: string;
+  try {
+    reply = textOf(engine, key, await whole(await fn(tx)));
+  } catch (error) {
+    await pinned?.drop?.().catch(() => {});
+    throw error;
+  }
   const answer = encodeAnswer(fingerprint, reply);
-  const adding = isNew ? transactions.add?.(tx, name, answer) : undefined;
+  const adding = isNew ? transactions.add?.(tx, name, answer) : pinned?.add(answer);
   const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(endedItself(key));
   if (!isStored)
     throw invalid(

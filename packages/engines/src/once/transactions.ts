@@ -1,3 +1,4 @@
+import { type EngineError, invalid } from '../engine-error.ts';
 import type { Engine, Stored } from '../ports.ts';
 
 export interface Claimed {
@@ -6,6 +7,17 @@ export interface Claimed {
   /** The transaction is one of `run`, in which nothing else was done. */
   readonly isNew: boolean;
 }
+
+/** A claimed name in one transaction of a connection. */
+export interface Pinned {
+  /** Stores its record, unless there is one. Rejects with `anotherTransaction` when that has ended. */
+  add(value: Uint8Array): Promise<boolean>;
+  /** There will be no record. */
+  drop?(): Promise<unknown>;
+}
+
+export const anotherTransaction = (): EngineError =>
+  invalid('tx is no transaction, or that has ended: await once before commit and rollback');
 
 /** What an engine with `joined` has besides, so that work and the record of its answer are one transaction. */
 export interface Transactions<Tx> {
@@ -26,6 +38,8 @@ export interface Transactions<Tx> {
   confirm?(tx: Tx, name: string): Promise<void>;
   /** For one of `run`: stores the record of a claimed name, unless there is one. Rejects with `invalid-argument` when the work has ended it and begun another. Without it, `run` notices that. */
   add?(tx: Tx, name: string, value: Uint8Array): Promise<boolean>;
+  /** For one of the caller, right before the work. He may roll it back meanwhile, and the answer would be committed by the next user of its connection. */
+  pin?(tx: Tx, name: string): Promise<Pinned>;
 }
 
 export interface TransactionalEngine<Tx> extends Engine<Tx> {

@@ -17,7 +17,7 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const { name, cause } = Object(call.error) as Partial<Error>;
   const error = name === 'AbortError' && cause instanceof EngineError ? cause : call.error;
   const takes = kind === 'lock.take' || kind === 'limit.take';
-  if (error !== undefined) {
+  if ('error' in call) {
     if (error instanceof EngineError) {
       // Who waited as long as he wanted to, while somebody else had it.
       const hasGivenUp =

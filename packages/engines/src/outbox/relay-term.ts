@@ -13,7 +13,7 @@ import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone } from '../undone.ts';
-import { type EngineEnv, limited, rest } from '../world.ts';
+import { type EngineEnv, limited, orAborted, rest } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
 
@@ -298,11 +298,15 @@ export class RelayTerm<Tx, M> {
 
   async #deliver(delivery: Delivery<M>): Promise<void> {
     const { engine, outbox, deliver } = this.#parts;
-    const { id, key, attempt } = delivery;
-    const delivered = DELIVER.isObserved
-      ? DELIVER.trace({ engine, name: outbox, id, key, attempt }, async () => deliver(delivery))
-      : deliver(delivery);
-    warnOfUndone('the delivery of a message', await delivered);
+    const { id, key, attempt, signal } = delivery;
+    let delivered: Promise<unknown> | undefined;
+    const begin = (): Promise<unknown> => {
+      delivered = (async () => deliver(delivery))();
+      // For who watches, one that is given up has failed, whether or not it ever ends.
+      return orAborted(delivered, signal);
+    };
+    if (DELIVER.isObserved) DELIVER.trace({ engine, name: outbox, id, key, attempt }, begin).catch(() => {});
+    warnOfUndone('the delivery of a message', await (delivered ?? deliver(delivery)));
   }
 
   #leave(controller: AbortController): void {

@@ -34,9 +34,12 @@ export function hasEndsIn({ expiry }: Tables): HasEnds {
 /** In other transactions a look at the rows of others may be a conflict. */
 const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
 
+/** For each that is added. */
+const SWEPT = 10;
+
 /** Parts of a `with` that remove some whose time is up, but for `$1`. Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`. */
-const swept = ({ record, lease, expiry }: Tables): string => `due as materialized (
-  select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit 10 for update skip locked
+const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
+  select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit ${most} for update skip locked
 ), old as materialized (
   select key from ${record} where key in (select key from due) for update skip locked
 ), over as materialized (
@@ -95,11 +98,11 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
 select exists (select from removed) as done, not exists (select from due)
   and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
-    this.#sweep = `with ${swept(tables)} select not exists (select from due) as done`;
+    this.#sweep = `with ${swept(tables, '$2::int')} select`;
     // Within a transaction it would keep the rows of others locked, or fail at those that were removed since it began to look.
     const rest =
       outside === undefined
-        ? `, ${swept(tables)} select true as done`
+        ? `, ${swept(tables, SWEPT)} select true as done`
         : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
     this.#expire = `with noted as (
   insert into ${expiry} (key, until) values ($1, ${END('$2')})
@@ -125,13 +128,13 @@ select exists (select from removed) as done, not exists (select from due)
     if (row?.['done'] === false) void this.#outside!.#sweepInTurn();
   }
 
-  /** With one connection, however many ask. What it fails to remove is left to the next. */
+  /** With one connection, for all who have asked while it waited for that. What it fails to remove is left to the next. */
   async #sweepInTurn(): Promise<void> {
     if (++this.#sweepsOwed > 1) return;
     while (this.#sweepsOwed > 0) {
       const owed = this.#sweepsOwed;
-      const [row] = await this.#query(this.#sweep, ['']).catch(() => []);
-      this.#sweepsOwed -= row?.['done'] === false ? 1 : owed;
+      await this.#query(this.#sweep, ['', SWEPT * owed]).catch(() => {});
+      this.#sweepsOwed -= owed;
     }
   }
 

@@ -1,11 +1,12 @@
 /** Transactions on the application's own client. */
-import { EngineError, invalid } from '../engine-error.ts';
+import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import type { Transactions } from '../once/transactions.ts';
+import { anotherTransaction, type Pinned, type Transactions } from '../once/transactions.ts';
 import { type EngineEnv, limited } from '../world.ts';
 import {
   asked,
   expectCommitted,
+  isInTransaction,
   type PgClient,
   type PostgresClient,
   queryOf,
@@ -88,18 +89,34 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     await queryWithin(tx)(`select 1 as done from ${this.#record} where key = $1 for key share skip locked`, [name]);
   }
 
-  async add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
-    const isStored = await this.#recordsIn(tx).addWithin(this.#known.get(tx)!.begun, name, value);
-    if (isStored === undefined) throw invalid('the transaction has ended, and this is another one');
+  add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
+    return this.#add(tx, this.#known.get(tx)!.begun, name, value);
+  }
+
+  async pin(tx: PostgresClient, name: string): Promise<Pinned> {
+    const { begun } = this.#known.get(tx)!;
+    // Of a client that does not tell, it would else be known only after the work.
+    if (!isInTransaction(tx) && (await queryWithin(tx)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun)
+      throw anotherTransaction();
+    return { add: (value) => this.#add(tx, begun, name, value) };
+  }
+
+  async #add(tx: PostgresClient, begun: string, name: string, value: Uint8Array): Promise<boolean> {
+    const isStored = await this.#recordsIn(tx).addWithin(begun, name, value);
+    if (isStored === undefined) throw anotherTransaction();
     return isStored;
   }
 
   /** Also for a new transaction: it looks while it claims. The server refuses to write where there is something that it must not show, and when it or the user may only read: before the work. */
   async latest(tx: PostgresClient, name: string): Promise<undefined> {
-    if (!this.#known.get(tx)!.isDoubtful) return;
+    const { isDoubtful, begun } = this.#known.get(tx)!;
+    if (!isDoubtful) return;
     const query = queryWithin(tx);
-    await query(`insert into ${this.#record} (key, value, rev) values ($1, '', 0) on conflict do nothing`, [name]);
-    await query(`delete from ${this.#record} where key = $1`, [name]);
+    await query(
+      `insert into ${this.#record} (key, value, rev) select $1, '', 0 where ${BEGUN} = $2 on conflict do nothing`,
+      [name, begun],
+    );
+    await query(`delete from ${this.#record} where key = $1 and ${BEGUN} = $2`, [name, begun]);
   }
 }
 
