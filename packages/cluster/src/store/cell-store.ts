@@ -89,10 +89,13 @@ export class Cells {
   }
 }
 
+/** About what its delta takes in memory. */
+const CHANGE_BYTES = 256;
+
 /** Several changes of one key that others see at once. */
 export class CellEdit {
   readonly actor: string;
-  /** Of the names and values that `set` has got. */
+  /** Of the names and values that `set` has got, and what each change takes besides. */
   writtenBytes = 0;
   readonly #atMs: number;
   #state: States['cells'];
@@ -144,6 +147,7 @@ export class CellEdit {
   #add(delta: States['cells']): void {
     this.#state = cellsType.merge(this.#state, delta);
     this.#deltas.push(delta);
+    this.writtenBytes += CHANGE_BYTES;
   }
 }
 

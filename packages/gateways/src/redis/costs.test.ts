@@ -36,6 +36,10 @@ test('of small commands that write much, few are under way at a time', async () 
   });
   const answers = await client.says(...Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1`));
   expect([answers, most]).toEqual([':0\r\n'.repeat(20), 3]);
+  await client.says(`SADD many ${Array.from({ length: 3000 }, (_, i) => i).join(' ')}`);
+  most = 0;
+  await client.says(...[...'abcdef'].map((key) => `COPY many ${key}`));
+  expect(most).toBe(2);
 });
 
 test('a search looks no further than it must', async () => {

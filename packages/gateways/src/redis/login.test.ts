@@ -25,7 +25,7 @@ test('whose password was changed is asked for it anew', () => {
   const own = { users: { objectionToReading: stale, objectionToAdministration: stale } };
   const login = new Login({ enabled: true, as: () => own } as unknown as CoreUsers, 'here', 'ann');
   expect(login.objectionTo('get', [Uint8Array.of(97)])?.message).toMatch(/^NOAUTH /);
-  expect(login.objectionTo('monitor', [])?.message).toMatch(/^NOAUTH /);
+  for (const command of ['monitor', 'PING']) expect(login.objectionTo(command, [])?.message).toMatch(/^NOAUTH /);
 });
 
 test.each([

@@ -66,8 +66,10 @@ export class Login {
     if (this.isLoading) return this.objection;
     if (this.#users?.enabled !== true) return undefined;
     const demands = demandsOf(command, args);
-    if (demands !== undefined) return this.objection ?? this.objectionToDemands(demands);
+    if (demands !== undefined && demands.length > 0) return this.objection ?? this.objectionToDemands(demands);
     const objection = this.#own?.objectionToAdministration?.();
+    // What is about no key is for everybody whose login still holds.
+    if (demands !== undefined && objection?.code !== 'invalid-token') return this.objection;
     return this.objection ?? (objection && refusalFor(objection, `only root may run ${command}`));
   }
 
