@@ -113,3 +113,15 @@ test('who gives up waiting leaves the others at their address', async () => {
   expect((await endpoints.ask({ method: 'GET', path: '/' })).text).toBe('first');
   for (const server of servers) server.close().closeAllConnections();
 });
+
+test('a slow answer does not lead back to an address that has just failed', async () => {
+  let failures = 0;
+  const delaysMs = [1600, 0];
+  await using dead = createServer(({ socket }) => socket.destroy() && failures++);
+  await using slow = createServer((_request, response) => void setTimeout(() => response.end(), delaysMs.shift()));
+  await Promise.all([dead, slow].map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+  const addresses = [dead, slow].map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const endpoints = new Endpoints('it', addresses, '');
+  for (const _ of [1, 2]) await endpoints.ask({ method: 'GET', path: '/', isRepeatable: true });
+  expect(failures).toBe(1);
+});

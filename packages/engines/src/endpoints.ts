@@ -55,6 +55,8 @@ export class Endpoints {
   #at = 0;
   /** Until then each has the time of a single one: an answer has needed it, and no other knew better. */
   #slowUntil = 0;
+  /** For each: until then it is not tried for being quicker, since it has failed. */
+  readonly #shunnedUntil: number[] = [];
 
   /** `service`: for messages. `example`: an address as it usually is. */
   constructor(
@@ -103,7 +105,8 @@ export class Endpoints {
             tookMs > PATIENCE_AMONG_MANY_MS && question.isRepeatable === true && question.signal === undefined;
           if (isSlow) this.#slowUntil = performance.now() + SLOW_FOR_MS;
           // The next may be quicker by now.
-          this.#at = isSlow ? (at + 1) % this.#urls.length : at;
+          const next = (at + 1) % this.#urls.length;
+          this.#at = isSlow && performance.now() >= (this.#shunnedUntil[next] ?? 0) ? next : at;
           return answer;
         }
         if (question.isRepeatable !== true) break;
@@ -111,6 +114,7 @@ export class Endpoints {
         // No fault of that address.
         if (question.signal?.aborted === true) throw error;
         failure = error;
+        this.#shunnedUntil[at] = performance.now() + SLOW_FOR_MS;
         if (question.isRepeatable !== true && (error as EngineError).outcome !== 'not-applied') break;
       }
     }

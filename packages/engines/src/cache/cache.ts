@@ -15,6 +15,7 @@ import { whileAwaited } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
+import { prolong } from '../prolong.ts';
 import { drawId, limited, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { tellingErrors } from './unseen-errors.ts';
@@ -164,6 +165,7 @@ export class Cache<V> {
     try {
       const isFetched = (await this.#fetchers.take(name, attempt, closing)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
+      if (isFetched) await prolong(records, name, stored?.revision ?? 0n, this.#keptMs);
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
       // Should who fetches die, nobody else would remove it.
       if (isFetched && answer.stored) await records.expire?.(name, 2 * loadMs);
@@ -181,6 +183,11 @@ export class Cache<V> {
     const isVague = key instanceof Date || (typeof key === 'object' && /\[object \w+\]/.test(String(key)));
     if (isVague) throw invalid(`the key must be text, not ${shown(key)}: JSON.stringify makes some`);
     checkName(`${this.name}/${key}`, 'the name of the cache with the key');
+  }
+
+  get #keptMs(): number {
+    const { freshMs, staleMs, staleIfErrorMs } = this.#options;
+    return freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS);
   }
 
   #record(key: string): string {
@@ -249,6 +256,10 @@ export class Cache<V> {
       const isMissed = present?.isForgotten === true || (stored !== undefined && stored.revision !== firstRevision);
       if (isMissed && present?.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
         return { value: await this.#ask(key), ageMs: freshMs, revision: 0n };
+      // Its record was deleted, and its lease is longer than that of who fetches.
+      const isDeleted = stored === undefined && !goesByAge && taken.retryAfterMs > this.#fetchers.ttlMs + RETRY_MS;
+      if (isDeleted && env.clock.monotonic() - startedAt > loadMs)
+        return { value: await this.#ask(key), ageMs: Math.max(0, freshMs - taken.retryAfterMs), revision: 0n };
       // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
       if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
@@ -367,6 +378,7 @@ export class Cache<V> {
   /** To those who wait for what could not be fetched. */
   async #tellFailure(filler: Filler, kept: Kept<V | null>, ifRevision: bigint): Promise<void> {
     const { name } = filler;
+    await prolong(this.#records, name, ifRevision, this.#keptMs);
     // It has changed if the key was forgotten meanwhile: then that is what others have to know.
     await this.#records.put(name, encode(kept), ifRevision, filler);
     await this.#fetchers.end(filler, RETRY_MS);
@@ -403,9 +415,9 @@ export class Cache<V> {
     ifRevision: bigint,
     forMs: number,
   ): Promise<bigint | undefined> {
-    const { freshMs, staleMs, staleIfErrorMs } = this.#options;
     const [records, leases] = [this.#records, this.#leases];
     const { name, attempt } = filler;
+    await prolong(records, name, ifRevision, this.#keptMs);
     let answer = await records.put(name, bytes, ifRevision, filler);
     while (!answer.stored) {
       const stored = await records.get(name);
@@ -419,7 +431,7 @@ export class Cache<V> {
       answer = await records.put(name, bytes, stored?.revision ?? 0n, filler);
     }
     await this.#fetchers.end(filler, forMs);
-    await records.expire?.(name, freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS));
+    await records.expire?.(name, this.#keptMs);
     return answer.revision;
   }
 

@@ -132,6 +132,14 @@ describe('a lock', () => {
     }),
   );
 
+  test('that the engine has forgotten is not blamed on its silence', () =>
+    simulated(async (shared, env) => {
+      const { signal } = await shared.lock('x').take();
+      shared.engine.leases.renew = async () => false;
+      await pause(env, 5000);
+      expect(signal.reason.message).toContain('has ended or forgotten it');
+    }));
+
   test('is not taken by who gives up in the same moment, first in line or not', () =>
     simulated(async (shared) => {
       for (const isFree of [true, false]) {

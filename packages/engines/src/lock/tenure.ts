@@ -74,6 +74,8 @@ export class Tenure {
   #isListening = false;
   #isOver = false;
   #wasGone = false;
+  /** A renewal has found it gone. */
+  #isRevoked = false;
   /** Something may stand in the engine under our attempt. */
   #owes = false;
   /** Some request has reached the engine, or may have. */
@@ -231,7 +233,8 @@ export class Tenure {
         this.#finish();
         const { name, ttlMs } = this.#options;
         const others = 'the engine was silent, its client had no connection free, or this process stood still';
-        const why = this.#leases.obstacle ?? others;
+        const revoked = 'the engine has ended or forgotten it, as in a failover';
+        const why = this.#isRevoked ? revoked : (this.#leases.obstacle ?? others);
         const message = `${name}: the lease has ended before it could be renewed within its ttlMs of ${ttlMs}: ${why}`;
         return this.#events.lost(new EngineError('lease-lost', message));
       }
@@ -330,6 +333,7 @@ export class Tenure {
       const isAlive = await this.#leases.renew(name, this.#token!, ttlMs);
       releaseOwed(this.#env, this.#leases);
       this.#failures = 0;
+      this.#isRevoked = !isAlive;
       if (isAlive) this.#granted(id);
       else this.#step({ kind: 'refused', id });
     } catch {

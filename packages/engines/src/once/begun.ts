@@ -5,6 +5,7 @@
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
+import { prolong } from '../prolong.ts';
 import { limited, pause } from '../world.ts';
 import { begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { againMs, mayPass, tellLate } from './late.ts';
@@ -17,6 +18,7 @@ const BETWEEN_MAX_MS = 60_000;
 export class Begun<Tx> {
   readonly #place: Place<Tx>;
   readonly #held: Held<Tx>;
+  readonly #since: number;
   readonly #keepMs: number | undefined;
   #revision = 0n;
 
@@ -24,6 +26,7 @@ export class Begun<Tx> {
     this.#place = place;
     this.#held = held;
     this.#keepMs = keepMs;
+    this.#since = place.env.clock.monotonic();
   }
 
   /** When it rejects the work must not begin, and what may have been written is taken back. */
@@ -97,6 +100,8 @@ export class Begun<Tx> {
   async #replace(answer: Uint8Array | undefined): Promise<boolean> {
     const { name, token } = this.#held;
     const { records } = this.#place.engine;
+    const isOld = this.#place.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
+    if (isOld) await prolong(records, name, this.#revision, this.#keepMs!);
     let isOfAnother = false;
     // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
     while (!(await records.put(name, answer, this.#revision)).stored) {

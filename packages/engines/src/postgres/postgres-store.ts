@@ -36,6 +36,7 @@ const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
 
 /** For each that is added. */
 const SWEPT = 10;
+const BUSY_MAX = 10;
 
 /** Parts of a `with` that remove some whose time is up, but for `$1`. Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`. */
 const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
@@ -110,11 +111,14 @@ select exists (select from removed) as done, not exists (select from due)
 )${rest}`;
   }
 
-  /** Rejects with `in-progress` while another transaction is removing it. */
+  /** Rejects with `in-progress` when another transaction takes longer to remove it than a sweep does. */
   async removeIfOver(key: string): Promise<boolean> {
-    const [row] = await this.#query(this.#removeIfOver, [key]);
-    if (row?.['busy'] === true) throw inProgress(key);
-    return row?.['done'] === true;
+    for (let attempt = 1; ; attempt++) {
+      const [row] = await this.#query(this.#removeIfOver, [key]);
+      if (row?.['busy'] !== true) return row?.['done'] === true;
+      if (attempt === BUSY_MAX) throw inProgress(key);
+      await this.#query('select 1 as done from pg_sleep(0.02)');
+    }
   }
 
   async isOver(key: string): Promise<boolean> {

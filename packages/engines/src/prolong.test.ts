@@ -1,0 +1,49 @@
+import { World } from '@quorate/sim/world';
+import { expect, test } from 'vitest';
+import type { Coordinator } from './coordinator.ts';
+import { memory } from './memory/index.ts';
+import { pause } from './world.ts';
+
+/** On an engine where somebody sweeps right after each write. */
+function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promise<void>): Promise<void> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const called = node.call((env) => {
+    const shared = memory(env);
+    const { records } = shared.engine;
+    const put = records.put.bind(records);
+    records.put = (key, ...rest) => put(key, ...rest).finally(() => records.removeIfOver!(key));
+    return run(shared, () => pause(env, 60_000));
+  });
+  return world.settle(called, 600_000);
+}
+
+test('a value that is fetched anew does not go with the end of the old one', () =>
+  swept(async (shared, minute) => {
+    let loads = 0;
+    const get = () => shared.cache('rates', () => ++loads, { freshMs: 30_000 }).get('EUR');
+    await get();
+    await minute();
+    expect([await get(), await get()]).toEqual([2, 2]);
+    expect(await shared.engine.records.list('cache/')).toHaveLength(1);
+  }));
+
+test('nor does the answer of work that took longer than answers are kept', () =>
+  swept(async (shared, minute) => {
+    const claim = () => shared.claim('k', 'body', undefined, 30_000, 'broken off');
+    const first = await claim();
+    await minute();
+    if (typeof first !== 'string') await first.keep('paid');
+    expect(await claim()).toBe('paid');
+  }));
+
+test('a fresh value whose record was deleted is fetched by who needs it', () =>
+  swept(async (shared) => {
+    let loads = 0;
+    const get = () => shared.cache('rates', () => ++loads, { freshMs: 3_600_000 }).get('EUR');
+    await get();
+    const { records } = shared.engine;
+    for (const { key, revision } of await records.list('cache/')) await records.put(key, undefined, revision);
+    expect(await get()).toBe(2);
+  }));

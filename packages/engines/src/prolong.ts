@@ -1,0 +1,9 @@
+import type { Records } from './ports.ts';
+
+/**
+ * To be called before a record is replaced whose time may be over. Where writers remove such records, the new value would have the end of the old one until its own `expire`, and
+ * go with the next write of anybody.
+ */
+export async function prolong(records: Records, key: string, revision: bigint, forMs: number): Promise<void> {
+  if (revision !== 0n && records.removeIfOver !== undefined) await records.expire?.(key, forMs);
+}
