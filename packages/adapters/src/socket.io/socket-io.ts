@@ -230,7 +230,6 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   /** A namespace may be closed before the handlers of `disconnect` run, which ask who is still there. */
   async #fetchByDeputy(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
-    if ((await super.serverCount()) === 1) return [];
     const deaf = { _onServerSideEmit: { value() {} } };
     this.#deputy ??= new SharedAdapter(Object.create(this.nsp, deaf) as Namespace, this.#shared, this.#options);
     const deputy = this.#deputy;
@@ -238,6 +237,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       // That rejects when nothing is shared any more, where the answer would be that nobody is there.
       const [sockets] = await Promise.all([deputy.fetchSockets(options), this.#present.join(deputy.uid)]);
       return sockets;
+    } catch (error) {
+      const wasAlone = (await super.serverCount()) === 1;
+      if (wasAlone && hasEnded(error)) return [];
+      throw error;
     } finally {
       if (this.#deputy === deputy) this.#deputy = undefined;
       void deputy.close();

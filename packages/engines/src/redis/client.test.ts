@@ -208,3 +208,15 @@ test('a client that selects another database is one warning', async () => {
   for (client.condition.select of [2, 2, 3, 4]) await leases.renew('x', 1n, 1);
   expect(warn.mock.calls).toEqual([[expect.stringContaining('from database 2 to 3'), { code: 'QUORATE_POOL' }]]);
 });
+
+test.each([
+  ['first', 'not-applied'],
+  ['next', 'unknown'],
+])('what is refused over the %s connection is %s', async (stream, outcome) => {
+  const refuse = async (): Promise<never> => {
+    client.stream = stream;
+    throw new Error('LOADING the data');
+  };
+  const client = { ...clientOf(MEMORY, refuse), status: 'ready', stream: 'first' };
+  await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
+});

@@ -42,21 +42,26 @@ export function runOf(client: RedisClient): Run {
     noteDatabase();
     return faults.during(() => sender(...command));
   };
-  const failure = (error: unknown, [key]: readonly string[]): EngineError => {
+  const connection = (): unknown => (Object(client).status === 'ready' ? Object(client).stream : undefined);
+  const failure = (error: unknown, [key]: readonly string[], sentOver: unknown): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
-    return translated(error);
+    const told = translated(error);
+    // ioredis has sent it again, and only that was refused.
+    const isRepeated = told.code === 'unavailable' && sentOver !== undefined && sentOver !== Object(client).stream;
+    return isRepeated ? new EngineError(told.code, told.message, { cause: told.cause }) : told;
   };
   return async (script, keys, args = []) => {
+    const sentOver = connection();
     try {
       if (script.sha1 !== undefined) return answerOf(await send('evalsha', script.sha1, keys, args));
     } catch (error) {
-      if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys);
+      if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys, sentOver);
     }
     // The server has not seen it since its start, or since a failover.
     try {
       return answerOf(await send('eval', script.text, keys, args));
     } catch (error) {
-      throw failure(error, keys);
+      throw failure(error, keys, sentOver);
     }
   };
 }

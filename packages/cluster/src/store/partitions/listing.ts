@@ -3,11 +3,11 @@ import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import { recordOf, valueOf } from '../expiring-record.ts';
 import { KIND_NAMES, type KindName, kinds } from '../kinds.ts';
-import { pause } from '../within.ts';
+import { pause, within } from '../within.ts';
 import type { EarlierOwners } from './earlier-owners.ts';
 import { Asked } from './line.ts';
 import type { Place } from './placement.ts';
-import { bodyOf, byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
+import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
 import { PARTITIONS } from './ring.ts';
 
 /** Partitions that are asked for at once. */
@@ -60,12 +60,8 @@ export class Listing {
           ? []
           : await this.#earlier.ask(place, Asked.keys, this.#question(namespace, kind, 0), settings);
       const owners = ring.at(place)?.owners ?? [];
-      const lists: Listed[] = [];
-      for (const owner of byNearness(owners, line)) {
-        if (lists.length >= settings.answers) break;
-        const listed = await this.#of(owner, place, namespace, kind, settings);
-        if (listed !== undefined) lists.push(listed);
-      }
+      const ask = (owner: string): Promise<Listed | undefined> => this.#of(owner, place, namespace, kind, settings);
+      const lists = await this.#inTurn(byNearness(owners, line), settings.answers, ask);
       const isAllHeard = owed !== undefined && ring.earlier(place).every((member) => earlier.includes(member));
       if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
@@ -77,6 +73,26 @@ export class Listing {
       }
       await pause(env, AGAIN_MS);
     }
+  }
+
+  /** Until so many have answered. The next is also asked when one is slow. */
+  async #inTurn(
+    owners: readonly string[],
+    answers: number,
+    ask: (owner: string) => Promise<Listed | undefined>,
+  ): Promise<Listed[]> {
+    const lists: Listed[] = [];
+    const open = new Set<Promise<void>>();
+    for (const owner of owners) {
+      if (lists.length >= answers) break;
+      const asked: Promise<void> = ask(owner).then((listed) => {
+        open.delete(asked);
+        if (listed !== undefined) lists.push(listed);
+      });
+      await within(this.#options.env, HEDGE_MS, Promise.race(open.add(asked)));
+    }
+    while (lists.length < answers && open.size > 0) await Promise.race(open);
+    return [...lists];
   }
 
   async #isHeld(

@@ -24,7 +24,7 @@ import { sloppily, standingIn } from './standing-in.ts';
 import { unasked } from './unasked.ts';
 
 /** Another owner is asked when one has not answered for so long. */
-const HEDGE_MS = 200;
+export const HEDGE_MS = 200;
 const LARGE = ' in time: they are busy or cut off; or, for a value of many megabytes, say a longer timeoutMs';
 const CONTESTED = 'those who have kept it before have not answered';
 const WAIT_MS = 10;

@@ -107,7 +107,7 @@ export class Machine {
       case 'do':
         return this.#block(statement.body, scope);
       case 'return':
-        return { value: statement.value && (await this.#value(statement.value, scope)) };
+        return { value: (await this.#all(statement.values, scope))[0] };
       case 'break':
         return 'break';
     }

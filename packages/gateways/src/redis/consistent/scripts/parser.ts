@@ -111,7 +111,7 @@ class Parser {
     if (this.#take('return')) {
       const isBare =
         this.#is(';') || this.#is('end') || this.#is('else') || this.#is('elseif') || this.#word.kind === 'end';
-      return { kind: 'return', value: isBare ? undefined : this.#expressions()[0] };
+      return { kind: 'return', values: isBare ? [] : this.#expressions() };
     }
     const first = this.#suffixed();
     if (first.kind === 'call') return first;

@@ -25,6 +25,7 @@ test.each([
   ['local t = {} table.insert(t, "x") t[#t + 1] = string.sub("hello", 2, -2) return t', ['x', 'ell']],
   ['return redis.call("del", unpack(KEYS)) -- both', ['del', 'a', 'b']],
   ['if tonumber("x") then return 1 end --[[ a\ncomment ]] return math.floor(tonumber(" 2.7 "))', 2],
+  ['local t = {} return t, table.insert(t, "x")', ['x']],
   ['local a, b = 1 return b == nil and type(a)', 'number'],
   ['return redis.call("set", KEYS[1], 1766700000.123456)', ['set', 'a', '1766700000.123456']],
   ['local t = {"a", "b"} table.insert(t, 1, "x") table.insert(t, 4, "y") return t', ['x', 'a', 'b', 'y']],

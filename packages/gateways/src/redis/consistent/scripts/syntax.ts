@@ -47,5 +47,5 @@ export type Statement =
     }
   | { readonly kind: 'each'; readonly names: readonly string[]; readonly of: Call; readonly body: Block }
   | { readonly kind: 'do'; readonly body: Block }
-  | { readonly kind: 'return'; readonly value: Expression | undefined }
+  | { readonly kind: 'return'; readonly values: readonly Expression[] }
   | { readonly kind: 'break' };
