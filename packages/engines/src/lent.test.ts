@@ -69,9 +69,12 @@ test.each(['release', 'end', Symbol.asyncDispose] as const)(
 
 test('a query that the work has wrapped is its own', async () => {
   const query = async (): Promise<number> => 1;
-  const connection = { query };
+  const connection = { query, release: query };
   const tx = lend(new Loan(), connection, ['query']);
   const plain = tx.query;
   tx.query = async () => (await plain()) + 1;
-  expect([await tx.query(), connection.query]).toEqual([2, query]);
+  Object.defineProperty(tx, 'release', { value: plain });
+  expect([await tx.query(), connection]).toEqual([2, { query, release: query }]);
+  Reflect.deleteProperty(tx, 'query');
+  expect(await tx.query()).toBe(1);
 });

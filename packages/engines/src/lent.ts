@@ -10,6 +10,8 @@ const NESTED =
 const CONTROLS =
   /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|$)/i;
 
+export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
+
 /**
  * The connection of a pool as one transaction has it. It goes back when that ends, so that a query which nobody awaited would run within the transaction of somebody else, and be rolled
  * back with it, or spoil it. So queries that come later are refused, and so are those that would keep the work without its answer.
@@ -22,7 +24,7 @@ export class Loan {
   /** Why that statement must not be sent. */
   refusal(text: unknown): EngineError | undefined {
     if (this.#isOver) return invalid(ENDED);
-    if (typeof text === 'string' && CONTROLS.test(text)) this.undone ??= invalid(NESTED);
+    if (isControl(text)) this.undone ??= invalid(NESTED);
     return this.undone;
   }
 
@@ -79,8 +81,12 @@ export function lend<C extends object>(
   /** By the work, as to log its queries. On the connection they would outlast the loan. */
   const replaced = new Map<unknown, unknown>();
   return new Proxy(connection, {
-    set: (target, property, value) =>
-      asks.includes(property as string) ? Boolean(replaced.set(property, value)) : Reflect.set(target, property, value),
+    defineProperty(target, property, descriptor) {
+      const isLent = asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
+      if (isLent) replaced.set(property, descriptor.value);
+      return isLent || Reflect.defineProperty(target, property, descriptor);
+    },
+    deleteProperty: (target, property) => replaced.delete(property) || Reflect.deleteProperty(target, property),
     get(target, property) {
       if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);

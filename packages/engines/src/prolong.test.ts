@@ -1,7 +1,8 @@
 import { World } from '@quorate/sim/world';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
 import { memory } from './memory/index.ts';
+import type { Records } from './ports.ts';
 import { pause } from './world.ts';
 
 /** On an engine where somebody sweeps right after each write. */
@@ -46,4 +47,21 @@ test('a fresh value whose record was deleted is fetched by who needs it', () =>
     const { records } = shared.engine;
     for (const { key, revision } of await records.list('cache/')) await records.put(key, undefined, revision);
     expect(await get()).toBe(2);
+  }));
+
+test('who forgets a value that is being fetched gives its key no earlier end than the next one has', () =>
+  swept(async (shared, minute) => {
+    using expire = vi.spyOn(shared.engine.records as Required<Records>, 'expire');
+    const options = { freshMs: 3_600_000, loadMs: 200_000 };
+    const open = () =>
+      shared.cache(
+        'rates',
+        () =>
+          minute()
+            .then(minute)
+            .then(() => 1),
+        options,
+      );
+    await Promise.all([open().get('EUR'), minute().then(() => open().forget('EUR'))]);
+    expect(new Set(expire.mock.calls.map(([, afterMs]) => afterMs))).toEqual(new Set([3_601_000]));
   }));

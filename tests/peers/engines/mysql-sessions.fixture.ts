@@ -92,10 +92,23 @@ export function testSessions(port: () => number): void {
     const { pool, tx, shared } = await opened('next');
     await expect(shared.once('a', () => tx.query('rollback and chain'), { tx })).rejects.toThrow('has ended');
     await expect(shared.once('b', () => Promise.reject(new Error('no')), { tx })).rejects.toThrow('no');
-    await tx.query('commit and chain');
+    await expect(shared.once('c', () => tx.commit(), { tx })).rejects.toThrow('has ended');
+    await tx.beginTransaction();
     expect((await pool.query('select name from quorate_record'))[0]).toEqual([]);
     await pool.query("insert into quorate_record values ('once/a', '', 0), ('once/b', '', 0)");
     expect([await shared.once('a', () => 1), await shared.once('b', () => 2, { tx })]).toEqual([1, 2]);
+  });
+
+  test('a client that keeps no status is asked, and a branch that never rests holds up no other', async () => {
+    const { tx, shared } = await opened('busy');
+    const send = (by: PoolConnection) => shared.outbox().send(by, { key: 'k', body: 1 });
+    let isSent = false;
+    void send(tx).then(() => {
+      isSent = true;
+    });
+    while (!isSent) await tx.query('select 1');
+    await tx.commit();
+    await expect(send({ query: tx.query.bind(tx) } as PoolConnection)).rejects.toThrow('within a transaction');
   });
 
   test('close waits for calls of once, also for those that wait for a connection', async () => {

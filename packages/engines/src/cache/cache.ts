@@ -167,8 +167,8 @@ export class Cache<V> {
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
       if (isFetched) await prolong(records, name, stored?.revision ?? 0n, this.#keptMs);
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
-      // Should who fetches die, nobody else would remove it.
-      if (isFetched && answer.stored) await records.expire?.(name, 2 * loadMs);
+      // Should who fetches die, nobody else would remove it. It may be the next value by now.
+      if (isFetched && answer.stored) await records.expire?.(name, Math.max(2 * loadMs, this.#keptMs));
       return answer.stored;
     } finally {
       await leases.release(name, attempt).catch((error: unknown) => {
@@ -381,10 +381,11 @@ export class Cache<V> {
     await prolong(this.#records, name, ifRevision, this.#keptMs);
     // It has changed if the key was forgotten meanwhile: then that is what others have to know.
     await this.#records.put(name, encode(kept), ifRevision, filler);
-    await this.#fetchers.end(filler, RETRY_MS);
     const { freshMs, staleMs, loadMs } = this.#options;
     const standsForMs = kept.isFailing === true ? Math.ceil(kept.at + freshMs + staleMs - this.#time.now()) : 0;
+    // While nobody else can fetch: else it might meet the next value.
     await this.#records.expire?.(name, Math.max(2 * loadMs, standsForMs));
+    await this.#fetchers.end(filler, RETRY_MS);
   }
 
   /** Gives the revision, or 0n when the engine does not take it: then the others fetch for themselves. Undefined: the key was forgotten meanwhile. */

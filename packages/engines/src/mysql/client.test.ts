@@ -119,10 +119,10 @@ test('what means something only in a transaction is not written outside of one',
   const outbox = mysql({ query, getConnection() {} } as unknown as MysqlClient).outbox<number>('orders');
   const send = (): Promise<void> => outbox.send(tx, { key: 'ann', body: 1 });
   await expect(send()).rejects.toThrow('tx must be a connection within a transaction');
-  expect(asked).toEqual(['select']);
+  expect(asked).toEqual(['do']);
   connection.serverStatus = 3;
   await send();
-  expect(asked).toEqual(['select', 'select', 'insert']);
+  expect(asked).toEqual(['do', 'do', 'insert']);
 });
 
 test('a connection that breaks under a large value names the limit that it may have met', async () => {

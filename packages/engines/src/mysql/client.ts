@@ -26,6 +26,8 @@ export interface Result {
   /** How many rows a change found. */
   readonly count: number;
   readonly id: bigint;
+  /** Of an answer without rows. */
+  readonly serverStatus?: number | undefined;
 }
 export type Query = (sql: string, values?: readonly unknown[]) => Promise<Result>;
 
@@ -62,7 +64,7 @@ export function queryOf(client: MysqlClient, what: string): Query {
     const [result] = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
     if (Array.isArray(result)) return { rows: result as Row[], count: result.length, id: 0n };
     const { affectedRows = 0, insertId = 0 } = result as { affectedRows?: number; insertId?: number | string };
-    return { rows: [], count: affectedRows, id: BigInt(insertId) };
+    return { rows: [], count: affectedRows, id: BigInt(insertId), serverStatus: Object(result).serverStatus };
   };
 }
 

@@ -25,6 +25,7 @@ interface Pool extends MysqlPromiseClient {
 /** Whatever the server's `completion_type`. */
 const PLAINLY = 'and no chain no release';
 const BEGUN = 'quorate_begun';
+const TRIED = 'where name = ? and rev = 0 and value = ?';
 const NO_SUCH_SAVEPOINT = 1305;
 
 function endedEarly(error: unknown): unknown {
@@ -37,6 +38,9 @@ function endedEarly(error: unknown): unknown {
 export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly client: MysqlClient;
   readonly #record: string;
+  /** By which a call knows its own row: a repetition may have got the same connection. */
+  readonly #marks = new WeakMap<Claimed, unknown>();
+  #calls = 0;
   readonly #claim: string;
   /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
   readonly #anyClaim: string;
@@ -99,33 +103,36 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
    * No plain read: the first one fixes what the transaction sees, and work that waits for a row of its own would not see what it has waited for. A read that locks, and
    * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead. In a transaction of the caller it stays there, for `pin`.
    */
-  async find(tx: MysqlClient, name: string, { isMine, isNew }: Claimed): Promise<Stored | undefined> {
+  async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<Stored | undefined> {
+    const { isMine, isNew } = claimed;
     const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
-    const key = [bytes(name)];
+    const [key, mark] = [bytes(name), bytes(String(++this.#calls))];
+    this.#marks.set(claimed, mark);
     const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
-    const insert = `insert ignore into ${this.#record} (name, value, rev) values (?, '', 0)`;
-    if (!isMine || (await query(insert, key)).count === 0) {
-      const stored = storedIn((await query(read, key)).rows);
-      // Else it is such a row, which somebody has committed.
+    const insert = `insert ignore into ${this.#record} (name, value, rev) values (?, ?, 0)`;
+    if (!isMine || (await query(insert, [key, mark])).count === 0) {
+      const stored = storedIn((await query(read, [key])).rows);
       if (stored !== undefined || !isMine) return stored;
+      // Such a row, which somebody has committed.
+      await query(`update ${this.#record} set value = ? where name = ? and rev = 0`, [mark, key]);
     }
-    if (!isNew || (await query(`delete from ${this.#record} where name = ?`, key)).count > 0) return undefined;
+    if (!isNew || (await query(`delete from ${this.#record} ${TRIED}`, [key, mark])).count > 0) return undefined;
     // So MariaDB may answer what `kill query` has met.
     throw new EngineError('unavailable', 'MySQL: a statement was interrupted', { outcome: 'not-applied' });
   }
 
   /** The row of `find` is gone with its transaction. */
-  async pin(tx: MysqlClient, name: string): Promise<Pinned> {
-    const [query, key, tried] = [queryWithin(tx), bytes(name), 'where name = ? and rev = 0'];
-    return {
-      add: async (value) => {
-        const update = `update ${this.#record} set value = ?, rev = ${GROWN('0')} ${tried}`;
-        if ((await query(update, [Buffer.from(value), key])).count > 0) return true;
-        if ((await query(`select 1 from ${this.#record} where name = ?`, [key])).count > 0) return false;
-        throw anotherTransaction();
-      },
-      drop: () => query(`delete from ${this.#record} ${tried}`, [key]),
+  async pin(tx: MysqlClient, name: string, claimed: Claimed): Promise<Pinned> {
+    const [query, key, mark] = [queryWithin(tx), bytes(name), this.#marks.get(claimed)];
+    // Also outside: the work may have committed it.
+    const drop = (): Promise<unknown> => queryOf(tx, 'tx')(`delete from ${this.#record} ${TRIED}`, [key, mark]);
+    const add = async (value: Uint8Array): Promise<boolean> => {
+      const update = `update ${this.#record} set value = ?, rev = ${GROWN('0')} ${TRIED}`;
+      if ((await query(update, [Buffer.from(value), key, mark])).count > 0) return true;
+      if ((await query(`select 1 from ${this.#record} where name = ? and rev > 0`, [key])).count > 0) return false;
+      throw anotherTransaction();
     };
+    return { add, drop };
   }
 }
 

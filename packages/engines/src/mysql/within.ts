@@ -1,16 +1,20 @@
 /** Statements that mean something only in a transaction of the application: outside, each would be one of its own, and what it writes would stay. */
 import { type EngineError, invalid } from '../engine-error.ts';
+import { isControl } from '../lent.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
 
 const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;
 
+type Command = { readonly sql?: unknown } | null;
+
 /** Of mysql2. */
 interface Connection {
-  /** As the server said with its last answer. Older versions do not keep that. */
+  /** As the server said with its last answer. Versions before 3.25 do not keep that. */
   readonly serverStatus?: unknown;
-  /** What is under way. */
-  readonly _command?: unknown;
+  /** What is under way, and what waits behind it. */
+  readonly _command?: Command;
+  readonly _commands?: { toArray(): Command[] };
 }
 
 const outside = (): EngineError =>
@@ -21,8 +25,8 @@ export function queryWithin(tx: MysqlClient): Query {
   const query = queryOf(tx, 'tx');
   const connection = ((tx as { connection?: unknown }).connection ?? tx) as Connection;
   return async (sql, values) => {
-    if (isOutside(connection) || !sql.startsWith('select')) await whenKnown(connection, query);
-    if (isOutside(connection)) throw outside();
+    const seemsWithin = connection.serverStatus !== undefined && !isOutside(connection);
+    if (!seemsWithin || !sql.startsWith('select')) await expectWithin(connection, query);
     const result = await query(sql, values);
     if (isOutside(connection)) throw outside();
     return result;
@@ -32,21 +36,20 @@ export function queryWithin(tx: MysqlClient): Query {
 const isOutside = ({ serverStatus }: Connection): boolean =>
   typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
 
-/** One for all who wait: each would else be in the way of the others, for ever. */
+const isEnding = ({ _command, _commands }: Connection): boolean =>
+  [_command, ...(_commands?.toArray() ?? [])].some((each) => isControl(each?.sql));
+
+/** One for all who write at once. */
 const probes = new WeakMap<Connection, Promise<void>>();
 
 /**
- * Resolves when the status is that which the next statement meets. `begin` may be on its way, or the `rollback` of another branch that has failed; and an error that has undone the
- * transaction, as a deadlock, does not say so.
+ * Rejects unless the next statement is within the transaction. `begin` may be on its way, and an error that has undone it, as a deadlock, does not say so: hence the question.
+ * Behind that may stand the `rollback` for another branch that has failed meanwhile.
  */
-function whenKnown(connection: Connection, query: Query): Promise<void> {
+function expectWithin(connection: Connection, query: Query): Promise<void> {
   const probe = async (): Promise<void> => {
-    try {
-      do await query('select 1');
-      while (connection._command && connection.serverStatus !== undefined && !isOutside(connection));
-    } finally {
-      probes.delete(connection);
-    }
+    const answer = await query('do 1').finally(() => probes.delete(connection));
+    if (isOutside(answer) || isOutside(connection) || isEnding(connection)) throw outside();
   };
   if (!probes.has(connection)) probes.set(connection, probe());
   return probes.get(connection)!;

@@ -190,10 +190,10 @@ async function onceWithin<Tx>(
   const name = recordName(key);
   const records = engine.joined!.records(tx);
   const isMine = await transactions.claim(tx, name);
+  const claimed = { isMine, isNew };
   // Also when somebody has it: it may be one who is being given the answer of before.
   const found =
-    transactions.find?.(tx, name, { isMine, isNew }) ??
-    inTime(records, name, keepMs, isMine ? 'removeIfOver' : 'isOver');
+    transactions.find?.(tx, name, claimed) ?? inTime(records, name, keepMs, isMine ? 'removeIfOver' : 'isOver');
   const before = answerTo(key, fingerprint, await found);
   if (before !== undefined) {
     await transactions.confirm?.(tx, name);
@@ -202,21 +202,23 @@ async function onceWithin<Tx>(
   if (!isMine) throw inProgress(key);
   const latest = answerTo(key, fingerprint, await transactions.latest?.(tx, name, isNew));
   if (latest !== undefined) return latest;
-  const pinned = isNew ? undefined : await transactions.pin?.(tx, name);
+  const pinned = isNew ? undefined : await transactions.pin?.(tx, name, claimed);
   let reply: string;
   try {
     reply = textOf(engine, key, await whole(await fn(tx)));
+    const answer = encodeAnswer(fingerprint, reply);
+    const adding = isNew ? transactions.add?.(tx, name, answer) : pinned?.add(answer);
+    const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(
+      endedItself(key),
+    );
+    if (!isStored)
+      throw invalid(
+        `${key} was done within its own work: use another key there; where the work changes search_path, say { schema }`,
+      );
   } catch (error) {
     await pinned?.drop?.().catch(() => {});
     throw error;
   }
-  const answer = encodeAnswer(fingerprint, reply);
-  const adding = isNew ? transactions.add?.(tx, name, answer) : pinned?.add(answer);
-  const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(endedItself(key));
-  if (!isStored)
-    throw invalid(
-      `${key} was done within its own work: use another key there; where the work changes search_path, say { schema }`,
-    );
   if (keepMs !== undefined) await records.expire!(name, keepMs);
   return reply;
 }

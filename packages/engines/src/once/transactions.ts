@@ -1,6 +1,7 @@
 import { type EngineError, invalid } from '../engine-error.ts';
 import type { Engine, Stored } from '../ports.ts';
 
+/** One object for a call. */
 export interface Claimed {
   /** What `claim` has said. */
   readonly isMine: boolean;
@@ -39,7 +40,7 @@ export interface Transactions<Tx> {
   /** For one of `run`: stores the record of a claimed name, unless there is one. Rejects with `invalid-argument` when the work has ended it and begun another. Without it, `run` notices that. */
   add?(tx: Tx, name: string, value: Uint8Array): Promise<boolean>;
   /** For one of the caller, right before the work. He may roll it back meanwhile, and the answer would be committed by the next user of its connection. */
-  pin?(tx: Tx, name: string): Promise<Pinned>;
+  pin?(tx: Tx, name: string, claimed: Claimed): Promise<Pinned>;
 }
 
 export interface TransactionalEngine<Tx> extends Engine<Tx> {
