@@ -5,5 +5,9 @@ import type { Records } from './ports.ts';
  * go with the next write of anybody.
  */
 export async function prolong(records: Records, key: string, revision: bigint, forMs: number): Promise<void> {
-  if (revision !== 0n && records.removeIfOver !== undefined) await records.expire?.(key, forMs);
+  if (revision === 0n || records.removeIfOver === undefined) return;
+  await records.expire?.(key, forMs).catch((error: unknown) => {
+    // Older tables know no ends, so nothing is removed there.
+    if (Object(error).code !== 'not-prepared') throw error;
+  });
 }
