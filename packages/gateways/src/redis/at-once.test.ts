@@ -270,3 +270,9 @@ test('a score to which both infinities were added goes on from 0', async () => {
   await atOnce('endless', (edit) => edit.addToScore('a', 5));
   expect(keyspaces.map((each) => each.read('endless').score('a'))).toEqual([5, 5]);
 });
+
+test('a text that keeps the expiry of a count gets the first one, which is given elsewhere', async () => {
+  await atOnce('kept count', (edit) => edit.add(1));
+  await atOnce('kept count', (edit) => edit.expireAt(nowMs + 2000), append);
+  expect(endsOf('kept count')).toEqual([nowMs + 2000, nowMs + 2000]);
+});

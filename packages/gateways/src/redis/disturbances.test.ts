@@ -124,6 +124,30 @@ test('what is not read is not made: a slow reader gets everything, in his time',
   slow.destroy();
 });
 
+test('who sends a whole pipeline before he reads gets all its answers, in order', async () => {
+  const blocking = await connected('blocking');
+  const texts = Array.from({ length: 4000 }, (_, i) => String(i).padEnd(10_000));
+  blocking.pause();
+  blocking.end(texts.map((text) => command('ECHO', text)).join(''));
+  await once(blocking, 'finish');
+  expect(await shown('blocking', 'omem')).toBeLessThan(4 * MB);
+  const answers = heard(blocking);
+  blocking.resume();
+  expect((await answers) === texts.map(bulk).join('')).toBe(true);
+});
+
+test('of one who never reads only so much is kept, and nothing once he is gone', async () => {
+  const keptMb = async () => Number(/mem_clients_normal:(\d+)/.exec(await other.says('INFO memory'))![1]) / MB;
+  const deaf = await connected('deaf');
+  const echo = Buffer.from(command('ECHO', 'x'.repeat(MB)));
+  deaf.pause();
+  for (let i = 0; i < 300; i++) deaf.write(echo);
+  await expect.poll(keptMb, { timeout: 60_000 }).toBeGreaterThan(128);
+  for (let i = 0; i < 100; i++) expect(await keptMb()).toBeLessThan(135);
+  deaf.destroy();
+  await expect.poll(keptMb, { timeout: 20_000 }).toBeLessThan(1);
+});
+
 test('of a client that waits only some commands are kept, and all are done', async () => {
   const waiting = await connected('waiting');
   waiting.write('BLPOP jobs 0\r\n');

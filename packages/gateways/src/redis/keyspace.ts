@@ -81,10 +81,12 @@ export class Keyspace implements Disposable {
       const before = edit.cells;
       const valueEdit = new ValueEdit(key, edit, this.#orders, this.nowMs);
       const mayGetOldExpiry = this.#mending.mayGetOldExpiry(key, before, edit.cells);
+      const isNew = edit.cells.size === 0;
       result = change(valueEdit);
+      const beginsAnew = mayGetOldExpiry && (isNew || valueEdit.isSetToStay);
       // Not always: the cell that says so makes a write a third dearer, and a key larger.
       const mayMissExpiry = valueEdit.isSetToStay && this.#isInDoubt?.() === true;
-      if (mayGetOldExpiry || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
+      if (beginsAnew || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
       this.loadBytes += edit.writtenBytes;
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });

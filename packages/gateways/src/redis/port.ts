@@ -88,6 +88,8 @@ export class Port implements Disposable {
   refused = 0;
   commands = 0;
   heldBytes = 0;
+  /** See `ReadAhead`. */
+  aheadBytes = 0;
 
   constructor({ env, node, keyspace, copies, connectionsMax, audit, consistent }: PortParts) {
     const random = env.random.stream('redis');

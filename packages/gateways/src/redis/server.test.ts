@@ -1,4 +1,5 @@
 import { connect } from 'node:net';
+import { createInterface } from 'node:readline';
 import { type AuditEntry, CoreError, type CoreUsers } from '@quorate/cluster/core';
 import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
@@ -416,4 +417,17 @@ test('SET takes the same kind of expiry twice, and the last counts', async () =>
   expect(await (await connected()).says('SET a 1 EX 5 EX 650', 'TTL a', 'SET a 1 EX 5 PX 5')).toMatch(
     /^\+OK\r\n:6\d\d\r\n-ERR syntax/,
   );
+});
+
+test.each(['EXEC', 'DISCARD'])('who is refused his %s can log in', async (end) => {
+  const users = { ...USERS, enabled: false };
+  await connected({ users });
+  const socket = connect(port, '127.0.0.1').setEncoding('latin1');
+  const lines = createInterface(socket)[Symbol.asyncIterator]();
+  const say = async (line: string) => socket.write(`${line}\r\n`) && (await lines.next()).value;
+  expect(await say('MULTI')).toBe('+OK');
+  users.enabled = true;
+  expect(await say(end)).toMatch(/^-NOAUTH /);
+  expect(await say('AUTH root "of root"')).toBe('+OK');
+  socket.destroy();
 });

@@ -17,6 +17,7 @@ import { binaryOf, Keyspace } from './keyspace.ts';
 import { Login } from './login.ts';
 import { Neighbours } from './neighbours.ts';
 import { Port } from './port.ts';
+import { ReadAhead } from './read-ahead.ts';
 import { encodeReply, Refusal } from './reply.ts';
 import { Session } from './session.ts';
 
@@ -73,7 +74,8 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
     places.take(from);
     gate.connections += 1;
     const id = gate.connections;
-    const session = new Session(connection, gate, {
+    const ahead = new ReadAhead(connection, gate);
+    const session = new Session(ahead, gate, {
       id,
       login: new Login(options.users, from, connection.caller?.commonName, audit),
       ended: () => {
@@ -81,7 +83,8 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
       },
     });
     gate.clients.set(id, session);
-    return session;
+    ahead.handler = session;
+    return ahead;
   });
   gate.port = listener.address.port;
   const reachable = { host: hostOf(node.address), port: gate.port };

@@ -422,6 +422,8 @@ export class Session implements ConnectionHandler, Caller, Client {
       const objection = command.isOpen === true ? undefined : this.login.objectionTo(name, args);
       if (objection !== undefined) {
         this.#trail?.refused(name, args, objection);
+        // Else his next login would be queued.
+        if (name === 'EXEC' || name === 'DISCARD') this.transaction.end();
         throw objection;
       }
       if (this.port.node.isFilling && needsData(name)) throw new Refusal(FILLING);

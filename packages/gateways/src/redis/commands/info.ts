@@ -41,7 +41,7 @@ const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
     maxclients: connectionsMax ?? 10_000,
     blocked_clients: waiters.size,
   }),
-  Memory: ({ heldBytes }) => {
+  Memory: ({ heldBytes, aheadBytes }) => {
     const { heapUsed, external, rss } = process.memoryUsage();
     const used = heapUsed + external;
     return {
@@ -49,7 +49,7 @@ const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
       used_memory_human: `${(used / 2 ** 20).toFixed(2)}M`,
       used_memory_rss: rss,
       used_memory_peak: rss,
-      mem_clients_normal: heldBytes,
+      mem_clients_normal: heldBytes + aheadBytes,
       maxmemory: 0,
       maxmemory_policy: 'noeviction',
     };

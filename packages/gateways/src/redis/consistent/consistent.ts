@@ -7,6 +7,7 @@ import { nameOf } from '../keyspace.ts';
 import type { Login } from '../login.ts';
 import { NO_LIST, Refusal, type Reply } from '../reply.ts';
 import { isOutdated, readKeys, writeKeys } from './core-keys.ts';
+import { Outage } from './outage.ts';
 import { Scripts } from './scripts/scripts.ts';
 import { Turns } from './turns.ts';
 import { View } from './view.ts';
@@ -53,11 +54,13 @@ export class Consistent {
   readonly #env: Pick<Env, 'clock'>;
   readonly scripts: Scripts = new Scripts();
   readonly #turns = new Turns();
+  readonly #outage: Outage;
   readonly #beginnings: readonly Uint8Array[];
 
   constructor(env: Pick<Env, 'clock'>, core: Core, prefixes: readonly string[]) {
     this.#env = env;
     this.#core = core;
+    this.#outage = new Outage(env.clock);
     this.prefixes = prefixes;
     this.#beginnings = prefixes.map((prefix) => bytesFromBinary(prefix));
   }
@@ -83,12 +86,12 @@ export class Consistent {
   /** Does what `run` does to the keys, all at once for everybody. It may be run several times. `NO_LIST`: what was watched has changed. */
   run(work: Work, login: Login, run: (view: View) => Answer): Promise<Reply> {
     const core = login.coreOf(this.#core);
-    const attempt = () => this.#attempt(core, work, async (view) => (await run(view)) ?? null);
+    const attempt = () => this.#outage.ask(() => this.#attempt(core, work, async (view) => (await run(view)) ?? null));
     return work.reads ? attempt() : this.#turns.take(work.keys, attempt);
   }
 
   async revisionsOf(keys: readonly string[], login: Login): Promise<Map<string, number>> {
-    const held = await readKeys(login.coreOf(this.#core), keys, false);
+    const held = await this.#outage.ask(() => readKeys(login.coreOf(this.#core), keys, false));
     return new Map([...held].map(([key, { kv }]) => [key, kv?.modRevision ?? 0]));
   }
 

@@ -5,6 +5,7 @@ import { scriptFault } from './words.ts';
 export function unary(operator: string, value: ScriptValue, line: number): ScriptValue {
   if (operator === 'not') return !isTrue(value);
   if (operator === '-') return -numberIn(value, line);
+  if (typeof value === 'number') throw scriptFault(line, 'attempt to get length of a number value');
   return value instanceof Table ? lengthOf(value) : textIn(value, line).length;
 }
 
