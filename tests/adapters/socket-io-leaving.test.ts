@@ -40,3 +40,11 @@ test('a namespace that is closed learns who is still there, and does not count a
   await node.stop();
   await expect(leaving.fetchSockets()).rejects.toMatchObject({ code: 'stopped' });
 });
+
+test('an adapter that is replaced counts no more', async () => {
+  const { node, staying, leaving } = await twoServers();
+  leaving.adapter(socketIoAdapter(node) as never);
+  leaving.on('who?', (answer) => answer('I'));
+  await leaving.fetchSockets();
+  await expect.poll(() => staying.serverSideEmitWithAck('who?'), { timeout: 20_000 }).toEqual(['I']);
+});

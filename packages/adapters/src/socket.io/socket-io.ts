@@ -239,7 +239,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       return sockets;
     } catch (error) {
       const wasAlone = (await super.serverCount()) === 1;
-      if (wasAlone && hasEnded(error)) return [];
+      if (wasAlone) return [];
       throw error;
     } finally {
       if (this.#deputy === deputy) this.#deputy = undefined;
@@ -368,6 +368,9 @@ export function socketIoAdapter(
 ): (namespace: Namespace) => Adapter {
   // Socket.IO calls it with `new`, which an arrow function refuses.
   return function adapterOf(namespace) {
+    // Socket.IO leaves one that it replaces listening.
+    const { adapter: replaced } = namespace as { adapter?: unknown };
+    if (replaced instanceof SharedAdapter) void replaced.close();
     return new SharedAdapter(namespace, shared, options);
   };
 }

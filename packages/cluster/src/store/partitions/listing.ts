@@ -9,6 +9,7 @@ import { Asked } from './line.ts';
 import type { Place } from './placement.ts';
 import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
 import { PARTITIONS } from './ring.ts';
+import { sloppily } from './standing-in.ts';
 
 /** Partitions that are asked for at once. */
 const AT_ONCE = 16;
@@ -59,9 +60,13 @@ export class Listing {
         earlier.length === 0
           ? []
           : await this.#earlier.ask(place, Asked.keys, this.#question(namespace, kind, 0), settings);
-      const owners = ring.at(place)?.owners ?? [];
-      const ask = (owner: string): Promise<Listed | undefined> => this.#of(owner, place, namespace, kind, settings);
-      const lists = await this.#inTurn(byNearness(owners, line), settings.answers, ask);
+      const standIns = this.#standIns(place, settings);
+      const owners = [...byNearness(ring.at(place)?.owners ?? [], line), ...standIns];
+      const lists = await this.#inTurn(owners, settings.answers, (owner) =>
+        standIns.includes(owner)
+          ? this.#ofStandIn(owner, place, this.#question(namespace, kind, 0), settings)
+          : this.#ofOwner(owner, place, this.#question(namespace, kind, settings.answers), settings),
+      );
       const isAllHeard = owed !== undefined && ring.earlier(place).every((member) => earlier.includes(member));
       if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
@@ -73,6 +78,16 @@ export class Listing {
       }
       await pause(env, AGAIN_MS);
     }
+  }
+
+  /** Only where too few owners are left: one that is just slow knows more. */
+  #standIns(place: Place, { isSloppy, answers }: ReadSettings): string[] {
+    const { ring, line } = this.#options;
+    const placement = ring.at(place);
+    if (!isSloppy || placement === undefined) return [];
+    const { owners } = placement;
+    if (owners.filter((owner) => line.isUp(owner) && !line.isSilent(owner)).length >= answers) return [];
+    return sloppily(placement, place, this.#options, answers).filter((member) => !owners.includes(member));
   }
 
   /** Until so many have answered. The next is also asked when one is slow. */
@@ -108,21 +123,36 @@ export class Listing {
     return valueOf(await this.#reads.read(target, settings), key, this.#options.env.clock.wall()) !== undefined;
   }
 
-  async #of(
-    owner: string,
-    place: Place,
-    namespace: string,
-    kind: KindName,
-    { answers, until }: ReadSettings,
-  ): Promise<Listed | undefined> {
-    const { env, line, holdings } = this.#options;
-    const body = this.#question(namespace, kind, answers);
-    const bytes = bodyOf(
-      owner === line.self
-        ? holdings.answer({ asked: Asked.keys, place, body: new ByteReader(body) })
-        : await line.ask(owner, Asked.keys, place, body, leftMs(until, env.clock.monotonic())),
-    );
+  async #ofOwner(owner: string, place: Place, body: Uint8Array, { until }: ReadSettings): Promise<Listed | undefined> {
+    const bytes = await this.#ask(owner, { asked: Asked.keys, place, body }, until);
     return bytes && read(bytes);
+  }
+
+  async #ofStandIn(
+    member: string,
+    place: Place,
+    body: Uint8Array,
+    { until }: ReadSettings,
+  ): Promise<Listed | undefined> {
+    const bytes = await this.#ask(
+      member,
+      { asked: Asked.owed, place, body: Uint8Array.of(Asked.keys, ...body) },
+      until,
+    );
+    return bytes && (bytes.length > 1 ? read(bytes.subarray(1)) : new Map());
+  }
+
+  async #ask(
+    member: string,
+    { asked, place, body }: { asked: number; place: Place; body: Uint8Array },
+    until: Instant,
+  ): Promise<Uint8Array | undefined> {
+    const { env, line, holdings } = this.#options;
+    return bodyOf(
+      member === line.self
+        ? holdings.answer({ asked, place, body: new ByteReader(body) })
+        : await line.ask(member, asked, place, body, leftMs(until, env.clock.monotonic())),
+    );
   }
 
   #question(namespace: string, kind: KindName, answers: number): Uint8Array {

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Heard, News, type Told, toldIn, writeFollowed } from './news.ts';
 
 const FOLLOWED = { replicas: 3, namespace: 'names' };
@@ -26,6 +26,16 @@ test('whoever asks again hears what has changed since, of that store alone', asy
   expect(told.changed.map(({ key }) => key)).toEqual(['key 1']);
   changed(news, 3);
   expect((await ask(news, told)).changed.map(({ key }) => key)).toEqual(['key 3']);
+});
+
+test('changes of other stores wake nobody, however many, and hide none of his own', async () => {
+  const at = vi.fn(env.timers.at);
+  const news = new News({ ...env, timers: { ...env.timers, at } }, 'first');
+  const waiting = ask(news, await ask(news, { run: '', count: 0 }));
+  for (let i = 0; i < 20_001; i++) await Promise.resolve(changed(news, i, 'others'));
+  changed(news, 1);
+  expect(await waiting).toMatchObject({ isMissing: false, changed: [{ key: 'key 1' }] });
+  expect(at).toHaveBeenCalledOnce();
 });
 
 test('whoever has been away for more than is remembered is told so', async () => {

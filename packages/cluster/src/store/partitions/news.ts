@@ -46,7 +46,8 @@ export class News implements Disposable {
   #count = 0;
   #isFollowed = false;
   #isClosed = false;
-  readonly #waiting: Set<() => void> = new Set();
+  /** By namespace: a write costs nothing for those who follow another. */
+  readonly #waiting: Map<string, Set<() => void>> = new Map();
 
   /** `run`: another one each time that the process starts. */
   constructor(env: Pick<Env, 'clock' | 'timers'>, run: string) {
@@ -62,12 +63,12 @@ export class News implements Disposable {
       this.#count += 1;
     }
     if (this.#held.length > 2 * HELD_MAX) this.#held.splice(0, HELD_MAX);
-    this.#wake();
+    this.#wake(namespace);
   }
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
-    this.#wake();
+    for (const namespace of [...this.#waiting.keys()]) this.#wake(namespace);
   }
 
   /** Resolves when there is something new, or after a while. */
@@ -80,7 +81,7 @@ export class News implements Disposable {
     const until = Instant.add(this.#env.clock.monotonic(), HOLD_MS);
     let changed = this.#since(heard.count, followed);
     while (!isMissing && changed.length === 0 && !this.#isClosed && this.#env.clock.monotonic() < until) {
-      await this.#next(until);
+      await this.#next(followed.namespace, until);
       changed = this.#since(heard.count, followed);
     }
     return written({ ...this.#now, isMissing, changed });
@@ -95,20 +96,23 @@ export class News implements Disposable {
     return this.#held.slice(first).filter((each) => each.replicas === replicas && each.namespace === namespace);
   }
 
-  #next(until: Instant): Promise<void> {
+  #next(namespace: string, until: Instant): Promise<void> {
+    const waiting = this.#waiting.get(namespace) ?? new Set();
+    this.#waiting.set(namespace, waiting);
     return new Promise((resolve) => {
       const done = (): void => {
         timer[Symbol.dispose]();
-        this.#waiting.delete(done);
+        waiting.delete(done);
+        if (waiting.size === 0) this.#waiting.delete(namespace);
         resolve();
       };
       const timer = this.#env.timers.at(until, done);
-      this.#waiting.add(done);
+      waiting.add(done);
     });
   }
 
-  #wake(): void {
-    for (const done of [...this.#waiting]) done();
+  #wake(namespace: string): void {
+    for (const done of [...(this.#waiting.get(namespace) ?? [])]) done();
   }
 }
 

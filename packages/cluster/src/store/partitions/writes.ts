@@ -237,14 +237,18 @@ export class Writes {
         const leftMs = Math.max(1, until - env.clock.monotonic());
         const question = ring.at(place)!.writers.includes(member) ? Asked.changes : Asked.lent;
         const isImpatient = isSloppy && attempts.hasSpare && hasStandIn(member);
-        const answer = await line.ask(
-          member,
-          question,
-          place,
-          payload,
-          isImpatient ? Math.min(leftMs, patienceMs) : leftMs,
-        );
-        if (isImpatient && answer.kind === 'failed' && !line.isSilent(member)) attempts.take();
+        const goRound = (): void => {
+          if (!line.isSilent(member)) attempts.take();
+          failed.add(member);
+          look();
+        };
+        // Its answer counts however late: who stands in may be as slow.
+        const patience = isImpatient
+          ? env.timers.at(Instant.add(env.clock.monotonic(), patienceMs), goRound)
+          : undefined;
+        const answer = await line.ask(member, question, place, payload, leftMs);
+        patience?.[Symbol.dispose]();
+        failed.delete(member);
         waiting -= 1;
         if (answer.kind === 'done' && answer.body[0] !== Taken.refused) has.add(member);
         else if (answer.kind === 'moved') asked.delete(member);
