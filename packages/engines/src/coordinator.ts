@@ -242,6 +242,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
     const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
     await Promise.allSettled([left, ...[...this.#holdings].map((held) => held.release())]);
+    this.#lines.endClosing();
     this.engine.disconnect?.();
     this.#own?.[Symbol.dispose]();
   }

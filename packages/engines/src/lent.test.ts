@@ -78,3 +78,10 @@ test('a query that the work has wrapped is its own', async () => {
   Reflect.deleteProperty(tx, 'query');
   expect(await tx.query()).toBe(1);
 });
+
+test('a spy does not reach what gives the connection back', async () => {
+  let releases = 0;
+  const tx = lend(new Loan(), { release: () => releases++ }, []);
+  await Object.getOwnPropertyDescriptor(tx, 'release')?.value();
+  expect(releases).toBe(0);
+});

@@ -80,13 +80,18 @@ export function lend<C extends object>(
     };
   /** By the work, as to log its queries. On the connection they would outlast the loan. */
   const replaced = new Map<unknown, unknown>();
-  return new Proxy(connection, {
+  const tx: C = new Proxy(connection, {
     defineProperty(target, property, descriptor) {
       const isLent = asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
       if (isLent) replaced.set(property, descriptor.value);
       return isLent || Reflect.defineProperty(target, property, descriptor);
     },
     deleteProperty: (target, property) => replaced.delete(property) || Reflect.deleteProperty(target, property),
+    // Spies take what they wrap from here.
+    getOwnPropertyDescriptor(target, property) {
+      const own = Reflect.getOwnPropertyDescriptor(target, property);
+      return own?.writable === true ? { ...own, value: Reflect.get(tx, property) } : own;
+    },
     get(target, property) {
       if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);
@@ -97,6 +102,7 @@ export function lend<C extends object>(
       return asks.includes(property as string) ? lent(target, own as Ask) : own;
     },
   });
+  return tx;
 }
 
 /** Knex asks with a callback, and would neither hear of a promise nor handle it. */

@@ -88,6 +88,28 @@ export function testSessions(port: () => number): void {
     );
   });
 
+  test('a message goes with its transaction, whatever ends that', async () => {
+    const { pool, tx, shared } = await opened('ends');
+    const wrapped = { query: tx.query.bind(tx) };
+    for (const undo of ['/* shop */ rollback', 'rollback and chain', 'rollback to savepoint early']) {
+      await tx.beginTransaction();
+      await tx.query('savepoint early');
+      const [sent] = await Promise.allSettled([shared.outbox().send(wrapped, { key: 'k', body: 1 }), tx.query(undo)]);
+      await tx.commit();
+      expect(sent).toMatchObject({ reason: { outcome: 'not-applied' } });
+    }
+    expect((await pool.query('select name from quorate_outbox'))[0]).toEqual([]);
+  });
+
+  test('many messages are sent together where rows are numbered in steps', async () => {
+    const { tx, shared } = await opened('steps');
+    await tx.query('set auto_increment_increment = 3');
+    await tx.beginTransaction();
+    await shared.outbox().send(tx, ...Array.from({ length: 600 }, (_, body) => ({ key: 'k', body })));
+    await tx.commit();
+    expect(await shared.outboxes()).toMatchObject([{ waiting: 600 }]);
+  });
+
   test('no answer is kept by the next transaction, and no trace of work that has failed', async () => {
     const { pool, tx, shared } = await opened('next');
     await expect(shared.once('a', () => tx.query('rollback and chain'), { tx })).rejects.toThrow('has ended');

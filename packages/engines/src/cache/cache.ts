@@ -16,8 +16,9 @@ import { Operation } from '../operations/operation.ts';
 import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { prolong } from '../prolong.ts';
-import { drawId, limited, rest } from '../world.ts';
+import { drawId, limited, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
+import { decode, encode, type Failure, failureOf, type Kept, leftOf } from './kept.ts';
 import { tellingErrors } from './unseen-errors.ts';
 
 const GET: Names<CacheGetOptions> = { signal: true };
@@ -44,30 +45,6 @@ export interface CacheGetOptions {
 
 export type Load<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;
 
-/** As the engine has it. `at`: by the clock of who fetched it, which decides nothing but whether it may be given while a new one is on its way. */
-interface Kept<V> {
-  readonly value: V;
-  readonly at: number;
-  readonly attempt: string;
-  /** Of the lease under which it was fetched, and which lasts as long as it is fresh. Earlier versions left it out. */
-  readonly token?: string;
-  /** Of who fetched it: so long its lease lasts. Earlier versions left it out. */
-  readonly freshMs?: number;
-  /** Stands there while a value is fetched that was asked for before the key was forgotten. Who did not know of this takes it for one that is too old. */
-  readonly isForgotten?: boolean;
-  /** Its source has failed since: it need not be waited for. */
-  readonly isFailing?: boolean;
-  /** Why the last one who asked the source got nothing that could be given. */
-  readonly failure?: Failure;
-  /** When the source has failed last. */
-  readonly failedAt?: number;
-}
-
-interface Failure {
-  readonly name: string;
-  readonly message: string;
-}
-
 interface Known<V> {
   readonly value: V;
   readonly ageMs: number;
@@ -88,6 +65,8 @@ const LOOK_MAX_MS = 250;
 const RETRY_MS = 1000;
 /** Stands for the lease, where the age says that nobody is to fetch. */
 const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
+/** By its name, those who still wait begin anew. */
+const GIVEN_UP = Object.assign(new Error('who was to fetch it has given up'), { name: 'AbortError' });
 
 export class Cache<V> {
   readonly name: string;
@@ -130,7 +109,7 @@ export class Cache<V> {
       entriesMax,
       refreshMaxMs: 2 * loadMs,
       ageMs: ({ ageMs }) => ageMs,
-      onError: (key, error) => this.#onError(key, error),
+      onError: (key, error) => error !== GIVEN_UP && this.#onError(key, error),
     });
   }
 
@@ -139,7 +118,10 @@ export class Cache<V> {
     checkKnown('cache.get', options, GET);
     const { signal } = options;
     this.#check(key);
-    return (await whileAwaited(() => this.#own.get(key, () => this.#fetch(key), signal))).value.value;
+    signal?.throwIfAborted();
+    // Who gives up leaves the fetch under way for the next, and begins none in place of one that was aborted.
+    const fetch = (): Promise<Known<V>> => (signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetch(key));
+    return (await whileAwaited(() => orAborted(this.#own.get(key, fetch), signal ?? undefined))).value.value;
   }
 
   /** The next `get` fetches anew. Other processes keep theirs for as long as it is fresh. */
@@ -398,10 +380,15 @@ export class Cache<V> {
   ): Promise<bigint | undefined> {
     const { lines } = this.#place;
     const bytes = encode(kept);
+    const keep = async (): Promise<bigint | undefined> => {
+      const revision = await this.#store(filler, bytes, kept.isFailing === true, ifRevision, forMs);
+      // It is fresh for all, also where it gets no end.
+      if (revision !== undefined)
+        await this.#records.expire?.(filler.name, this.#keptMs).catch((error) => this.#onError(key, error));
+      return revision;
+    };
     try {
-      return await lines.leaves(
-        this.#keeps.run(() => this.#store(filler, bytes, kept.isFailing === true, ifRevision, forMs)),
-      );
+      return await lines.leaves(this.#keeps.run(keep));
     } catch (error) {
       this.#onError(key, error);
       void this.#fetchers.leave(filler, lines.closing);
@@ -432,7 +419,6 @@ export class Cache<V> {
       answer = await records.put(name, bytes, stored?.revision ?? 0n, filler);
     }
     await this.#fetchers.end(filler, forMs);
-    await records.expire?.(name, this.#keptMs);
     return answer.revision;
   }
 
@@ -469,28 +455,4 @@ export class Cache<V> {
       offAbort(lines.closing, close);
     }
   }
-}
-
-/** For how long it is fresh by the engine's clock, as far as the lease says so: that may be of somebody who fetches anew, or has just failed to. */
-function leftOf({ token, isFailing }: Kept<unknown>, { retryAfterMs, holder }: Taken & { kind: 'busy' }): number {
-  const isAnothers = holder !== undefined && token !== undefined && String(holder) !== token;
-  return isAnothers || isFailing === true ? 0 : retryAfterMs;
-}
-
-const encode = (kept: Kept<unknown>): Uint8Array => new TextEncoder().encode(JSON.stringify(kept));
-
-/** What somebody has written by hand is no value. */
-function decode<V>({ value }: Stored): Kept<V> {
-  try {
-    return JSON.parse(new TextDecoder().decode(value)) as Kept<V>;
-  } catch {
-    return { value: undefined as V, at: 0, attempt: '', isForgotten: true };
-  }
-}
-
-/** As near as one can come to an error of another process. */
-function failureOf({ name, message }: Failure): Error {
-  const error = new Error(message);
-  error.name = name;
-  return error;
 }

@@ -49,8 +49,9 @@ function everyCalendar(everyMs: number): Calendar {
 /** Nobody else loads the library. */
 async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   if (typeof cron !== 'string') throw invalid(`cron must be text as '0 3 * * *', not ${shown(cron)}`);
-  // It stands for the moment at which the program was started.
-  if (cron.includes('?')) throw invalid(`cron must not contain ?, which is another time on each instance: ${cron}`);
+  // Of Quartz, which counts the days of the week from 1: its numbers would mean other days here.
+  if (cron.includes('?'))
+    throw invalid(`cron must not contain ?: write *, and days of the week by name, or Sunday as 0: ${cron}`);
   checkZone(timeZone);
   const library = await import('croner');
   const domAndDow = needsBothDays(cron);

@@ -37,6 +37,7 @@ export class Lines {
   /** Names of which the first in line knows that others have them. */
   readonly #refused = new Set<string>();
   readonly #closing = new AbortController();
+  readonly #closed = new AbortController();
   readonly #leaving = new Set<Promise<unknown>>();
   /** When this process gave back what others want, too. */
   readonly #wanted = new LruMap<number>(WANTED_MAX);
@@ -50,6 +51,15 @@ export class Lines {
   /** Aborts with the reason of `close`. */
   get closing(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Aborts with the same when work has had its time to end. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  endClosing(): void {
+    this.#closed.abort(this.closing.reason);
   }
 
   /** All who wait are sent away, and whoever comes. */

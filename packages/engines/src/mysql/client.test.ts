@@ -108,21 +108,21 @@ test('connections without autocommit are refused: nothing would be kept', async 
   await expect(mysql(client).prepare()).rejects.toThrow('client must leave autocommit on');
 });
 
-test('what means something only in a transaction is not written outside of one', async () => {
+test('what means something only in a transaction does not stay outside of one', async () => {
   const connection = { serverStatus: 2 };
   const asked: string[] = [];
   const query = async ({ sql }: { readonly sql: string }): Promise<unknown> => {
-    asked.push(sql.split(' ', 1)[0]!);
-    return [{ affectedRows: 1 }, undefined];
+    asked.push(/\b(insert|update|delete)\b/.exec(sql)![0]);
+    return [{ affectedRows: 1, ...connection }, undefined];
   };
   const tx = { query, connection } as unknown as MysqlClient;
   const outbox = mysql({ query, getConnection() {} } as unknown as MysqlClient).outbox<number>('orders');
   const send = (): Promise<void> => outbox.send(tx, { key: 'ann', body: 1 });
   await expect(send()).rejects.toThrow('tx must be a connection within a transaction');
-  expect(asked).toEqual(['do']);
+  expect(asked).toEqual(['insert', 'delete']);
   connection.serverStatus = 3;
   await send();
-  expect(asked).toEqual(['do', 'do', 'insert']);
+  expect(asked).toEqual(['insert', 'delete', 'insert', 'update']);
 });
 
 test('a connection that breaks under a large value names the limit that it may have met', async () => {

@@ -61,7 +61,9 @@ export function queryOf(client: MysqlClient, what: string): Query {
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.
   const isPool = 'getConnection' in (asking as object);
   return async (sql, values) => {
-    const [result] = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
+    const answer = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
+    if (!Array.isArray(answer)) throw invalid(`${what} must be of mysql2, whose query() gives [rows, fields]`);
+    const [result] = answer;
     if (Array.isArray(result)) return { rows: result as Row[], count: result.length, id: 0n };
     const { affectedRows = 0, insertId = 0 } = result as { affectedRows?: number; insertId?: number | string };
     return { rows: [], count: affectedRows, id: BigInt(insertId), serverStatus: Object(result).serverStatus };

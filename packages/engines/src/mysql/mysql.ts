@@ -42,7 +42,7 @@ import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions } from './transactions.ts';
-import { queryWithin } from './within.ts';
+import { queryOn, queryWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
 
@@ -354,7 +354,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     this.outboxes = new MysqlOutboxes({
       tables,
       ask: query,
-      within: queryWithin,
+      within: queryOn,
       transactions: this.transactions,
       guard: (tx, under) => checkHeld(queryWithin(tx), tables, under),
     });

@@ -17,12 +17,18 @@ interface Connection {
   readonly _commands?: { toArray(): Command[] };
 }
 
-const outside = (): EngineError =>
+export const outside = (): EngineError =>
   invalid('tx must be a connection within a transaction: what getConnection() gives, after beginTransaction()');
 
-export function queryWithin(tx: MysqlClient): Query {
+/** In the order of the calls, for who asks `isOutside` of the answers himself. */
+export function queryOn(tx: MysqlClient): Query {
   if (typeof tx === 'object' && tx !== null && 'getConnection' in tx) throw outside();
-  const query = queryOf(tx, 'tx');
+  return queryOf(tx, 'tx');
+}
+
+/** Another branch may end the transaction between the question and a write: what must never stay is written in two steps, as a message and the answer of `once` are. */
+export function queryWithin(tx: MysqlClient): Query {
+  const query = queryOn(tx);
   const connection = ((tx as { connection?: unknown }).connection ?? tx) as Connection;
   return async (sql, values) => {
     const seemsWithin = connection.serverStatus !== undefined && !isOutside(connection);
@@ -33,7 +39,7 @@ export function queryWithin(tx: MysqlClient): Query {
   };
 }
 
-const isOutside = ({ serverStatus }: Connection): boolean =>
+export const isOutside = ({ serverStatus }: { readonly serverStatus?: unknown }): boolean =>
   typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
 
 const isEnding = ({ _command, _commands }: Connection): boolean =>

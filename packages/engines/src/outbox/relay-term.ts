@@ -9,7 +9,7 @@ import {
 } from '@quorate/patterns/transactions';
 import { askedPauseMs } from '../asked-pause.ts';
 import type { Bells } from '../bells.ts';
-import { EngineError } from '../engine-error.ts';
+import { EngineError, isFinal } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone } from '../undone.ts';
@@ -279,13 +279,11 @@ export class RelayTerm<Tx, M> {
     try {
       await this.#deliver({ id, key, body: JSON.parse(body) as M, position, attempt, signal: controller.signal });
     } catch (error) {
-      // Anything may be thrown, and nothing too.
-      const isPoison = (error as { retryable?: unknown } | undefined)?.retryable === false;
       const why = reasonOf(error);
       answer = {
         kind: 'failed',
         position,
-        isPoison,
+        isPoison: isFinal(error),
         why,
         attempt,
         retryAfterMs: askedPauseMs(error, ASKED_PAUSE_MAX_MS),

@@ -93,7 +93,7 @@ async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
     try {
       return await ask();
     } catch (error) {
-      if (!UNDONE.has(Object(error).code)) throw error;
+      if (!UNDONE.has(codeOf(error) as string)) throw error;
       if (attempt === ATTEMPTS_MAX)
         throw new EngineError('unavailable', `PostgreSQL: ${messageOf(error)}`, {
           cause: error,
@@ -248,7 +248,7 @@ const AT_STANDBY = /during recovery|hot standby|get_relation_info|GetSerializabl
 /** Whether an error, of the client or made of one here, says that its connection is to a server that only reads. */
 export function saysReadOnly(error: unknown): boolean {
   const told = error instanceof EngineError ? error.cause : error;
-  return isReadOnly((told as { code?: string } | undefined)?.code, told);
+  return isReadOnly(codeOf(told) as string | undefined, told);
 }
 
 function isReadOnly(state: string | undefined, error: unknown): boolean {

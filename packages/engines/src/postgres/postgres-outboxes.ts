@@ -11,7 +11,7 @@ import type {
   OutboxStore,
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
-import { isNull, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
+import { codeOf, isNull, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
 import type { Tables } from './schema.ts';
 
 const messageOf = (row: Row): OutboxMessage => ({
@@ -156,7 +156,7 @@ select count(*)::int as count from aside`;
       this.#query(this.#park, [outbox, String(position), text, holdsKey, under.name, String(under.token)]);
     const [row] = await park(why.replaceAll('\0', '')).catch((error: unknown) => {
       // A reason may have letters that the database's encoding lacks, and must not end the relay.
-      if (Object(Object(error).cause).code !== UNTRANSLATABLE) throw error;
+      if (codeOf(Object(error).cause) !== UNTRANSLATABLE) throw error;
       return park(why.replace(/[^ -~]/gu, '?'));
     });
     if (row?.['may'] !== true) throw leaseLost(under);

@@ -103,11 +103,12 @@ select exists (select from removed) as done, not exists (select from due)
     // Within a transaction it would keep the rows of others locked, or fail at those that were removed since it began to look.
     const rest =
       outside === undefined
-        ? `, ${swept(tables, SWEPT)} select true as done`
+        ? `, ${swept(tables, SWEPT)} select true as done from noted`
         : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
+    // What is read runs first: were its own row waited for with those of others locked, two would wait for each other.
     this.#expire = `with noted as (
   insert into ${expiry} (key, until) values ($1, ${END('$2')})
-  on conflict (key) do update set until = excluded.until
+  on conflict (key) do update set until = excluded.until returning 1
 )${rest}`;
   }
 

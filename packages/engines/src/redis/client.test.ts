@@ -210,13 +210,18 @@ test('a client that selects another database is one warning', async () => {
 });
 
 test.each([
-  ['first', 'not-applied'],
-  ['next', 'unknown'],
-])('what is refused over the %s connection is %s', async (stream, outcome) => {
-  const refuse = async (): Promise<never> => {
-    client.stream = stream;
-    throw new Error('LOADING the data');
-  };
-  const client = { ...clientOf(MEMORY, refuse), status: 'ready', stream: 'first' };
-  await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
+  ['ready', [], 'not-applied'],
+  ['ready', ['close', 'ready'], 'unknown'],
+  ['connecting', ['close', 'ready'], 'not-applied'],
+  ['connecting', ['ready', 'close', 'ready'], 'unknown'],
+])('what is asked when %s, and refused after %j, is %s', async (status, events, outcome) => {
+  for (const isCluster of [false, true]) {
+    const refuse = async (): Promise<never> => {
+      for (const event of events) server.emit(event);
+      throw new Error('LOADING the data');
+    };
+    const server = Object.assign(new EventEmitter(), clientOf(MEMORY, refuse), { status });
+    const client = isCluster ? { ...clientOf(MEMORY, refuse), status, nodes: () => [server] } : server;
+    await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
+  }
 });

@@ -42,26 +42,26 @@ export function runOf(client: RedisClient): Run {
     noteDatabase();
     return faults.during(() => sender(...command));
   };
-  const connection = (): unknown => (Object(client).status === 'ready' ? Object(client).stream : undefined);
-  const failure = (error: unknown, [key]: readonly string[], sentOver: unknown): EngineError => {
+  const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
     const told = translated(error);
-    // ioredis has sent it again, and only that was refused.
-    const isRepeated = told.code === 'unavailable' && sentOver !== undefined && sentOver !== Object(client).stream;
-    return isRepeated ? new EngineError(told.code, told.message, { cause: told.cause }) : told;
+    if (breaks === faults.breaks) return told;
+    // The client may have sent it again, and only that was refused.
+    const { code, message, cause, retryable } = told;
+    return new EngineError(code, message, { cause, retryable, outcome: 'unknown' });
   };
   return async (script, keys, args = []) => {
-    const sentOver = connection();
+    const { breaks } = faults;
     try {
       if (script.sha1 !== undefined) return answerOf(await send('evalsha', script.sha1, keys, args));
     } catch (error) {
-      if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys, sentOver);
+      if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys, breaks);
     }
     // The server has not seen it since its start, or since a failover.
     try {
       return answerOf(await send('eval', script.text, keys, args));
     } catch (error) {
-      throw failure(error, keys, sentOver);
+      throw failure(error, keys, breaks);
     }
   };
 }

@@ -34,6 +34,8 @@ export class Faults {
   /** ioredis 5, when it is told not to send anything again, never ends the calls that a broken connection has not answered. */
   readonly #dropsCalls: boolean;
   #fault: EngineError | undefined;
+  /** How often a connection has broken, of clients that then send again what was not answered. */
+  breaks = 0;
 
   static of(client: object): Faults {
     const faults = known.get(client) ?? new Faults(client);
@@ -52,7 +54,9 @@ export class Faults {
     client.on?.('ready', () => {
       this.#fault = undefined;
     });
-    if (!this.#dropsCalls) return;
+    // Of the Sentinel client of `redis`.
+    client.on?.('client-error', () => void this.breaks++);
+    if (client.status === undefined && !this.#dropsCalls) return;
     for (const connection of client.nodes?.() ?? [client]) this.#watch(connection);
     client.on?.('+node', (connection) => this.#watch(connection as Listening));
   }
@@ -84,6 +88,8 @@ export class Faults {
       // Also said of each attempt to connect, which loses nothing.
       if (!isConnected) return;
       isConnected = false;
+      this.breaks += 1;
+      if (!this.#dropsCalls) return;
       for (const fail of this.#waiting)
         fail(new EngineError('unavailable', 'Redis: the connection broke before the answer'));
     });

@@ -241,7 +241,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       try {
         // Of one that is not stuck somebody takes care already.
         const isMine = isMeant && (await worker.adoptOne(id, resume));
-        const end = isMine ? await worker.go(id) : undefined;
+        const end = isMine ? await this.#endAt(worker, id) : undefined;
         if (end !== undefined) return end;
         for (;;) {
           // That it was stuck stays written for a moment after another has let it go on.
@@ -289,11 +289,16 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     return going;
   }
 
+  /** A step may not heed its signal. */
+  #endAt(worker: { go(id: string): Promise<Ended<R> | undefined> }, id: string): Promise<Ended<R> | undefined> {
+    return orAborted(worker.go(id), this.#place.lines.closed);
+  }
+
   async #begin(id: string, input: I): Promise<Ended<R> | undefined> {
     try {
       return await this.#places.working(async (worker) => {
         if (!(await worker.begin(id, input))) return undefined;
-        return worker.go(id).catch((error: unknown) => Promise.reject(mayGoOn(id, error)));
+        return this.#endAt(worker, id).catch((error: unknown) => Promise.reject(mayGoOn(id, error)));
       });
     } catch (error) {
       // Somebody else goes on with it.

@@ -2,7 +2,7 @@
 import { reasonOf } from '@quorate/patterns/base';
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { EngineError, invalid, isFinal, shown } from '../engine-error.ts';
 import { checkResult } from '../json.ts';
 import { Operation, type OperationCall } from '../operations/operation.ts';
 import { warnOfUndone } from '../undone.ts';
@@ -85,8 +85,12 @@ const OPERATION = new Operation('saga.step');
 function ofWholeStep(error: unknown): unknown {
   const { outcome, retryable } = Object(error) as { readonly outcome?: unknown; readonly retryable?: unknown };
   const isRefusal = retryable === false && !(error instanceof EngineError);
-  if (outcome !== 'not-applied' || isRefusal) return error;
-  return Object.assign(new Error(reasonOf(error), { cause: error }), { outcome: 'unknown', retryable });
+  const isLostLease = retryable === false && !isFinal(error);
+  if (!isLostLease && (outcome !== 'not-applied' || isRefusal)) return error;
+  return Object.assign(new Error(reasonOf(error), { cause: error }), {
+    outcome: 'unknown',
+    retryable: isLostLease || retryable,
+  });
 }
 
 /** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */

@@ -1,6 +1,7 @@
 /** One connection to one server, for one session. Answers come in the order of the requests. */
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import { sharedLookup as lookup } from '@quorate/env/node';
 import { Bells } from '../bells.ts';
 import { certificateFault, namedFor } from '../certificates.ts';
 import { EngineError } from '../engine-error.ts';
@@ -64,7 +65,9 @@ export class Connection {
 
   private constructor(address: Address, tls: ConnectionOptions | undefined) {
     this.#socket =
-      tls === undefined ? connect(address) : connectSecurely({ ...namedFor(address.host, tls), ...address });
+      tls === undefined
+        ? connect({ lookup, ...address })
+        : connectSecurely({ lookup, ...namedFor(address.host, tls), ...address });
     this.#socket.setNoDelay(true);
     const where = `${address.host}:${address.port}`;
     const fail = (why: string, fault?: EngineError): void => {

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { type EngineEnv, pause } from '../world.ts';
+import type { Cache } from './cache.ts';
+
+/** Ten callers in turn, each for 300 ms. */
+async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number[]> {
+  const answers: number[] = [];
+  for (let i = 0; i < 10; i++) {
+    const patience = new AbortController();
+    void pause(env, 300).then(() => patience.abort());
+    answers.push(await cache.get('k', patience).catch(() => 0));
+  }
+  return answers;
+}
+
+test('those who have given up leave one fetch behind', () =>
+  simulated(async (shared, env, engine) => {
+    let loads = 0;
+    const slow = () => pause(env, 8000).then(() => 1);
+    const first = new Coordinator(engine, env).cache('c', slow, { freshMs: 60_000 }).get('k');
+    await pause(env, 10);
+    await impatiently(
+      env,
+      shared.cache('c', () => ++loads, { freshMs: 60_000 }),
+    );
+    await shared.close();
+    await first;
+    expect(loads).toBe(1);
+  }));
+
+test('without an engine, too, the next gets what was fetched for one who has given up', () =>
+  simulated(async (shared, env) => {
+    let loads = 0;
+    const cache = shared.cache('c', () => pause(env, 500).then(() => ++loads), { freshMs: 60_000 });
+    await shared.close();
+    expect(await impatiently(env, cache)).toEqual([0, ...Array(9).fill(1)]);
+  }));
