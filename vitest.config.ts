@@ -1,6 +1,11 @@
 import { defineConfig } from 'vitest/config';
 import SlowFirst from './tools/slow-first.ts';
 
+// With further authorities Node.js takes four times as long to start, and tests start thousands of processes. Only npm needs them.
+if (process.env['NODE_EXTRA_CA_CERTS'] !== undefined)
+  process.env['AUTHORITIES_FOR_NPM'] = process.env['NODE_EXTRA_CA_CERTS'];
+delete process.env['NODE_EXTRA_CA_CERTS'];
+
 export const FROM_SOURCE = {
   resolve: { conditions: ['quorate:source'] },
   ssr: { resolve: { conditions: ['quorate:source'] } },

@@ -33,6 +33,7 @@ describe.skipIf(!isThere)('the tests of the npm package etcd3', () => {
     await run('tar', ['-xf', archive, '-C', suite]);
     await run('npm', ['uninstall', '--ignore-scripts', '--no-audit', '--no-fund', ...NOT_FOR_TESTS.split(' ')], {
       cwd: suite,
+      env: { ...process.env, NODE_EXTRA_CA_CERTS: process.env['AUTHORITIES_FOR_NPM'] },
     });
     await run('npx', ['tsc'], { cwd: suite });
     tls = await certificates(suite);
