@@ -294,5 +294,8 @@ export class Exchange implements Disposable {
 /** With their fingerprints. */
 function allOf(records: Records): Entry[] {
   void records.tree;
-  return Array.from({ length: records.buckets }, (_, bucket) => [...records.bucket(bucket)]).flat();
+  const entries: Entry[] = [];
+  for (let bucket = 0; bucket < records.buckets; bucket++)
+    for (const entry of records.bucket(bucket)) entries.push(entry);
+  return entries;
 }

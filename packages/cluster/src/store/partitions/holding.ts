@@ -83,6 +83,7 @@ export class Holding {
   }
 
   rise({ owners }: Placement, self: string): void {
+    if (this.#level === WHOLE) return;
     const others = owners.filter((owner) => owner !== self);
     if (others.every((owner) => this.#met.has(owner))) this.#rise(WHOLE);
     const isHeard = (level: number): boolean =>

@@ -149,7 +149,7 @@ export class Planner implements Disposable {
     const { ring, members } = this.#options;
     const keepers = new Set(ring.keepers.map(({ name }) => name));
     const isGoing = (owner: string): boolean => !keepers.has(owner) && members.others.has(owner);
-    return ring.replicas.some((replicas) => ring.all(replicas).some((placement) => placement?.owners.some(isGoing)));
+    return [...ring.named('owners')].some(isGoing);
   }
 
   async #look(): Promise<void> {
@@ -183,8 +183,7 @@ export class Planner implements Disposable {
   /** Who has come when others kept all, and has not got anything yet. */
   get #newcomers(): Set<string> {
     const { ring } = this.#options;
-    const owners = ring.replicas.flatMap((replicas) => ring.all(replicas).flatMap((placed) => placed?.owners ?? []));
-    const having = new Set([...owners, ...ring.contested.flatMap((place) => ring.earlier(place))]);
+    const having = new Set([...ring.named('owners'), ...ring.contested.flatMap((place) => ring.earlier(place))]);
     return new Set(having.size === 0 ? [] : ring.keepers.flatMap(({ name }) => (having.has(name) ? [] : [name])));
   }
 
@@ -278,9 +277,7 @@ export class Planner implements Disposable {
   #watch(present: ReadonlySet<string>): void {
     const { env, ring } = this.#options;
     const now = env.clock.monotonic();
-    const known = new Set(ring.keepers.map(({ name }) => name));
-    for (const replicas of ring.replicas)
-      for (const placement of ring.all(replicas)) for (const owner of placement?.writers ?? []) known.add(owner);
+    const known = new Set([...ring.keepers.map(({ name }) => name), ...ring.named('writers')]);
     for (const name of known)
       if (present.has(name)) this.#away.delete(name);
       else if (!this.#away.has(name)) this.#away.set(name, now);

@@ -65,6 +65,8 @@ export class Ring {
   readonly #earlier: Map<string, Set<string>> = new Map();
   readonly #earlierListeners: Set<() => void> = new Set();
   #hasCommitted = false;
+  /** Until a placement changes. */
+  #named: Partial<Record<'owners' | 'writers', ReadonlySet<string>>> = {};
 
   constructor({ env, host, self, core }: RingOptions) {
     this.#self = self;
@@ -88,6 +90,13 @@ export class Ring {
   /** By partition; undefined where nobody keeps it yet. */
   all(replicas: number): readonly (Placement | undefined)[] {
     return (this.#tables.get(replicas) ?? NOTHING).entries;
+  }
+
+  /** Who is that of any partition. */
+  named(role: 'owners' | 'writers'): ReadonlySet<string> {
+    const namesIn = (replicas: number): string[] => this.all(replicas).flatMap((placed) => placed?.[role] ?? []);
+    this.#named[role] ??= new Set(this.replicas.flatMap(namesIn));
+    return this.#named[role];
   }
 
   /** What that one keeps, or is to keep. */
@@ -128,6 +137,7 @@ export class Ring {
       this.#noteEarlier(place, lost.writers);
     if (table === before) return known!;
     this.#tables.set(place.replicas, table);
+    this.#named = {};
     this.#hasCommitted ||= placement.isCommitted;
     for (const listener of [...this.#listeners]) listener(place);
     return placement;
