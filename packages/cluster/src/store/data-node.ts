@@ -189,6 +189,13 @@ export class DataNode implements AsyncDisposable {
     return this.#filling.isArriving;
   }
 
+  /** It has started, stood still or been cut off, and is getting what others have written meanwhile. */
+  get isBehind(): boolean {
+    const { replicator, standstill } = this.#host;
+    const hasHeardNone = replicator.heard.size === 0 && replicator.reachable.size > 0;
+    return hasHeardNone || this.isArriving || standstill.over() !== undefined;
+  }
+
   /** It began without a whole disk, and has got only a part of what the others have. */
   get isFilling(): boolean {
     return this.#filling.hasOnlyPart;

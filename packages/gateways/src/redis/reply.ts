@@ -19,7 +19,7 @@ export class Refusal extends Error {
 
 /** Errors of the core are in the words of etcd, whose name means nothing to a client of Redis. */
 export function plainReason(error: unknown): string {
-  const bytes = encoder.encode(reasonOf(error).replace(/^etcdserver: (mvcc: )?/, ''));
+  const bytes = encoder.encode(reasonOf(error).replace(/^(etcdserver: (mvcc: )?|range: )/, ''));
   return binaryFromBytes(bytes, 0, bytes.length);
 }
 

@@ -431,3 +431,19 @@ test.each(['EXEC', 'DISCARD'])('who is refused his %s can log in', async (end) =
   expect(await say('AUTH root "of root"')).toBe('+OK');
   socket.destroy();
 });
+
+test('a node that is catching up does not end a key for the others', async () => {
+  const client = await connected();
+  using isBehind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get');
+  using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
+  await client.says('HSET cart tea 1', 'PEXPIRE cart 50', 'SET text a PX 50');
+  await expect.poll(() => client.says('EXISTS cart text')).toBe(':0\r\n');
+  isBehind.mockReturnValue(true);
+  expect(await client.says('HSET cart milk 1', 'SET text b KEEPTTL', 'SET text b', 'INCR other', 'HLEN cart')).toMatch(
+    /^(-LOADING .*\r\n){2}\+OK\r\n:1\r\n:0\r\n$/,
+  );
+  isBehind.mockReturnValue(false);
+  await client.says('PING');
+  isBehind.mockReturnValueOnce(true).mockReturnValueOnce(true);
+  expect(await client.says('HSET cart milk 1')).toBe(':1\r\n');
+});

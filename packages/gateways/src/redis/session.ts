@@ -8,33 +8,27 @@ import { keySpecOf } from './commands/specs.ts';
 import { commands } from './commands/table.ts';
 import type { Consistent, Work } from './consistent/consistent.ts';
 import { type Demand, underPattern } from './demands.ts';
+import { DoubtfulEnds } from './doubtful-ends.ts';
 import { binaryOf, type Keyspace, nameOf } from './keyspace.ts';
 import { whileLoading } from './loading.ts';
 import type { Login } from './login.ts';
 import type { Client, Port } from './port.ts';
 import { encodeReply, Refusal, type Reply, refusalOf } from './reply.ts';
 import { ARGUMENT_BYTES, ProtocolError, RequestReader } from './request-reader.ts';
+import {
+  ANSWERED_BYTES_MAX,
+  COMMAND_BYTES_MAX,
+  OWED_MAX,
+  QUEUED_BYTES_MAX,
+  QUEUED_MAX,
+  STRANGER_BYTES_MAX,
+  UNHEARD_BYTES_MAX,
+  WRITING_BYTES_MAX,
+} from './session-bounds.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { Trail } from './trail.ts';
 import { type Run, Transaction } from './transaction.ts';
 import type { Attempt } from './waiters.ts';
-
-/** Commands of one client that wait for their answers. Beyond that no more are run. */
-const OWED_MAX = 10_000;
-/** What they may have written, or read for their answers: a few bytes of `SETBIT`, `COPY` or `GETEX` can make megabytes. */
-const WRITING_BYTES_MAX = 2 * 1024 * 1024;
-/** Of answers that wait for an earlier one, where the connection does not count them. */
-const ANSWERED_BYTES_MAX = 2 * 1024 * 1024;
-/** Those that wait for their turn. Beyond that no more are read. */
-const QUEUED_MAX = 1000;
-/** What they may have together, but for the last one. */
-const QUEUED_BYTES_MAX = 1024 * 1024;
-/** A command, with all its arguments. */
-const COMMAND_BYTES_MAX = 64 * 1024 * 1024;
-/** Of those who have not said who they are. */
-const STRANGER_BYTES_MAX = 64 * 1024;
-/** Of messages that a subscriber does not take. */
-const UNHEARD_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
@@ -79,6 +73,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   readonly #ended: () => void;
   readonly #reader: RequestReader;
   readonly #trail: Trail | undefined;
+  readonly #ends: DoubtfulEnds;
   readonly #places: Place[] = [];
   /** That have come and not been run: from `#next` on. */
   #commands: Uint8Array[][] = [];
@@ -117,6 +112,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     this.lastMs = this.sinceMs;
     this.#connection = connection;
     this.#ended = ended;
+    this.#ends = new DoubtfulEnds(port);
     this.#trail = port.audit && new Trail(port.audit, host, login);
     this.#reader = new RequestReader(
       () =>
@@ -283,6 +279,11 @@ export class Session implements ConnectionHandler, Caller, Client {
     if (this.#isWorking) return;
     this.#isWorking = true;
     while (this.#next < this.#commands.length && this.#isFree) {
+      const caughtUp = this.#ends.waitBefore(this.#commands[this.#next]!);
+      if (caughtUp !== undefined) {
+        this.#await(caughtUp);
+        break;
+      }
       const command = this.#commands[this.#next++]!;
       if (this.#queuedBytes > 0) this.#queuedBytes = Math.max(0, this.#queuedBytes - sizeOf(command));
       const [name, ...args] = command;
@@ -427,6 +428,7 @@ export class Session implements ConnectionHandler, Caller, Client {
         throw objection;
       }
       if (this.port.node.isFilling && needsData(name)) throw new Refusal(FILLING);
+      this.#ends.check();
       if (this.version === 2 && this.subscriptions.count > 0 && !WHILE_SUBSCRIBED.test(name))
         throw new Refusal(
           `ERR Can't execute '${given.toLowerCase()}' while you listen to channels: use RESP3, or another connection`,

@@ -1,0 +1,54 @@
+/**
+ * A write to a key that has expired takes away what that was, at all nodes. One that has been away may not know yet that the key has got a later end: so while it catches up, such
+ * a write waits, and is refused when that takes long.
+ */
+import { keySpecOf, keysAmong } from './commands/specs.ts';
+import { nameOf } from './keyspace.ts';
+import { whileLoading } from './loading.ts';
+import type { Port } from './port.ts';
+import { Refusal } from './reply.ts';
+
+const UNSURE = 'LOADING this node is catching up, and cannot tell yet whether that key has expired';
+/** They leave nothing of what a key was, expired or not. */
+const REPLACING = /^(DEL|UNLINK|M?SET|P?SETEX)$/;
+const LOOKING_BACK = /^(XX|GET|KEEPTTL)$/i;
+
+/** Of one client. */
+export class DoubtfulEnds {
+  readonly #port: Port;
+  /** Once, and not for each command of a pipeline. */
+  #hasWaited = false;
+  #isDoubtful = false;
+
+  constructor(port: Port) {
+    this.#port = port;
+  }
+
+  /** For the next command: what it is to wait for, if anything. */
+  waitBefore(command: readonly Uint8Array[]): Promise<void> | undefined {
+    const { env, node } = this.#port;
+    const { isBehind } = node;
+    this.#hasWaited &&= isBehind;
+    this.#isDoubtful = isBehind && this.#meetsEnd(command);
+    if (!this.#isDoubtful || this.#hasWaited) return undefined;
+    return whileLoading(env, () => node.isBehind).then(() => {
+      this.#hasWaited = true;
+    });
+  }
+
+  /** Throws when the wait was in vain. */
+  check(): void {
+    if (this.#isDoubtful) throw new Refusal(UNSURE);
+  }
+
+  #meetsEnd([given, ...args]: readonly Uint8Array[]): boolean {
+    const { keyspace } = this.#port;
+    const name = nameOf(given!).toUpperCase();
+    const spec = keySpecOf(name);
+    const looksBack = name === 'SET' && args.slice(2).some((option) => LOOKING_BACK.test(nameOf(option)));
+    if (spec === undefined || spec.reads || (REPLACING.test(name) && !looksBack)) return false;
+    const isOver = (key: Uint8Array): boolean =>
+      (keyspace.read(nameOf(key)).expiresAt ?? Number.POSITIVE_INFINITY) <= keyspace.nowMs;
+    return keysAmong(spec, args).some(isOver);
+  }
+}
