@@ -214,7 +214,7 @@ export class Endpoints {
         else connected();
       });
       request.on('timeout', () => {
-        const silence = new Error(`no answer within ${timeout} ms`);
+        const silence = new Error(`no answer within ${Math.round(timeout)} ms`);
         // Nor to any other: those behind it would each wait as long, some at a time.
         if (timeout === usual && queue.answers === answersBefore)
           queue.giveUp(this.#failure(url, silence, 'not-applied'));

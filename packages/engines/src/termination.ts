@@ -44,6 +44,8 @@ class ProcessHoldings<T> extends Holdings<T> {
   constructor(stop: Stop) {
     super();
     this.#stop = stop;
+    // The first process of a container would else overhear the signal while it waits, and take office afterwards.
+    if (process.pid === 1 && state === 'unasked') listen();
   }
 
   override add(held: T): this {

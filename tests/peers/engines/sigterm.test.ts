@@ -64,6 +64,14 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
   });
 
+  test('the first process of a container ends, though it has never held anything', async () => {
+    const program = `
+      Object.defineProperties(process, { pid: { value: 1 }, kill: { value() {} } });
+      postgres(pool);
+      await work({});`;
+    expect(await terminated(program)).toEqual({ end: 143, said: '', held: 0 });
+  });
+
   test('work that goes on keeps its lock until that expires, and the process ends all the same', async () => {
     const program = 'await lock().run(() => work({}));';
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });

@@ -49,6 +49,7 @@ export class Ids implements AsyncDisposable {
   readonly #stopAsking = { handleEvent: (): void => this.#timer?.[Symbol.dispose]() };
   /** Aborts for whoever waits for a number. */
   #change = new AbortController();
+  #claimedAt = Number.NEGATIVE_INFINITY;
   #hasWarned = false;
 
   /** Resolves when there is a number. Goes on trying while the engine is away, or all numbers are taken. */
@@ -214,6 +215,7 @@ export class Ids implements AsyncDisposable {
     switch (effect.kind) {
       case 'claim': {
         const { worker, ttlMs, reservedUntil } = effect;
+        this.#claimedAt = sentAt;
         this.#numbers.claim(worker, '', ttlMs, reservedUntil).then(
           (claimed) =>
             this.#answered(
@@ -221,7 +223,7 @@ export class Ids implements AsyncDisposable {
                 ? { kind: 'taken', worker, wall: this.#time }
                 : { kind: 'claimed', worker, ...claimed, sentAt },
             ),
-          (error: unknown) => this.#failed(error),
+          (error: unknown) => this.#failed(error, sentAt),
         );
         return;
       }
@@ -233,7 +235,7 @@ export class Ids implements AsyncDisposable {
           (error: unknown) => {
             const isLost = error instanceof EngineError && error.code === 'lease-lost';
             if (isLost) this.#answered({ kind: 'lost', fencingToken });
-            else this.#failed(error);
+            else this.#failed(error, sentAt);
           },
         );
         return;
@@ -263,8 +265,9 @@ export class Ids implements AsyncDisposable {
     if (!this.#hasEnded || input.kind === 'claimed') this.#step(input);
   }
 
-  #failed(error: unknown): void {
-    if (this.#hasEnded) return;
+  #failed(error: unknown, sentAt: Instant): void {
+    // The lease would take the error of an earlier request for that of its claim, and give back what this brings.
+    if (this.#hasEnded || sentAt < this.#claimedAt) return;
     this.#problem = error;
     this.#changed();
     this.#step({ kind: 'error' });

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('a moment after a silent cut, however long, ids are made again', async () => {
+  for (let cutMs = 9000; cutMs < 15_000; cutMs += 250)
+    await simulated(async (shared, env, { leases, records }) => {
+      let cut: Promise<void> | undefined;
+      const held =
+        <A extends unknown[], R>(call: (...args: A) => Promise<R>) =>
+        async (...args: A): Promise<R> => {
+          await cut;
+          return call(...args);
+        };
+      leases.take = held(leases.take.bind(leases));
+      records.get = held(records.get.bind(records));
+      const ids = await shared.ids('orders', { ttlMs: 10_000 });
+      cut = pause(env, cutMs);
+      await pause(env, cutMs + 2000);
+      expect(() => ids.next(), `after ${cutMs} ms`).not.toThrow();
+    });
+});
