@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Loan, lend } from './lent.ts';
 import { mysql } from './mysql/index.ts';
 import { ownEnv } from './own-env.ts';
@@ -79,9 +79,11 @@ test('a query that the work has wrapped is its own', async () => {
   expect(await tx.query()).toBe(1);
 });
 
-test('a spy does not reach what gives the connection back', async () => {
-  let releases = 0;
-  const tx = lend(new Loan(), { release: () => releases++ }, []);
-  await Object.getOwnPropertyDescriptor(tx, 'release')?.value();
-  expect(releases).toBe(0);
+test('spies reach no more than the work does', async () => {
+  const [loan, real] = [new Loan(), vi.fn()];
+  const tx = lend(loan, Object.assign(Object.create({ query: () => real() }), { release: () => real() }), ['query']);
+  for (const name of ['query', 'release']) vi.spyOn(tx, name);
+  loan.end();
+  await Promise.allSettled([tx.query(), tx.release()]);
+  expect(real).not.toHaveBeenCalled();
 });

@@ -80,17 +80,24 @@ export function lend<C extends object>(
     };
   /** By the work, as to log its queries. On the connection they would outlast the loan. */
   const replaced = new Map<unknown, unknown>();
+  const isLent = (property: string | symbol): boolean =>
+    asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
   const tx: C = new Proxy(connection, {
     defineProperty(target, property, descriptor) {
-      const isLent = asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
-      if (isLent) replaced.set(property, descriptor.value);
-      return isLent || Reflect.defineProperty(target, property, descriptor);
+      if (isLent(property)) replaced.set(property, descriptor.value);
+      return isLent(property) || Reflect.defineProperty(target, property, descriptor);
     },
     deleteProperty: (target, property) => replaced.delete(property) || Reflect.deleteProperty(target, property),
     // Spies take what they wrap from here.
     getOwnPropertyDescriptor(target, property) {
       const own = Reflect.getOwnPropertyDescriptor(target, property);
-      return own?.writable === true ? { ...own, value: Reflect.get(tx, property) } : own;
+      if (!isLent(property) || !(property in target) || own?.configurable === false) return own;
+      return {
+        value: Reflect.get(tx, property),
+        writable: true,
+        configurable: true,
+        enumerable: own?.enumerable === true,
+      };
     },
     get(target, property) {
       if (replaced.has(property)) return replaced.get(property);

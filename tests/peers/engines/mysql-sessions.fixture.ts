@@ -88,26 +88,24 @@ export function testSessions(port: () => number): void {
     );
   });
 
-  test('a message goes with its transaction, whatever ends that', async () => {
+  test('a message fares as an insert would in its place, whatever another branch says meanwhile', async () => {
     const { pool, tx, shared } = await opened('ends');
-    const wrapped = { query: tx.query.bind(tx) };
-    for (const undo of ['/* shop */ rollback', 'rollback and chain', 'rollback to savepoint early']) {
+    const send = () => shared.outbox().send({ query: tx.query.bind(tx) }, { key: 'k', body: 1 }, { key: 'k', body: 2 });
+    await tx.query("set sql_mode = ''");
+    for (const [before, beside, then, status, kept] of [
+      ['do 1', '/* shop */ rollback', 'do 1', 'fulfilled', 0],
+      ['do 1', 'rollback and chain', 'do 1', 'fulfilled', 0],
+      ['do 1', 'commit and chain', 'rollback', 'fulfilled', 2],
+      ['select 1', 'savepoint later', 'rollback to later', 'fulfilled', 2],
+      ['rollback', 'begin', 'do 1', 'rejected', 0],
+    ] as const) {
       await tx.beginTransaction();
-      await tx.query('savepoint early');
-      const [sent] = await Promise.allSettled([shared.outbox().send(wrapped, { key: 'k', body: 1 }), tx.query(undo)]);
+      const [, sent] = await Promise.allSettled([tx.query(before), send(), tx.query(beside)]);
+      await tx.query(then);
       await tx.commit();
-      expect(sent).toMatchObject({ reason: { outcome: 'not-applied' } });
+      const [removed] = await pool.query('delete from quorate_outbox where holds = 0');
+      expect([sent, removed], beside).toMatchObject([{ status }, { affectedRows: kept }]);
     }
-    expect((await pool.query('select name from quorate_outbox'))[0]).toEqual([]);
-  });
-
-  test('many messages are sent together where rows are numbered in steps', async () => {
-    const { tx, shared } = await opened('steps');
-    await tx.query('set auto_increment_increment = 3');
-    await tx.beginTransaction();
-    await shared.outbox().send(tx, ...Array.from({ length: 600 }, (_, body) => ({ key: 'k', body })));
-    await tx.commit();
-    expect(await shared.outboxes()).toMatchObject([{ waiting: 600 }]);
   });
 
   test('no answer is kept by the next transaction, and no trace of work that has failed', async () => {

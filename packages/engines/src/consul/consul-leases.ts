@@ -27,18 +27,23 @@ export class ConsulLeases implements Leases {
   async take({ name, attempt, ttlMs, mayOverlap = false }: TakeRequest): Promise<Taken> {
     const key = this.keyOf(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs } as const;
-    const present = await this.#client.read(key);
-    if (present?.Session !== undefined) {
+    /** Undefined when nobody has it. */
+    const look = async (): Promise<Taken | undefined> => {
+      const present = await this.#client.read(key);
+      if (present?.Session === undefined) return undefined;
       if (attemptIn(present) !== attempt) return busy;
       if (!(await this.#renew(present.Session, ttlMs))) return { ...busy, retryAfterMs: 0 };
       return { kind: 'taken', token: BigInt(present.ModifyIndex) };
-    }
+    };
+    const found = await look();
+    if (found !== undefined) return found;
     const Session = await this.#client.createSession(Math.ceil(ttlMs), mayOverlap ? 0 : Math.ceil(ttlMs));
     const Value = Buffer.from(attempt).toString('base64');
     const outcome = await this.#client.transact({ Verb: 'lock', Key: key, Value, Session });
     if ('keys' in outcome) return { kind: 'taken', token: BigInt(outcome.keys[0]!.ModifyIndex) };
     await this.#client.destroySession(Session);
-    return busy;
+    // Who was first may be a request of this attempt whose connection broke.
+    return (await look()) ?? busy;
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {

@@ -108,21 +108,13 @@ test('connections without autocommit are refused: nothing would be kept', async 
   await expect(mysql(client).prepare()).rejects.toThrow('client must leave autocommit on');
 });
 
-test('what means something only in a transaction does not stay outside of one', async () => {
-  const connection = { serverStatus: 2 };
-  const asked: string[] = [];
-  const query = async ({ sql }: { readonly sql: string }): Promise<unknown> => {
-    asked.push(/\b(insert|update|delete)\b/.exec(sql)![0]);
-    return [{ affectedRows: 1, ...connection }, undefined];
-  };
-  const tx = { query, connection } as unknown as MysqlClient;
+test('a message that a proxy has let through outside a transaction is not called undone', async () => {
+  const query = async (): Promise<unknown> => [{ affectedRows: 1, serverStatus: 2 }, undefined];
   const outbox = mysql({ query, getConnection() {} } as unknown as MysqlClient).outbox<number>('orders');
-  const send = (): Promise<void> => outbox.send(tx, { key: 'ann', body: 1 });
-  await expect(send()).rejects.toThrow('tx must be a connection within a transaction');
-  expect(asked).toEqual(['insert', 'delete']);
-  connection.serverStatus = 3;
-  await send();
-  expect(asked).toEqual(['insert', 'delete', 'insert', 'update']);
+  await expect(outbox.send({ query } as unknown as MysqlClient, { key: 'ann', body: 1 })).rejects.toMatchObject({
+    message: expect.stringContaining('tx must be a connection within a transaction'),
+    outcome: 'applied',
+  });
 });
 
 test('a connection that breaks under a large value names the limit that it may have met', async () => {

@@ -1,6 +1,6 @@
 /**
  * Messages in a table, of which one relay at a time numbers what has been committed. What is new is found by a read that locks nothing: a statement that changes what it
- * finds would wait for transactions that have not ended. For the same reason rows are changed only by their keys: see `#each`.
+ * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`.
  */
 import type { Transactions } from '../once/transactions.ts';
 import type {
@@ -11,16 +11,23 @@ import type {
   OutboxStore,
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
-import { type Query, type Row, untilDone } from './client.ts';
+import { untilDone } from './client.ts';
 import { ALL, bytes, unchecked } from './expressions.ts';
-import { isOutside, outside } from './within.ts';
+import { ZERO_IF_WITHIN } from './within.ts';
+
+type Row = Readonly<Record<string, unknown>>;
+type Ask = (
+  sql: string,
+  values?: readonly unknown[],
+) => Promise<{ readonly rows: readonly Row[]; readonly count: number; readonly id: bigint }>;
 
 export interface MysqlOutboxParts<Tx> {
   /** Of messages, and of the last number that each outbox has given. */
   readonly tables: { readonly outbox: string; readonly number: string };
-  readonly ask: Query;
+  readonly ask: Ask;
   /** In a transaction of the application. */
-  within(tx: Tx): Query;
+  within(tx: Tx): Ask;
+  writeWithin(tx: Tx, sql: string, values: readonly unknown[]): Promise<void>;
   readonly transactions: Transactions<Tx>;
   /** Keeps others from taking the lease until the transaction ends; rejects when it is lost. */
   guard(tx: Tx, under: Fence): Promise<void>;
@@ -37,8 +44,6 @@ export const outboxStatements = ({ outbox, number }: MysqlOutboxParts<never>['ta
 
 /** In one statement. */
 const ROWS_MAX = 250;
-/** The position of a row that is no message yet. */
-const DRAFT = -1;
 
 const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
   id: String(id),
@@ -58,22 +63,11 @@ export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
 and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.holds = 1 and h.word = o.word limit 1) is null`;
   }
 
-  /**
-   * A deadlock or a rollback of another branch may end the transaction at any moment, and what follows commits by itself. So first come drafts, which no relay reads, and whose answer
-   * says whether they are within it. Whatever undoes it afterwards takes them along, and leaves nothing to make messages of.
-   */
   async append(tx: Tx, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
-    const rows = messages.map(({ id, key, body }) => [bytes(outbox), bytes(id), bytes(key), bytes(body), DRAFT]);
-    const { tables, within } = this.#parts;
-    const ask = within(tx);
-    const written = await ask(`insert into ${tables.outbox} (name, id, word, body, pos) values ?`, [rows]);
-    const drafts = rows.map((_, at) => `${written.id} + ${at} * @@auto_increment_increment`);
-    const change = (joined: string): string =>
-      isOutside(written) ? `delete ${tables.outbox} from ${joined}` : `update ${joined} set pos = null`;
-    let found = 0;
-    for (const joined of this.#joined(drafts))
-      found += (await ask(unchecked(`${change(joined)} where pos = ${DRAFT}`))).count;
-    if (isOutside(written) || found < rows.length) throw outside();
+    const rows = messages.map(({ id, key, body }) => [bytes(outbox), bytes(id), bytes(key), bytes(body)]);
+    const { tables, writeWithin } = this.#parts;
+    const list = rows.map((_, at) => `(?, ${at === 0 ? ZERO_IF_WITHIN : 0})`).join();
+    await writeWithin(tx, `insert into ${tables.outbox} (name, id, word, body, holds) values ${list}`, rows);
   }
 
   async read(
@@ -141,23 +135,19 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
    * search it locks the gaps: either would wait for transactions of the application that have sent, and make them wait, or fail, when they send again.
    */
   async #each(
-    ask: Query,
+    ask: Ask,
     rows: readonly Row[],
     about: (rows: string) => string,
     values?: readonly unknown[],
   ): Promise<Row[]> {
+    const selects = rows.map(({ seq }, at) => `select ${at + 1} as place, ${Number(seq)} as wanted`);
     const answers: Row[] = [];
-    for (const joined of this.#joined(rows.map(({ seq }) => Number(seq))))
-      answers.push(...(await ask(unchecked(about(joined)), values)).rows);
-    return answers;
-  }
-
-  *#joined(seqs: readonly (number | string)[]): Generator<string> {
-    const selects = seqs.map((seq, at) => `select ${at + 1} as place, ${seq} as wanted`);
     for (let at = 0; at < selects.length; at += ROWS_MAX) {
       const list = selects.slice(at, at + ROWS_MAX).join(' union all ');
-      yield `(${list}) list straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
+      const joined = `(${list}) list straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
+      answers.push(...(await ask(unchecked(about(joined)), values)).rows);
     }
+    return answers;
   }
 
   /** By their range: for a long list of them a server reads all that waits. */
@@ -170,14 +160,14 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
     return rows.filter(({ pos }) => wanted.has(Number(pos)));
   }
 
-  async #delete(ask: Query, rows: readonly Row[]): Promise<void> {
+  async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {
     await this.#each(ask, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined} where why is null`);
   }
 
   async list(): Promise<readonly OutboxStatus[]> {
     const { ask, tables } = this.#parts;
     const list = `select name, sum(why is null) as waiting, count(why) as parked, unix_timestamp(min(sent_at)) as since
-from ${tables.outbox} where not (pos <=> ${DRAFT}) group by name order by name ${ALL}`;
+from ${tables.outbox} group by name order by name ${ALL}`;
     const { rows } = await ask(list);
     return rows.map((row) => ({
       name: String(row['name']),
@@ -211,7 +201,7 @@ from ${tables.outbox} where not (pos <=> ${DRAFT}) group by name order by name $
       const aside = await this.#each(ask, found, lock);
       // Those behind what was held were numbered and not read: they are numbered again.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
-      const again = isHeld ? (await ask(`${ofKey} and pos > 0 ${ALL}`, values)).rows : aside;
+      const again = isHeld ? (await ask(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;
       await this.#each(ask, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);
       if (drops) await this.#delete(ask, aside);
       return aside.length;

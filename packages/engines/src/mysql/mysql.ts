@@ -42,7 +42,7 @@ import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions } from './transactions.ts';
-import { queryOn, queryWithin } from './within.ts';
+import { queryWithin, writeWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
 
@@ -354,7 +354,8 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     this.outboxes = new MysqlOutboxes({
       tables,
       ask: query,
-      within: queryOn,
+      within: queryWithin,
+      writeWithin,
       transactions: this.transactions,
       guard: (tx, under) => checkHeld(queryWithin(tx), tables, under),
     });

@@ -9,7 +9,7 @@ import type { Stored } from '../ports.ts';
 import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, saysReadOnly, undoneBy } from './client.ts';
 import { bytes, GROWN } from './expressions.ts';
 import { storedIn } from './stored.ts';
-import { queryWithin } from './within.ts';
+import { lacksSavepoint, queryWithin } from './within.ts';
 
 /** Names that are claimed share so many rows, so that a claim never has to insert one, and wait. */
 export const CLAIMS = 10_000;
@@ -26,10 +26,9 @@ interface Pool extends MysqlPromiseClient {
 const PLAINLY = 'and no chain no release';
 const BEGUN = 'quorate_begun';
 const TRIED = 'where name = ? and rev = 0 and value = ?';
-const NO_SUCH_SAVEPOINT = 1305;
 
 function endedEarly(error: unknown): unknown {
-  if (((error as Error).cause as { errno?: unknown } | undefined)?.errno !== NO_SUCH_SAVEPOINT) return error;
+  if (!lacksSavepoint(error)) return error;
   const message =
     'the work has ended its transaction, so its answer is not kept: leave out commit and rollback, and statements that commit by themselves, and let errors through';
   return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });

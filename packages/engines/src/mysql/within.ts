@@ -1,10 +1,11 @@
 /** Statements that mean something only in a transaction of the application: outside, each would be one of its own, and what it writes would stay. */
-import { type EngineError, invalid } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import { isControl } from '../lent.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
 
 const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;
+const NO_SUCH_SAVEPOINT = 1305;
 
 type Command = { readonly sql?: unknown } | null;
 
@@ -17,16 +18,40 @@ interface Connection {
   readonly _commands?: { toArray(): Command[] };
 }
 
-export const outside = (): EngineError =>
+const outside = (): EngineError =>
   invalid('tx must be a connection within a transaction: what getConnection() gives, after beginTransaction()');
 
-/** In the order of the calls, for who asks `isOutside` of the answers himself. */
-export function queryOn(tx: MysqlClient): Query {
+function queryOn(tx: MysqlClient): Query {
   if (typeof tx === 'object' && tx !== null && 'getConnection' in tx) throw outside();
   return queryOf(tx, 'tx');
 }
 
-/** Another branch may end the transaction between the question and a write: what must never stay is written in two steps, as a message and the answer of `once` are. */
+export const lacksSavepoint = (error: unknown): boolean => Object(Object(error).cause).errno === NO_SUCH_SAVEPOINT;
+
+/** For `writeWithin`: 0, but after a statement that has failed it overflows, which is an error in every `sql_mode`. */
+export const ZERO_IF_WITHIN = '(~0 + (row_count() < 0)) = 0';
+
+/**
+ * A write that has `ZERO_IF_WITHIN` among its values, and so is refused by the server itself outside a transaction: only within one can a savepoint be released. The three
+ * statements are handed over at once, so that no deadlock, rollback or savepoint of another branch comes between them.
+ */
+export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<void> {
+  const query = queryOn(tx);
+  const [set, released, written] = await Promise.allSettled([
+    query('savepoint quorate_within'),
+    query('release savepoint quorate_within'),
+    query(sql, values),
+  ]);
+  if (written.status === 'fulfilled') {
+    if (!isOutside(written.value)) return;
+    // A proxy has given each statement another connection.
+    throw new EngineError('invalid-argument', outside().message, { outcome: 'applied' });
+  }
+  const [first] = [set, released, written].filter((end) => end.status === 'rejected');
+  throw lacksSavepoint(first!.reason) ? outside() : first!.reason;
+}
+
+/** Another branch may end the transaction between the question and a write: for what must never stay then, there is `writeWithin`. */
 export function queryWithin(tx: MysqlClient): Query {
   const query = queryOn(tx);
   const connection = ((tx as { connection?: unknown }).connection ?? tx) as Connection;
@@ -39,7 +64,7 @@ export function queryWithin(tx: MysqlClient): Query {
   };
 }
 
-export const isOutside = ({ serverStatus }: { readonly serverStatus?: unknown }): boolean =>
+const isOutside = ({ serverStatus }: Connection): boolean =>
   typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
 
 const isEnding = ({ _command, _commands }: Connection): boolean =>

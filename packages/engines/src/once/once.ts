@@ -24,7 +24,7 @@ export interface OnceOptions<Tx = never> {
   readonly ttlMs?: number | undefined;
   /** How long to wait for a connection and for the engine's answers before the work begins. Default 30,000 with transactions, else 5,000. */
   readonly timeoutMs?: number | undefined;
-  /** How long the answer is kept at least; a while after that it is removed, and the key is new again: at once to who says `keepMs`, too. Default: for ever. */
+  /** How long the answer is kept at least; a while after that it is removed, and the key is new again: at once to who says `keepMs` too, except on etcd and Quorate. Default: for ever. */
   readonly keepMs?: number | undefined;
 }
 

@@ -45,7 +45,9 @@ export function runOf(client: RedisClient): Run {
   const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
     const told = translated(error);
-    if (breaks === faults.breaks) return told;
+    // The Sentinel client of `redis` does not tell of its connections.
+    const mayBeRepeated = breaks !== faults.breaks || ('getSentinelNode' in client && told.retryable);
+    if (!mayBeRepeated) return told;
     // The client may have sent it again, and only that was refused.
     const { code, message, cause, retryable } = told;
     return new EngineError(code, message, { cause, retryable, outcome: 'unknown' });

@@ -34,7 +34,7 @@ export class Faults {
   /** ioredis 5, when it is told not to send anything again, never ends the calls that a broken connection has not answered. */
   readonly #dropsCalls: boolean;
   #fault: EngineError | undefined;
-  /** How often a connection has broken, of clients that then send again what was not answered. */
+  /** How often a connection of ioredis has broken, which then sends again what was not answered. */
   breaks = 0;
 
   static of(client: object): Faults {
@@ -54,8 +54,6 @@ export class Faults {
     client.on?.('ready', () => {
       this.#fault = undefined;
     });
-    // Of the Sentinel client of `redis`.
-    client.on?.('client-error', () => void this.breaks++);
     if (client.status === undefined && !this.#dropsCalls) return;
     for (const connection of client.nodes?.() ?? [client]) this.#watch(connection);
     client.on?.('+node', (connection) => this.#watch(connection as Listening));
