@@ -48,3 +48,12 @@ test('an adapter that is replaced counts no more', async () => {
   await leaving.fetchSockets();
   await expect.poll(() => staying.serverSideEmitWithAck('who?'), { timeout: 20_000 }).toEqual(['I']);
 });
+
+test('a server that has closed does not count again for a room that still shows it', async () => {
+  const { node, staying, leaving } = await twoServers();
+  const { adapter } = leaving.of('/');
+  await adapter.close();
+  await expect.poll(() => staying.of('/').adapter.serverCount(), { timeout: 20_000 }).toBe(1);
+  await node.presence('socket.io/').join(Reflect.get(adapter, 'uid'));
+  for (let i = 0; i < 3; i++) expect(await staying.timeout(20_000).emitWithAck('ready?')).toEqual(['yes']);
+});

@@ -70,7 +70,7 @@ export async function hasMissedPlace(
     if (await isAny((place) => isFree(env, place))) return true;
     if (await waitsOn()) continue;
     env.log.warn(
-      'another process has later data in this directory, and has not given it: reads may miss keys until it answers or ends',
+      'another process has later data in this directory, and has not given it: reads may miss keys until it answers or ends; containers need host and seeds to meet',
       { at: later[0]! },
     );
     break;

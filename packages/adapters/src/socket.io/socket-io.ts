@@ -41,6 +41,8 @@ const MEETING_MS = 2000;
 const ECHO = '';
 const ECHO_MS = 20;
 const AGAIN_MS = 1000;
+/** After which a server that has closed is surely gone from its room. */
+const CLOSED_MS = 60_000;
 /** The sender whom Socket.IO does not count among the servers that it waits for. Handlers of `disconnect` emit after theirs was closed. */
 const NO_SERVER = 'emitter';
 /** After a warning. */
@@ -70,6 +72,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
   /** The servers that are present. */
   readonly #there: Set<string> = new Set();
+  /** Those that have lately said that they close: a reading of the room may be older than that. */
+  readonly #closed: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
   readonly #fetching: Set<Promise<unknown>> = new Set();
   readonly #rollCalls: RollCalls = new RollCalls();
@@ -130,7 +134,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         // A loop begins with all who are there.
         if (isFirst) this.#there.clear();
         isFirst = false;
-        for (const { id } of joined) this.#heard(id, MessageType.HEARTBEAT);
+        for (const { id } of joined) if (!this.#closed.has(id)) this.#heard(id, MessageType.HEARTBEAT);
         for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
         void this.#untilAnswersAreHeard();
       },
@@ -253,6 +257,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   #hasLeft(uid: string): void {
     this.#there.delete(uid);
+    this.#closed.add(uid);
+    setTimeout(() => this.#closed.delete(uid), CLOSED_MS).unref();
     const answer = { uid, nsp: this.nsp.name, type: MessageType.BROADCAST_CLIENT_COUNT } as const;
     for (const requestId of this.#rollCalls.excuse(uid))
       this.onResponse({ ...answer, data: { requestId, clientCount: 0 } });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimApps } from './apps.fixture.ts';
+import type { DataNode } from './data-node.ts';
 
 test('a process that has stood still is behind until it has what was written meanwhile, and the others are not', async () => {
   const apps = new SimApps('abc');
@@ -12,4 +13,40 @@ test('a process that has stood still is behind until it has what was written mea
   expect(behind()).toEqual(['c']);
   await apps.world.run({ until: () => behind().length === 0, forMs: 10_000 });
   expect([behind(), await apps.within('c', async (node) => node.store('s').get('k'))]).toEqual([[], 1]);
+});
+
+/** Who is behind at any time within twenty seconds. */
+async function everBehind(apps: SimApps, names: string): Promise<string> {
+  const behind = new Set<string>();
+  const look = (): boolean => {
+    for (const name of names) if (apps.node(name).isBehind) behind.add(name);
+    return false;
+  };
+  await apps.world.run({ until: look, forMs: 20_000 });
+  return [...behind].sort().join('');
+}
+
+test('so are both sides after a cut, but not those who see others start', async () => {
+  const apps = new SimApps('abcd');
+  await apps.untilAllMet();
+  const cut = apps.world.net.partition(['a', 'b'], ['c', 'd']);
+  await apps.world.run({ forMs: 4000 });
+  cut[Symbol.dispose]();
+  expect(await everBehind(apps, 'abcd')).toBe('abcd');
+  for (const name of 'cd') apps.world.node(name).kill();
+  await apps.world.run({ forMs: 60_000 });
+  for (const name of 'cd') apps.world.node(name).restart();
+  expect(await everBehind(apps, 'ab')).toBe('');
+});
+
+test('with replicas, too, a process whose clock is ahead deletes what has not expired for the others', async () => {
+  const apps = new SimApps('abc');
+  const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3 });
+  await apps.untilAllMet();
+  for (const name of 'abc') await apps.within(name, async (node) => void logins(node));
+  await apps.world.run({ forMs: 10_000 });
+  apps.world.node('c').clock.jump(3000);
+  await apps.within('a', (node) => logins(node).set('ann', 1, { ttlMs: 2000 }));
+  expect(await apps.within('c', (node) => logins(node).delete('ann'))).toBe(false);
+  expect(await apps.within('a', (node) => logins(node).get('ann'))).toBeUndefined();
 });

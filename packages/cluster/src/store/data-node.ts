@@ -19,6 +19,7 @@ import type { Answers, DataFigures, Question } from './inspection/questions.ts';
 import type { RingView } from './partitions/ring-view.ts';
 import { Presence, Presences } from './presence.ts';
 import { Channel, Publications } from './publications.ts';
+import { Reunion } from './reunion.ts';
 import { Session } from './session.ts';
 import type { Spelling } from './spelling.ts';
 import { expectCount } from './spread.ts';
@@ -65,6 +66,7 @@ export class DataNode implements AsyncDisposable {
   readonly #inspector: Inspector;
   readonly #gathering: Gathering;
   readonly #filling: Filling;
+  readonly #reunion: Reunion;
   /** What the stores that were opened say. */
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
@@ -100,7 +102,11 @@ export class DataNode implements AsyncDisposable {
       () => this.members,
     );
     this.#filling = new Filling(env, this.#host, transport, config.disk);
-    replicator.onHeard(() => this.#gathering.look());
+    this.#reunion = new Reunion(members, isHeard);
+    replicator.onHeard(() => {
+      this.#reunion.note();
+      this.#gathering.look();
+    });
     members.onChange(() => {
       this.#connect();
       this.#gathering.look();
@@ -192,8 +198,10 @@ export class DataNode implements AsyncDisposable {
   /** It has started, stood still or been cut off, and is getting what others have written meanwhile. */
   get isBehind(): boolean {
     const { replicator, standstill } = this.#host;
-    const hasHeardNone = replicator.heard.size === 0 && replicator.reachable.size > 0;
-    return hasHeardNone || this.isArriving || standstill.over() !== undefined;
+    const { heard, reachable } = replicator;
+    if (standstill.over() !== undefined) return true;
+    // One alone can have acknowledged nothing that takes two copies.
+    return heard.size < reachable.size && (heard.size === 0 || this.isArriving || this.#reunion.unheard > 1);
   }
 
   /** It began without a whole disk, and has got only a part of what the others have. */

@@ -58,7 +58,14 @@ export class ExpiringSpread implements ExpiringValues {
     const [key] = args;
     const edit = { name, args, atMs: this.#host.times.ofWrite(options?.session) };
     const write = { ...options, sight: sightOf(options, this.#name, key) };
-    const condition = (state: States['cells']): boolean => valueOf(state, key, this.#host.wallMs()) !== undefined;
-    return this.#spread.write(key, edit, name === 'set' ? write : { ...write, condition });
+    if (name === 'set') return this.#spread.write(key, edit, write);
+    let isSpent = false;
+    const condition = (state: States['cells']): boolean => {
+      if (valueOf(state, key, this.#host.wallMs()) !== undefined) return true;
+      // By the clocks of others its time may not be over.
+      isSpent = name === 'delete' && valueOf(state, key, Number.NEGATIVE_INFINITY) !== undefined;
+      return isSpent;
+    };
+    return (await this.#spread.write(key, edit, { ...write, condition })) && !isSpent;
   }
 }

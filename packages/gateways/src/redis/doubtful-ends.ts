@@ -8,7 +8,8 @@ import { whileLoading } from './loading.ts';
 import type { Port } from './port.ts';
 import { Refusal } from './reply.ts';
 
-const UNSURE = 'LOADING this node is catching up, and cannot tell yet whether that key has expired';
+/** Not `LOADING`, for which clients send their whole pipeline again: the commands beside it have been run. */
+const UNSURE = 'ERR this node is catching up, and cannot tell yet whether that key has expired: try again';
 /** They leave nothing of what a key was, expired or not. */
 const REPLACING = /^(DEL|UNLINK|M?SET|P?SETEX)$/;
 const LOOKING_BACK = /^(XX|GET|KEEPTTL)$/i;

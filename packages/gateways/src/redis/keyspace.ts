@@ -157,6 +157,10 @@ export class Keyspace implements Disposable {
     return { keys: keys.filter((key) => this.has(key)), next };
   }
 
+  isStored(key: string): boolean {
+    return this.#store.read(key).size > 0;
+  }
+
   has(key: string): boolean {
     return this.#valueOf(key, this.#store.read(key)).type !== 'none';
   }

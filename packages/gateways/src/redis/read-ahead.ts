@@ -6,8 +6,8 @@ import type { Address, Connection, ConnectionHandler, Env, NetError } from '@quo
 
 const OWN_BYTES_MAX = 128 * 1024 * 1024;
 const ALL_BYTES_MAX = 256 * 1024 * 1024;
-/** What it takes to keep a chunk, however short. */
-const CHUNK_BYTES = 4096;
+/** Short chunks are joined up to that: each takes room besides its bytes, and a turn. */
+const JOINED_BYTES = 8192;
 
 /** Of all clients of a port. Apart from the room for commands, so that those who never read take nothing from the others. */
 interface Room {
@@ -71,8 +71,9 @@ export class ReadAhead implements Connection, ConnectionHandler {
   data(chunk: Uint8Array): void {
     if (this.#isClosing) return;
     if (this.#isPassing) return this.handler?.data(chunk);
-    this.#chunks.push(chunk);
-    this.#count(chunk.length + CHUNK_BYTES);
+    const isShort = (this.#chunks.at(-1)?.length ?? JOINED_BYTES) + chunk.length < JOINED_BYTES;
+    this.#chunks.push(isShort ? Buffer.concat([this.#chunks.pop()!, chunk]) : chunk);
+    this.#count(chunk.length);
     this.#look();
   }
 
@@ -114,7 +115,7 @@ export class ReadAhead implements Connection, ConnectionHandler {
       this.#willPass = false;
       const chunk = this.#isPaused ? undefined : this.#chunks.shift();
       if (chunk === undefined) return;
-      this.#count(-chunk.length - CHUNK_BYTES);
+      this.#count(-chunk.length);
       this.handler?.data(chunk);
       if (this.#hasEnded && !this.#isClosing) this.ended();
       this.#look();

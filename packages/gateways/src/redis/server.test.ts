@@ -440,10 +440,19 @@ test('a node that is catching up does not end a key for the others', async () =>
   await expect.poll(() => client.says('EXISTS cart text')).toBe(':0\r\n');
   isBehind.mockReturnValue(true);
   expect(await client.says('HSET cart milk 1', 'SET text b KEEPTTL', 'SET text b', 'INCR other', 'HLEN cart')).toMatch(
-    /^(-LOADING .*\r\n){2}\+OK\r\n:1\r\n:0\r\n$/,
+    /^(-ERR this node is catching up.*\r\n){2}\+OK\r\n:1\r\n:0\r\n$/,
   );
   isBehind.mockReturnValue(false);
   await client.says('PING');
   isBehind.mockReturnValueOnce(true).mockReturnValueOnce(true);
   expect(await client.says('HSET cart milk 1')).toBe(':1\r\n');
+});
+
+test('a key that seems expired is deleted all the same: it may not seem so to others', async () => {
+  const client = await connected();
+  using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
+  await client.says('SET login ann PX 50');
+  await expect.poll(() => client.says('EXISTS login')).toBe(':0\r\n');
+  expect(await client.says('DEL login')).toBe(':0\r\n');
+  expect(nodes.at(-1)!.cells('quorate/redis').names).toEqual([]);
 });

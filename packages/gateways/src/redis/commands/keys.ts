@@ -14,9 +14,12 @@ const REMOVED_AT_ONCE = 1000;
 const remove: Command = {
   arity: -2,
   run: async (keys, { keyspace }) => {
-    const there = [...new Set(keys.map(nameOf))].filter((key) => keyspace.has(key));
-    if (there.length === 0) return keyspace.unchanged(nameOf(keys[0]!));
-    await Promise.all(there.map((key) => keyspace.edit(key, (edit) => edit.clear())));
+    const all = [...new Set(keys.map(nameOf))];
+    const there = all.filter((key) => keyspace.has(key));
+    // One that has expired here may live on elsewhere, by another clock or with a later end.
+    const kept = there.length === all.length ? all : all.filter((key) => keyspace.isStored(key));
+    if (kept.length === 0) return keyspace.unchanged(all[0]!);
+    await Promise.all(kept.map((key) => keyspace.edit(key, (edit) => edit.clear())));
     return there.length;
   },
 };
