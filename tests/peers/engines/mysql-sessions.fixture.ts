@@ -97,6 +97,8 @@ export function testSessions(port: () => number): void {
       ['do 1', 'rollback and chain', 'do 1', 'fulfilled', 0],
       ['do 1', 'commit and chain', 'rollback', 'fulfilled', 2],
       ['select 1', 'savepoint later', 'rollback to later', 'fulfilled', 2],
+      // On MariaDB a table that allows no savepoint.
+      ['select * from mysql.time_zone_name limit 1', 'do 1', 'do 1', 'fulfilled', 2],
       ['rollback', 'begin', 'do 1', 'rejected', 0],
     ] as const) {
       await tx.beginTransaction();

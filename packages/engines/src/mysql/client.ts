@@ -62,7 +62,10 @@ export function queryOf(client: MysqlClient, what: string): Query {
   const isPool = 'getConnection' in (asking as object);
   return async (sql, values) => {
     const answer = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
-    if (!Array.isArray(answer)) throw invalid(`${what} must be of mysql2, whose query() gives [rows, fields]`);
+    if (!Array.isArray(answer))
+      throw new EngineError('invalid-argument', `${what} must be of mysql2, whose query() gives [rows, fields]`, {
+        outcome: 'unknown',
+      });
     const [result] = answer;
     if (Array.isArray(result)) return { rows: result as Row[], count: result.length, id: 0n };
     const { affectedRows = 0, insertId = 0 } = result as { affectedRows?: number; insertId?: number | string };

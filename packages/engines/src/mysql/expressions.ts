@@ -23,3 +23,6 @@ export const unchecked = (sql: string): string => `/*M! set statement sql_safe_u
 
 /** For each `select` of many rows: without a limit of its own, the session's `sql_select_limit` cuts it short in silence. */
 export const ALL = 'limit 18446744073709551615';
+
+/** Each of the two takes the other's part for a comment. */
+export const either = (mariadb: string, mysql: string): string => `/*M! ${mariadb} */ /*!80001 ${mysql} */`;

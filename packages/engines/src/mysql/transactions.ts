@@ -7,7 +7,7 @@ import { Loan, lend } from '../lent.ts';
 import { anotherTransaction, type Claimed, type Pinned, type Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
 import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, saysReadOnly, undoneBy } from './client.ts';
-import { bytes, GROWN } from './expressions.ts';
+import { bytes, either, GROWN } from './expressions.ts';
 import { storedIn } from './stored.ts';
 import { lacksSavepoint, queryWithin } from './within.ts';
 
@@ -135,6 +135,5 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   }
 }
 
-/** MariaDB takes what is meant for MySQL 8 for a comment, and the other way round. */
 const sharing = (waits: boolean): string =>
-  waits ? 'lock in share mode' : '/*M! lock in share mode */ /*!80001 for share */ skip locked';
+  waits ? 'lock in share mode' : `${either('lock in share mode', 'for share')} skip locked`;

@@ -2,10 +2,12 @@
 import { EngineError, invalid } from '../engine-error.ts';
 import { isControl } from '../lent.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
+import { either } from './expressions.ts';
 
 const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;
 const NO_SUCH_SAVEPOINT = 1305;
+const OUT_OF_RANGE = 1690;
 
 type Command = { readonly sql?: unknown } | null;
 
@@ -26,20 +28,21 @@ function queryOn(tx: MysqlClient): Query {
   return queryOf(tx, 'tx');
 }
 
-export const lacksSavepoint = (error: unknown): boolean => Object(Object(error).cause).errno === NO_SUCH_SAVEPOINT;
+const errnoOf = (error: unknown): unknown => Object(Object(error).cause).errno;
+export const lacksSavepoint = (error: unknown): boolean => errnoOf(error) === NO_SUCH_SAVEPOINT;
 
-/** For `writeWithin`: 0, but after a statement that has failed it overflows, which is an error in every `sql_mode`. */
-export const ZERO_IF_WITHIN = '(~0 + (row_count() < 0)) = 0';
+/** For `writeWithin`. Outside a transaction it overflows, which is an error in every `sql_mode`. */
+export const ZERO_IF_WITHIN: string = `(~0 + (${either('@@autocommit > @@in_transaction', 'row_count() < 0')})) = 0`;
 
 /**
- * A write that has `ZERO_IF_WITHIN` among its values, and so is refused by the server itself outside a transaction: only within one can a savepoint be released. The three
- * statements are handed over at once, so that no deadlock, rollback or savepoint of another branch comes between them.
+ * A write that has `ZERO_IF_WITHIN` among its values, and so is refused by the server itself outside a transaction. MySQL has no variable for that: there the
+ * release of a savepoint fails just before. The three statements are handed over at once, so that no deadlock, rollback or savepoint of another branch comes between them.
  */
 export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<void> {
   const query = queryOn(tx);
   const [set, released, written] = await Promise.allSettled([
-    query('savepoint quorate_within'),
-    query('release savepoint quorate_within'),
+    query(either('do 0', 'savepoint quorate_within')),
+    query(either('do 0', 'release savepoint quorate_within')),
     query(sql, values),
   ]);
   if (written.status === 'fulfilled') {
@@ -47,8 +50,9 @@ export async function writeWithin(tx: MysqlClient, sql: string, values: readonly
     // A proxy has given each statement another connection.
     throw new EngineError('invalid-argument', outside().message, { outcome: 'applied' });
   }
-  const [first] = [set, released, written].filter((end) => end.status === 'rejected');
-  throw lacksSavepoint(first!.reason) ? outside() : first!.reason;
+  if (errnoOf(written.reason) !== OUT_OF_RANGE) throw written.reason;
+  const failed = [set, released].find((end) => end.status === 'rejected');
+  throw failed === undefined || lacksSavepoint(failed.reason) ? outside() : failed.reason;
 }
 
 /** Another branch may end the transaction between the question and a write: for what must never stay then, there is `writeWithin`. */
