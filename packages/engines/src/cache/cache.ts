@@ -67,6 +67,9 @@ const RETRY_MS = 1000;
 const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
 /** By its name, those who still wait begin anew. */
 const GIVEN_UP = Object.assign(new Error('who was to fetch it has given up'), { name: 'AbortError' });
+/** Hides that name of an error, which a `load` with a time limit of its own may have: all who wait get it. */
+class ForAll extends Error {}
+const unwrapped = (error: unknown): unknown => (error instanceof ForAll ? error.cause : error);
 
 export class Cache<V> {
   readonly name: string;
@@ -109,7 +112,7 @@ export class Cache<V> {
       entriesMax,
       refreshMaxMs: 2 * loadMs,
       ageMs: ({ ageMs }) => ageMs,
-      onError: (key, error) => error !== GIVEN_UP && this.#onError(key, error),
+      onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
     });
   }
 
@@ -120,8 +123,13 @@ export class Cache<V> {
     this.#check(key);
     signal?.throwIfAborted();
     // Who gives up leaves the fetch under way for the next, and begins none in place of one that was aborted.
-    const fetch = (): Promise<Known<V>> => (signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetch(key));
-    return (await whileAwaited(() => orAborted(this.#own.get(key, fetch), signal ?? undefined))).value.value;
+    const fetch = (): Promise<Known<V>> =>
+      signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetchForAll(key);
+    try {
+      return (await whileAwaited(() => orAborted(this.#own.get(key, fetch), signal ?? undefined))).value.value;
+    } catch (error) {
+      throw unwrapped(error);
+    }
   }
 
   /** The next `get` fetches anew. Other processes keep theirs for as long as it is fresh. */
@@ -174,6 +182,15 @@ export class Cache<V> {
 
   #record(key: string): string {
     return `cache/${this.name}/${key}`;
+  }
+
+  /** But what `close` has aborted, they fetch anew. */
+  #fetchForAll(key: string): Promise<Known<V>> {
+    const { closing } = this.#place.lines;
+    const wasClosed = closing.aborted;
+    return this.#fetch(key).catch((cause: unknown) => {
+      throw closing.aborted === wasClosed ? new ForAll(key, { cause }) : cause;
+    });
   }
 
   /** What the others have, or what this one fetches for them. */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { type EngineEnv, pause } from '../world.ts';
@@ -36,4 +36,14 @@ test('without an engine, too, the next gets what was fetched for one who has giv
     const cache = shared.cache('c', () => pause(env, 500).then(() => ++loads), { freshMs: 60_000 });
     await shared.close();
     expect(await impatiently(env, cache)).toEqual([0, ...Array(9).fill(1)]);
+  }));
+
+test('a load that aborts itself fails once, for all who wait', () =>
+  simulated(async (shared) => {
+    const { reason } = AbortSignal.abort();
+    const load = vi.fn(() => Promise.reject(reason));
+    const cache = shared.cache('c', load, { freshMs: 60_000 });
+    const ends = await Promise.allSettled([1, 2, 3].map(() => cache.get('k')));
+    expect(ends).toEqual(Array(3).fill({ status: 'rejected', reason }));
+    expect(load).toHaveBeenCalledOnce();
   }));

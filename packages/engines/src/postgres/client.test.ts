@@ -85,6 +85,7 @@ test.each([
   ['08P01', 'query_wait_timeout', true],
   ['08P01', 'server login has been failing, cached error: password authentication failed', true],
   ['08P01', 'no such database: x', false],
+  ['08P01', 'transaction blocks not allowed in statement pooling mode', false],
   ['08P01', 'password authentication failed', false],
   ['08P01', 'unsupported startup parameter: search_path', false],
 ])('a pooler that says %s, %s: whether that passes is %s', async (code, message, retryable) => {

@@ -225,7 +225,7 @@ const PASSING_AT_POOLER =
 
 /** PgBouncer calls all its errors a violation of the protocol (08P01), also those that stay. */
 const REFUSED_BY_PGBOUNCER =
-  /^(?:no such (?:database|user)|(?:\w+ )?authentication failed|unsupported startup parameter|SSL required|not allowed$)/;
+  /^(?:no such (?:database|user)|(?:\w+ )?authentication failed|unsupported startup parameter|SSL required|transaction blocks not allowed|not allowed$)/;
 
 function isPassing(state: string, error: unknown): boolean {
   const message = messageOf(error);
@@ -310,6 +310,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   '23502':
     ": if the sequence was dropped, alter table quorate_outbox alter seq set default nextval('quorate_outbox_number'), and set it above each seq and pos",
   '25P02': ': a statement before this one has failed, so the transaction can only be rolled back',
+  '42P05': ': leave out { prepares: true } behind a pooler that does not know of prepared statements',
   '42501':
     ': let their owner run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*, and usage on the sequence quorate_outbox_number',
 };

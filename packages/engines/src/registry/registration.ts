@@ -73,6 +73,8 @@ class Shown {
 export class Registration<V> implements AsyncDisposable {
   readonly service: string;
   readonly id: string;
+  /** One that was drawn nobody else has: it waits at most for an attempt of its own that came late. */
+  readonly #isIdGiven: boolean;
   readonly #place: Place<unknown>;
   readonly #ttlMs: number;
   readonly #ending = new AbortController();
@@ -104,6 +106,7 @@ export class Registration<V> implements AsyncDisposable {
   private constructor(place: Place<unknown>, service: string, value: V, { id, ttlMs }: RegisterOptions) {
     this.service = checkService(service);
     this.id = id === undefined ? drawId(place.env) : checkName(id, 'id');
+    this.#isIdGiven = id !== undefined;
     checkName(`${service}/${this.id}`, 'the service with the id');
     this.#value = checkJson('value', value);
     this.#place = place;
@@ -158,7 +161,7 @@ export class Registration<V> implements AsyncDisposable {
   #warnIfTaken(): Disposable {
     const { env, lines } = this.#place;
     return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
-      if (lines.isRefused(this.#name) || lines.hasWaiters(this.#name))
+      if (this.#isIdGiven && (lines.isRefused(this.#name) || lines.hasWaiters(this.#name)))
         this.#warn('waits', 'another one has this id. End that first, or give each an id of its own');
     });
   }

@@ -160,8 +160,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         failures += 1;
         if (!(error instanceof EngineError && error.retryable) || failures === FAILURES_MAX) throw error;
       }
-      this.#place.lines.closing.throwIfAborted();
-      await rest(this.#place.env, lookMs, signal);
+      const { env, lines } = this.#place;
+      lines.closing.throwIfAborted();
+      await orAborted(rest(env, lookMs, signal), lines.closed);
     }
   }
 
