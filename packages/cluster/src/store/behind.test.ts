@@ -39,6 +39,17 @@ test('so are both sides after a cut, but not those who see others start', async 
   expect(await everBehind(apps, 'ab')).toBe('');
 });
 
+test('and who meets only one of two again, since the other has died in the cut', async () => {
+  const apps = new SimApps('abcd');
+  await apps.untilAllMet();
+  const cut = apps.world.net.partition(['a', 'b'], ['c', 'd']);
+  await apps.world.run({ forMs: 30_000 });
+  apps.world.node('b').kill();
+  cut[Symbol.dispose]();
+  expect(await everBehind(apps, 'cd')).toBe('cd');
+  expect(await everBehind(apps, 'acd')).toBe('');
+});
+
 test('with replicas, too, a process whose clock is ahead deletes what has not expired for the others', async () => {
   const apps = new SimApps('abc');
   const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3 });

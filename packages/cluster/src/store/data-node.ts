@@ -102,12 +102,14 @@ export class DataNode implements AsyncDisposable {
       () => this.members,
     );
     this.#filling = new Filling(env, this.#host, transport, config.disk);
-    this.#reunion = new Reunion(members, isHeard);
+    this.#reunion = new Reunion(env, members, isHeard);
+    transport.onReachable(() => this.#reunion.noteChange());
     replicator.onHeard(() => {
-      this.#reunion.note();
+      this.#reunion.noteHeard();
       this.#gathering.look();
     });
     members.onChange(() => {
+      this.#reunion.noteChange();
       this.#connect();
       this.#gathering.look();
     });
@@ -200,8 +202,7 @@ export class DataNode implements AsyncDisposable {
     const { replicator, standstill } = this.#host;
     const { heard, reachable } = replicator;
     if (standstill.over() !== undefined) return true;
-    // One alone can have acknowledged nothing that takes two copies.
-    return heard.size < reachable.size && (heard.size === 0 || this.isArriving || this.#reunion.unheard > 1);
+    return heard.size < reachable.size && (heard.size === 0 || this.isArriving || this.#reunion.isOpen);
   }
 
   /** It began without a whole disk, and has got only a part of what the others have. */

@@ -30,7 +30,7 @@ export class DoubtfulEnds {
     const { env, node } = this.#port;
     const { isBehind } = node;
     this.#hasWaited &&= isBehind;
-    this.#isDoubtful = isBehind && this.#meetsEnd(command);
+    this.#isDoubtful = isBehind && this.#meetsEnd(nameOf(command[0]!).toUpperCase(), command.slice(1));
     if (!this.#isDoubtful || this.#hasWaited) return undefined;
     return whileLoading(env, () => node.isBehind).then(() => {
       this.#hasWaited = true;
@@ -42,9 +42,13 @@ export class DoubtfulEnds {
     if (this.#isDoubtful) throw new Refusal(UNSURE);
   }
 
-  #meetsEnd([given, ...args]: readonly Uint8Array[]): boolean {
+  /** For a command that is run later than it came: in a transaction, or after a wait. */
+  objectionTo(name: string, args: readonly Uint8Array[]): Refusal | undefined {
+    return this.#port.node.isBehind && this.#meetsEnd(name, args) ? new Refusal(UNSURE) : undefined;
+  }
+
+  #meetsEnd(name: string, args: readonly Uint8Array[]): boolean {
     const { keyspace } = this.#port;
-    const name = nameOf(given!).toUpperCase();
     const spec = keySpecOf(name);
     const looksBack = name === 'SET' && args.slice(2).some((option) => LOOKING_BACK.test(nameOf(option)));
     if (spec === undefined || spec.reads || (REPLACING.test(name) && !looksBack)) return false;

@@ -448,6 +448,18 @@ test('a node that is catching up does not end a key for the others', async () =>
   expect(await client.says('HSET cart milk 1')).toBe(':1\r\n');
 });
 
+test('nor by a move that has waited since before', async () => {
+  const client = await connected();
+  const worker = new Client(port);
+  closing.push(() => worker.close());
+  using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
+  const moved = worker.says('RPUSH doing a', 'PEXPIRE doing 50', 'BLMOVE todo doing LEFT LEFT 0');
+  await expect.poll(() => client.says('INFO clients', 'EXISTS doing')).toMatch(/blocked_clients:1.*\n:0\r\n$/s);
+  using _behind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get').mockReturnValue(true);
+  expect(await client.says('RPUSH todo b', 'LLEN todo')).toBe(':1\r\n:1\r\n');
+  expect(await moved).toMatch(/-ERR this node is catching up/);
+});
+
 test('a key that seems expired is deleted all the same: it may not seem so to others', async () => {
   const client = await connected();
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);

@@ -248,7 +248,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     const [name, args] = [this.lastCommand, this.#args];
     // He may have lost the permission while he waited.
     const permitted: Attempt = (among) => {
-      const objection = this.login.objectionTo(name, args);
+      const objection = this.login.objectionTo(name, args) ?? this.#ends.objectionTo(name, args);
       return objection === undefined ? attempt(among) : Promise.reject(objection);
     };
     const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
@@ -399,7 +399,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     const objection = (): Refusal | undefined => {
       const found = command.isOpen === true ? undefined : this.login.objectionTo(name, args);
       if (found !== undefined) trail?.refused(name, args, found);
-      return found;
+      return found ?? this.#ends.objectionTo(name, args);
     };
     return this.transaction.add({ command: name, args, work, run, told, objection }, this.port.freeBytes);
   }
