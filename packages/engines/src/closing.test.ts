@@ -97,3 +97,16 @@ test.each<[string, (shared: Coordinator<never>) => unknown]>([
   await begun;
   expect(await shared.locks()).toEqual([]);
 });
+
+test('who waits for a silent engine to know of a job, or for the end of a saga, does not outlast close', () =>
+  inSimulation(async (shared, env, engine) => {
+    vi.spyOn(engine.records, 'get').mockReturnValue(new Promise(() => {}));
+    const codes: string[] = [];
+    const sagas = shared.sagas('order', [{ name: 'pay', run: () => {} }]);
+    for (const call of [shared.job('j', { everyMs: 1000 }, () => {}), sagas.run('1', 0)])
+      call.catch(({ code }) => codes.push(code));
+    await pause(env, 100);
+    await shared.close();
+    await pause(env, 1);
+    expect(codes).toEqual(['closed', 'closed']);
+  }));

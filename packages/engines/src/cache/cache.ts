@@ -19,6 +19,7 @@ import { prolong } from '../prolong.ts';
 import { drawId, limited, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { decode, encode, type Failure, failureOf, type Kept, leftOf } from './kept.ts';
+import { copyOfKey, textOfKey } from './key.ts';
 import { tellingErrors } from './unseen-errors.ts';
 
 const GET: Names<CacheGetOptions> = { signal: true };
@@ -65,9 +66,9 @@ const LOOK_MAX_MS = 250;
 const RETRY_MS = 1000;
 /** Stands for the lease, where the age says that nobody is to fetch. */
 const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
-/** By its name, those who still wait begin anew. */
+/** When a fetch fails with an `AbortError`, `StaleWhileRevalidate` lets those who still wait begin anew. */
 const GIVEN_UP = Object.assign(new Error('who was to fetch it has given up'), { name: 'AbortError' });
-/** Hides that name of an error, which a `load` with a time limit of its own may have: all who wait get it. */
+/** Around an error that all who wait are to get: a `load` with a time limit of its own fails with an `AbortError` too. */
 class ForAll extends Error {}
 const unwrapped = (error: unknown): unknown => (error instanceof ForAll ? error.cause : error);
 
@@ -120,27 +121,30 @@ export class Cache<V> {
   async get(key: string, options: CacheGetOptions = {}): Promise<V> {
     checkKnown('cache.get', options, GET);
     const { signal } = options;
-    this.#check(key);
+    const [text, given] = [textOfKey(this.name, key), copyOfKey(key)];
     signal?.throwIfAborted();
+    let isWaiting = true;
     // Who gives up leaves the fetch under way for the next, and begins none in place of one that was aborted.
     const fetch = (): Promise<Known<V>> =>
-      signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetchForAll(key);
+      signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetchForAll(given, () => isWaiting);
     try {
-      return (await whileAwaited(() => orAborted(this.#own.get(key, fetch), signal ?? undefined))).value.value;
+      return (await whileAwaited(() => orAborted(this.#own.get(text, fetch), signal ?? undefined))).value.value;
     } catch (error) {
       throw unwrapped(error);
+    } finally {
+      isWaiting = false;
     }
   }
 
   /** The next `get` fetches anew. Other processes keep theirs for as long as it is fresh. */
   async forget(key: string): Promise<void> {
-    this.#check(key);
-    this.#own.forget(key);
+    const text = textOfKey(this.name, key);
+    this.#own.forget(text);
     try {
-      while (!(await this.#remove(this.#record(key)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
+      while (!(await this.#remove(this.#record(text)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
     } finally {
       // Somebody may have asked meanwhile, and got the old one.
-      this.#own.forget(key);
+      this.#own.forget(text);
     }
   }
 
@@ -168,13 +172,6 @@ export class Cache<V> {
     }
   }
 
-  /** Numbers and addresses say what they are as text, too. Other objects would be taken for each other. */
-  #check(key: unknown): void {
-    const isVague = key instanceof Date || (typeof key === 'object' && /\[object \w+\]/.test(String(key)));
-    if (isVague) throw invalid(`the key must be text, not ${shown(key)}: JSON.stringify makes some`);
-    checkName(`${this.name}/${key}`, 'the name of the cache with the key');
-  }
-
   get #keptMs(): number {
     const { freshMs, staleMs, staleIfErrorMs } = this.#options;
     return freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS);
@@ -184,23 +181,23 @@ export class Cache<V> {
     return `cache/${this.name}/${key}`;
   }
 
-  /** But what `close` has aborted, they fetch anew. */
-  #fetchForAll(key: string): Promise<Known<V>> {
+  /** All who wait get its error; but what `close` has aborted, they fetch anew. `isWaiting`: who began it. */
+  #fetchForAll(key: string, isWaiting: () => boolean): Promise<Known<V>> {
     const { closing } = this.#place.lines;
     const wasClosed = closing.aborted;
-    return this.#fetch(key).catch((cause: unknown) => {
+    return this.#fetch(key, () => closing.aborted === wasClosed || isWaiting()).catch((cause: unknown) => {
       throw closing.aborted === wasClosed ? new ForAll(key, { cause }) : cause;
     });
   }
 
   /** What the others have, or what this one fetches for them. */
-  async #fetch(key: string): Promise<Known<V>> {
+  async #fetch(key: string, isWanted: () => boolean): Promise<Known<V>> {
     const { env } = this.#place;
     const leases = this.#leases;
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
     const name = this.#record(key);
     const attempt = drawId(env);
-    const known = this.#own.peek(key)?.revision;
+    const known = this.#own.peek(String(key))?.revision;
     const startedAt = env.clock.monotonic();
     /** Behind other keys of this process. */
     const waited = { ms: 0 };
@@ -212,6 +209,7 @@ export class Cache<V> {
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       // A cache must not be what a program fails for.
       const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
+      if (look === undefined && !isWanted()) throw GIVEN_UP;
       if (look === undefined) return { value: await this.#ask(key), ageMs: 0, revision: 0n };
       const { taken, stored } = look;
       const present = stored && decode<V>(stored);

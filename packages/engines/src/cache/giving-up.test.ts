@@ -15,19 +15,18 @@ async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number
   return answers;
 }
 
-test('those who have given up leave one fetch behind', () =>
+test('those who have given up leave one fetch behind, for who still waits at close', () =>
   simulated(async (shared, env, engine) => {
     let loads = 0;
     const slow = () => pause(env, 8000).then(() => 1);
     const first = new Coordinator(engine, env).cache('c', slow, { freshMs: 60_000 }).get('k');
     await pause(env, 10);
-    await impatiently(
-      env,
-      shared.cache('c', () => ++loads, { freshMs: 60_000 }),
-    );
+    const cache = shared.cache('c', () => ++loads, { freshMs: 60_000 });
+    await impatiently(env, cache);
+    const patient = cache.get('k');
     await shared.close();
     await first;
-    expect(loads).toBe(1);
+    expect([await patient, loads]).toEqual([1, 1]);
   }));
 
 test('without an engine, too, the next gets what was fetched for one who has given up', () =>
@@ -46,4 +45,19 @@ test('a load that aborts itself fails once, for all who wait', () =>
     const ends = await Promise.allSettled([1, 2, 3].map(() => cache.get('k')));
     expect(ends).toEqual(Array(3).fill({ status: 'rejected', reason }));
     expect(load).toHaveBeenCalledOnce();
+  }));
+
+test('a refresh that nobody waits for does not begin after close', () =>
+  simulated(async (shared, env, engine) => {
+    const options = { freshMs: 1000, staleMs: 60_000 };
+    const load = vi.fn(() => 1);
+    const cache = shared.cache('c', load, options);
+    await cache.get('k');
+    await pause(env, 1500);
+    await new Coordinator(engine, env).cache('c', () => pause(env, 5000), options).get('k');
+    await cache.get('k');
+    await pause(env, 500);
+    await shared.close();
+    await pause(env, 5000);
+    expect(load).toHaveBeenCalledTimes(1);
   }));

@@ -9,7 +9,7 @@ import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Fence } from '../ports.ts';
 import { warnOfUndone } from '../undone.ts';
-import { limited, wait } from '../world.ts';
+import { limited, orAborted, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
 import { type Calendar, calendarOf, type ScheduleOptions } from './calendar.ts';
 import { historyOf, JOBS, type JobRun, runOf } from './history.ts';
@@ -141,7 +141,9 @@ export class Job<Tx = never> implements AsyncDisposable {
       const now = await job.#now();
       await job.#change((record) => register(record, job.#rules, now));
     };
-    await job.#insist(() => place.running.pace.run(makeKnown));
+    const { closing, closed } = place.lines;
+    const known = job.#insist(() => place.running.pace.run(makeKnown), closing);
+    await orAborted(known, closed);
     job.#ended = outsideAll(() => job.#follow());
     return job;
   }

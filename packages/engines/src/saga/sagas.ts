@@ -10,7 +10,7 @@ import { whileAwaited } from '../lock/scopes.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { Pace } from '../pace.ts';
 import type { Records } from '../ports.ts';
-import { orAborted, rest } from '../world.ts';
+import { orAborted, rest, wait } from '../world.ts';
 import { type Begun, type Claim, decode, readJournal } from './journal.ts';
 import { SagaPlaces } from './places.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
@@ -129,14 +129,12 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.#checkId(id);
     // As it is now: the caller may go on changing it.
     const kept = input === undefined ? input : (JSON.parse(checkJson('input', input)) as I);
-    const { closing } = this.#place.lines;
+    const { closing, closed } = this.#place.lines;
     const isTooLate = closing.aborted;
     let mayHaveBegun = false;
     const end = async (): Promise<Ended<R> | undefined> => {
-      const found = await orAborted(
-        this.#parts.pace.run(() => this.#endOf(id)),
-        signal,
-      );
+      const asking = this.#parts.pace.run(() => this.#endOf(id));
+      const found = await orAborted(isTooLate ? asking : orAborted(asking, closed), signal);
       mayHaveBegun = !isTooLate;
       return found ?? orAborted(this.#go(id, kept), signal);
     };
@@ -162,7 +160,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       }
       const { env, lines } = this.#place;
       lines.closing.throwIfAborted();
-      await orAborted(rest(env, lookMs, signal), lines.closed);
+      await wait(env, lookMs, signal, lines.closed);
     }
   }
 

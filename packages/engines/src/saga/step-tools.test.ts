@@ -1,3 +1,4 @@
+import { ResilienceError } from '@quorate/patterns/resilience';
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { simulated } from '../simulated.fixture.ts';
@@ -103,3 +104,20 @@ test('each call of a step has a signal of its own', () =>
     await Promise.all(['1', '2', '3'].map((id) => sagas.run(id, 0)));
     expect(signals.size).toBe(3);
   }));
+
+test.each([
+  ResilienceError.of('bulkhead-full', 'full'),
+  { name: 'EngineError', outcome: 'not-applied', retryable: true },
+  { name: 'CoreError', outcome: 'not-applied', retryable: false },
+])('a step that has paid before a call ends with $name keeps its key, and is undone', (error) =>
+  simulated(async (shared) => {
+    const paid = new Set<string>();
+    const step: Step = {
+      name: 'pay',
+      run: (_scope, { key }) => paid.add(key) && Promise.reject(error),
+      compensate: (_scope, { undoes }) => paid.delete(undoes),
+    };
+    expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind: 'compensated' });
+    expect([...paid]).toEqual([]);
+  }),
+);

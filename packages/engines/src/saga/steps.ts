@@ -78,13 +78,17 @@ export type SagasNamed = Pick<OperationCall<'saga.step'>, 'engine' | 'name'>;
 
 const OPERATION = new Operation('saga.step');
 
+/** By their names, since they may be of another package, or another copy of this one. */
+const OF_OUR_CALLS = /^(?:Actor|Core|Engine|Register|Resilience|Saga)Error$/;
+const isOfOurCall = (error: unknown): boolean => OF_OUR_CALLS.test(Object(error).name);
+
 /**
  * An error that says `not-applied` speaks of one call within the step, not of what the step has done before. Believed, it would let the next attempt do that again
- * under a new key, and nobody would undo it. So that of a lock or a limit is never believed, and after `once` has written, only a refusal of the application's own.
+ * under a new key, and nobody would undo it. So that of a lock, a limit or a breaker is never believed, and after `once` has written, only a refusal of the application's own.
  */
 function ofWholeStep(error: unknown): unknown {
   const { outcome, retryable } = Object(error) as { readonly outcome?: unknown; readonly retryable?: unknown };
-  const isRefusal = retryable === false && !(error instanceof EngineError);
+  const isRefusal = retryable === false && !isOfOurCall(error);
   const isLostLease = retryable === false && !isFinal(error);
   if (!isLostLease && (outcome !== 'not-applied' || isRefusal)) return error;
   return Object.assign(new Error(reasonOf(error), { cause: error }), {
@@ -112,7 +116,7 @@ async function outcome<Tx, R>(
       throw Object.assign(new Error('this instance had to stop', { cause: tools.signal.reason }), {
         name: 'AbortError',
       });
-    throw error instanceof EngineError || mayHaveWritten() ? ofWholeStep(error) : error;
+    throw isOfOurCall(error) || mayHaveWritten() ? ofWholeStep(error) : error;
   }
   try {
     warnOfUndone('a step of a saga', result);

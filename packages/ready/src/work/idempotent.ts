@@ -17,7 +17,7 @@ export interface IdempotentOptions extends InSurroundings {
   readonly keepMs?: number | undefined;
   /** How many answers are kept; beyond, the oldest is forgotten. Default 100,000. */
   readonly keysMax?: number | undefined;
-  /** Whether what failed may be done again when its key comes again. Default: when the error has `outcome: 'not-applied'`, so that it certainly had no effect. */
+  /** Whether what failed may be done again when its key comes again. Default: when the error has `outcome: 'not-applied'`, as the refusals of limits and breakers have: so give each effect a key of its own. */
   readonly mayRepeat?: ((error: unknown) => boolean) | undefined;
 }
 

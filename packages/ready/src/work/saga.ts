@@ -60,8 +60,8 @@ const RULES: Rules<SagaOptions> = {
 /**
  * Takes the steps one after the other; when one fails, undoes what was done, last first, and throws. It does so as long as this process runs: what was done when it ends stays.
  *
- * The step that failed is undone too, since its effect may be there though no answer came; not so when its error has `outcome: 'not-applied'`. An answer of `fetch` without
- * success is a failure. Gives the results of all steps.
+ * The step that failed is undone too, since its effect may be there though no answer came; not so when its error has `outcome: 'not-applied'`. The refusals of limits and breakers
+ * have, so give each effect a step of its own. An answer of `fetch` without success is a failure. Gives the results of all steps.
  */
 export async function saga<I, R extends readonly unknown[] | []>(
   steps: { readonly [K in keyof R]: SagaStep<I, R[K]> },
