@@ -2,6 +2,7 @@
 import { mysql } from '@quorate/engines/mysql';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
 import { expect, onTestFinished, test } from 'vitest';
+import { outboxStoreOf } from './outbox-store.fixture.ts';
 
 export function testSessions(port: () => number): void {
   const opened = async (database: string, session: string = 'autocommit = 1') => {
@@ -131,6 +132,29 @@ export function testSessions(port: () => number): void {
     while (!isSent) await tx.query('select 1');
     await tx.commit();
     await expect(send({ query: tx.query.bind(tx) } as PoolConnection)).rejects.toThrow('within a transaction');
+  });
+
+  test('a trigger, which hides what was written, is named, and no message is lost to it', async () => {
+    const { pool, tx, shared } = await opened('triggers');
+    const { leases, records, meters } = shared.engine;
+    await shared.outbox('o').send(tx, { key: 'k', body: 1 });
+    await tx.commit();
+    const held = await shared.lock('relay').take();
+    const read = () => outboxStoreOf(shared).read('o', 0, 10, held);
+    const calls = {
+      'insert on quorate_outbox_number': read,
+      'update on quorate_lease': () => leases.take({ name: 'x', attempt: 'a', ttlMs: 1000, waits: false }),
+      'insert on quorate_record': () => records.put('k', Uint8Array.of(1), 0n),
+      'update on quorate_meter': () => meters!.spend('m', 1, { perSecond: 1, burst: 1 }),
+    };
+    await pool.query('create table audit (i int)');
+    for (const [event, call] of Object.entries(calls)) {
+      await pool.query(`create trigger audit after ${event} for each row insert into audit values (1)`);
+      await expect(call(), event).rejects.toThrow('drop the triggers');
+      await pool.query('drop trigger audit');
+    }
+    expect(await read()).toMatchObject([{ position: 1 }]);
+    await held.release();
   });
 
   test('close waits for calls of once, also for those that wait for a connection', async () => {

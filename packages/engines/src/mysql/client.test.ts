@@ -40,6 +40,7 @@ test.each([
 
 test.each([
   ['An error occurred in multi-table update', 'unavailable'],
+  [`Got error '126 "Index is corrupted"' for './#sql-update-1f-3.MAI'`, 'unavailable'],
   ['Unknown error', 'refused'],
 ])('the general error %j is %s', async (message, code) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { errno: 1105, sqlState: 'HY000' })) };

@@ -73,6 +73,13 @@ export function queryOf(client: MysqlClient, what: string): Query {
   };
 }
 
+/** What a change gave to `last_insert_id(…)`, which was not 0: but so the server says after a trigger. */
+export function broughtBack(id: bigint, table: string): bigint {
+  if (id !== 0n) return id;
+  const message = `MySQL does not say what it has written to ${table}, as after a trigger: drop the triggers there`;
+  throw new EngineError('refused', message, { outcome: 'unknown' });
+}
+
 /** For a whole transaction, or a statement that is one. */
 export async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
@@ -117,13 +124,15 @@ const PASSING = new Set<unknown>([
 /** The server, as after a failover; or its tables, or the database. */
 const ONLY_READS = new Set<unknown>([1036, 1290, 1792, 1836, 3989]);
 const READ_ONLY =
-  'if the primary is elsewhere, the client must connect anew: end its connections on this server, or make a new pool';
+  'unless the transaction was begun read only, the primary may be elsewhere, and the client must connect anew: end its connections on this server, or make a new pool';
 /** A network that fails, as the server sees it; a commit that was cut off; a shutdown or a `kill`, which may come after one; and a server that went away from a proxy in the middle of a statement. */
 const CUT_OFF = new Set<unknown>([
   ...[1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013],
   // A file cannot be made or written, as in a full `tmpdir`: at a commit, too.
   ...[1, 3, 14, 20, 23, 1004, 1026, 3675],
 ]);
+/** Where there is hardly room for it, the server calls it corrupt, under several numbers. */
+const TEMPORARY_FILE = /[/\\]#sql[-_\da-f]/;
 /** To a database, to do something there, to a table or to a column of it. */
 const DENIED = new Set([1044, 1142, 1143, 1227]);
 const SYNTAX = 1064;
@@ -166,7 +175,8 @@ function translated(error: unknown, values: readonly unknown[]): EngineError {
     return new EngineError('unavailable', `MySQL: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(errno) || (errno === UNKNOWN && INTERRUPTED.test(message)))
     return new EngineError('unavailable', `MySQL: ${message}`, { ...details, outcome: 'not-applied' });
-  if (CUT_OFF.has(errno)) return new EngineError('unavailable', `MySQL: ${message}`, details);
+  if (CUT_OFF.has(errno) || TEMPORARY_FILE.test(message))
+    return new EngineError('unavailable', `MySQL: ${message}`, details);
   const advice = DENIED.has(errno as number)
     ? ': let somebody who may run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*'
     : errno === SYNTAX

@@ -1,7 +1,7 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it allows. */
 import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
-import type { Query } from './client.ts';
+import { broughtBack, type Query } from './client.ts';
 import { bytes, microseconds, NOW, NUMBERS, unchecked } from './expressions.ts';
 
 export interface MeterTables {
@@ -71,8 +71,10 @@ export class MysqlMeters implements Meters {
         ahead ? 0 : Math.floor(cost),
         Math.ceil(most),
       ]);
-      const aheadMs = (Number(id) - Math.ceil(most)) / 1000;
-      if (count > 0) return ahead && aheadMs > 0 ? { waitMs: aheadMs, isAhead: true } : { waitMs: 0 };
+      if (count > 0) {
+        const aheadMs = (Number(cost > 0 ? broughtBack(id, meter) : id) - Math.ceil(most)) / 1000;
+        return ahead && aheadMs > 0 ? { waitMs: aheadMs, isAhead: true } : { waitMs: 0 };
+      }
       const [row] = (await this.#query(`select ${spent} as spent from ${meter} where name = ?`, [key])).rows;
       if (row === undefined) {
         await this.#query(`insert ignore into ${meter} values (?, ${A_WHILE_AGO})`, [key]);

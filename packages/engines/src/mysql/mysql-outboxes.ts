@@ -11,7 +11,7 @@ import type {
   OutboxStore,
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
-import { untilDone } from './client.ts';
+import { broughtBack, untilDone } from './client.ts';
 import { ALL, bytes, unchecked } from './expressions.ts';
 import { ZERO_IF_WITHIN } from './within.ts';
 
@@ -108,7 +108,7 @@ and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.ho
 on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
       const { id } = await ask(count, [bytes(outbox), readTo + found.length, readTo, found.length]);
       const number = (rows: string): string => `update ${rows} set pos = ? + place where pos is null`;
-      await this.#each(ask, found, number, [Number(id) - found.length]);
+      await this.#each(ask, found, number, [Number(broughtBack(id, tables.number)) - found.length]);
     });
   }
 

@@ -29,6 +29,7 @@ import type { TypedCoordinator } from '../typed-coordinator.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { EngineEnv } from '../world.ts';
 import {
+  broughtBack,
   type MysqlClient,
   type MysqlPool,
   type MysqlPromiseClient,
@@ -123,7 +124,7 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${NOW} + ?`;
     const values = [key, owner, owner, owner, owner, microseconds(ttlMs)];
     for (let isKnown = false; ; isKnown = true) {
       const { count, id } = await this.#query(take, values);
-      if (count > 0) return { kind: 'taken', token: id };
+      if (count > 0) return { kind: 'taken', token: broughtBack(id, `${lease} and ${fence}`) };
       const { rows } = await this.#query(`select token, until - ${NOW} as time_left from ${lease} where name = ?`, [
         key,
       ]);
@@ -257,7 +258,7 @@ class MysqlRecords implements Records {
       written = await this.#query(remove, [name, rev, ...fence]);
     }
     if (written !== undefined && written.count > 0)
-      return { stored: true, revision: data === undefined ? 0n : written.id };
+      return { stored: true, revision: data === undefined ? 0n : broughtBack(written.id, record) };
     if (under !== undefined) await checkHeld(this.#query, this.#tables, under);
     const revision = (await this.get(key))?.revision ?? 0n;
     return { stored: data === undefined && isNew && revision === 0n, revision };
