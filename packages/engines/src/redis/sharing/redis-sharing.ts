@@ -25,10 +25,10 @@ const STORES = {
   expiring: RedisExpiring,
 } as const;
 
-/** The calls of `startNode({ core: false })`, with the data on the server. */
 /** Nothing is lost when that is not heard. */
 const UNSUBSCRIBE_MS = 1000;
 
+/** The calls of `startNode({ core: false })`, with the data on the server. */
 export class RedisSharing implements Sharing {
   readonly #prefix: string;
   readonly #ears: Ears;

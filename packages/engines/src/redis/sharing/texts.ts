@@ -1,8 +1,7 @@
 /** Texts that many edit at once. The server cannot merge them: an edit is worked out here, and stored if nobody else was faster. */
 import { createHash } from 'node:crypto';
 import { wellFormedKey } from '@quorate/patterns/base';
-import { changedPart, decodeCrdt, encodeCrdt, replaceInText, type TextState, text } from '@quorate/patterns/crdt';
-import { hashKey } from '@quorate/patterns/partitioning';
+import { type ChangedPart, changedPart, decodeCrdt, encodeCrdt, type TextState, text } from '@quorate/patterns/crdt';
 import { invalid } from '../../engine-error.ts';
 import type { SessionOption, SharedTexts } from '../../sharing.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
@@ -18,17 +17,15 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
   }
 
   async insert(key: string, index: number, inserted: string, options?: SessionOption): Promise<void> {
-    await this.#edit(key, options, (state) => replaceInText(state, { index, count: 0, inserted }, this.#author(key)));
+    await this.#type(key, options, () => ({ index, count: 0, inserted }));
   }
 
   async remove(key: string, index: number, count: number, options?: SessionOption): Promise<void> {
-    await this.#edit(key, options, (state) => replaceInText(state, { index, count, inserted: '' }, this.#author(key)));
+    await this.#type(key, options, () => ({ index, count, inserted: '' }));
   }
 
   async set(key: string, value: string, options?: SessionOption): Promise<void> {
-    await this.#edit(key, options, (state) =>
-      replaceInText(state, changedPart(text.value(state), value), this.#author(key)),
-    );
+    await this.#type(key, options, (state) => changedPart(text.value(state), value));
   }
 
   async save(key: string, options?: SessionOption): Promise<Uint8Array> {
@@ -44,9 +41,12 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
     return this.#edit(key, options, (state) => text.delete(state, 0, text.length(state)));
   }
 
-  /** Letters are known by their author and a number that begins anew with each key, and one key's text may be merged into another's. */
-  #author(key: string): string {
-    return `${this.writer.actor}/${hashKey(`${this.name}/${key}`).toString(36)}`;
+  #type(key: string, options: SessionOption | undefined, partOf: (state: TextState) => ChangedPart): Promise<boolean> {
+    return this.#edit(key, options, (state) => this.writer.authors.replace(this.#idOf(key), state, partOf(state)));
+  }
+
+  #idOf(key: string): string {
+    return JSON.stringify([this.name, wellFormedKey(key, 'a key')]);
   }
 
   async #read(key: string, options: SessionOption | undefined): Promise<TextState> {
@@ -60,7 +60,7 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
 
   /** A call takes several rounds to the server, each of which stands in the line of its key: so this line has another name. */
   #inTurn<T>(key: string, options: SessionOption | undefined, call: () => Promise<T>): Promise<T> {
-    const line = JSON.stringify([this.name, wellFormedKey(key, 'a key')]);
+    const line = this.#idOf(key);
     return this.inTime(options, () => this.order.run(line, undefined, call));
   }
 

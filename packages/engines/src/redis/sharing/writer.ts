@@ -2,6 +2,7 @@
  * ioredis sends a command again when the connection broke before the answer. So a change that must count once has a number, and the server keeps the numbers of those that
  * their writer still waits for.
  */
+import { Authors } from './authors.ts';
 
 /** Longer than a client tries to send something. */
 const KEPT_MS = 600_000;
@@ -28,12 +29,14 @@ redis.${noting}('pexpire', numbers, ${KEPT_MS})`;
 export class Writer {
   /** Also in what remembers its writers. */
   readonly actor: string;
+  readonly authors: Authors;
   /** The oldest first. */
   readonly #waiting: Set<number> = new Set();
   #last = 0;
 
   constructor(actor: string) {
     this.actor = actor;
+    this.authors = new Authors(actor);
   }
 
   /** `send` gets the number of this change, and that of the oldest which is not answered yet. */
