@@ -50,6 +50,29 @@ test('and who meets only one of two again, since the other has died in the cut',
   expect(await everBehind(apps, 'acd')).toBe('');
 });
 
+test('not those to whom one comes back after another has left', async () => {
+  const apps = new SimApps('abcd');
+  await apps.untilAllMet();
+  await apps.within('d', (node) => node.stop());
+  apps.world.node('c').pause(6000);
+  expect(await everBehind(apps, 'ab')).toBe('');
+});
+
+test('who loses its connections before the data has come stays behind for a while', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const cut = () => apps.world.net.partition(['a', 'b'], ['c']);
+  const first = cut();
+  await apps.world.run({ forMs: 4000 });
+  first[Symbol.dispose]();
+  await apps.world.run({ until: () => apps.node('c').isBehind, forMs: 20_000 });
+  cut();
+  await apps.world.run({ until: () => apps.node('c').figures.connected === 0, forMs: 20_000 });
+  expect(apps.node('c').isBehind).toBe(true);
+  await apps.world.run({ forMs: 6000 });
+  expect(apps.node('c').isBehind).toBe(false);
+});
+
 test('with replicas, too, a process whose clock is ahead deletes what has not expired for the others', async () => {
   const apps = new SimApps('abc');
   const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3 });

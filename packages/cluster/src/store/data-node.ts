@@ -102,8 +102,8 @@ export class DataNode implements AsyncDisposable {
       () => this.members,
     );
     this.#filling = new Filling(env, this.#host, transport, config.disk);
-    this.#reunion = new Reunion(env, members, isHeard);
-    transport.onReachable(() => this.#reunion.noteChange());
+    this.#reunion = new Reunion(env.clock, members, (member) => this.#idOf(member), replicator.heard);
+    transport.onReachable((peer, isReachable) => this.#reunion.noteConnection(peer, isReachable));
     replicator.onHeard(() => {
       this.#reunion.noteHeard();
       this.#gathering.look();
@@ -199,10 +199,8 @@ export class DataNode implements AsyncDisposable {
 
   /** It has started, stood still or been cut off, and is getting what others have written meanwhile. */
   get isBehind(): boolean {
-    const { replicator, standstill } = this.#host;
-    const { heard, reachable } = replicator;
-    if (standstill.over() !== undefined) return true;
-    return heard.size < reachable.size && (heard.size === 0 || this.isArriving || this.#reunion.isOpen);
+    if (this.#host.standstill.over() !== undefined) return true;
+    return this.#reunion.awaitsData && (!this.hasHeard || this.isArriving || this.#reunion.isOpen);
   }
 
   /** It began without a whole disk, and has got only a part of what the others have. */

@@ -276,3 +276,19 @@ test('a text that keeps the expiry of a count gets the first one, which is given
   await atOnce('kept count', (edit) => edit.expireAt(nowMs + 2000), append);
   expect(endsOf('kept count')).toEqual([nowMs + 2000, nowMs + 2000]);
 });
+
+test('a count that was reset once is not taken away by a node at which only its old end has arrived', async () => {
+  const began = nowMs;
+  await atOnce('visits', (edit) => edit.add(1));
+  await atOnce(
+    'visits',
+    (edit) => edit.add(1),
+    (edit) => edit.clear(),
+  );
+  await expect.poll(() => keyspaces[0]!.read('visits').text, PATIENTLY).toEqual(Uint8Array.of(49));
+  await atOnce('visits', (edit) => edit.expireAt(began + 1000));
+  using _late = vi.spyOn(keyspaces[1]!, 'nowMs', 'get').mockReturnValue(began + 2000);
+  await atOnce('visits', (edit) => edit.add(1));
+  await atOnce('visits', (edit) => edit.expireAt(began + 9000));
+  expect(keyspaces.map((each) => each.read('visits').text)).toEqual([Uint8Array.of(50), Uint8Array.of(50)]);
+});

@@ -20,6 +20,8 @@ export class DoubtfulEnds {
   /** Once, and not for each command of a pipeline. */
   #hasWaited = false;
   #isDoubtful = false;
+  /** The keys of a command that waits, and is to try again. */
+  #putOff: readonly string[] | undefined;
 
   constructor(port: Port) {
     this.#port = port;
@@ -42,9 +44,24 @@ export class DoubtfulEnds {
     if (this.#isDoubtful) throw new Refusal(UNSURE);
   }
 
-  /** For a command that is run later than it came: in a transaction, or after a wait. */
+  /** For a command of a transaction, which is run later than it came. */
   objectionTo(name: string, args: readonly Uint8Array[]): Refusal | undefined {
     return this.#port.node.isBehind && this.#meetsEnd(name, args) ? new Refusal(UNSURE) : undefined;
+  }
+
+  /** For a command that waits for `keys`: whether it is to go on waiting for now. */
+  putsOff(name: string, args: readonly Uint8Array[], keys: readonly string[]): boolean {
+    if (this.objectionTo(name, args) === undefined) return false;
+    if (this.#putOff === undefined) void this.#tryLater();
+    this.#putOff = keys;
+    return true;
+  }
+
+  async #tryLater(): Promise<void> {
+    const { env, node, waiters } = this.#port;
+    await whileLoading(env, () => node.isBehind);
+    for (const key of this.#putOff!) waiters.lookAt(key);
+    this.#putOff = undefined;
   }
 
   #meetsEnd(name: string, args: readonly Uint8Array[]): boolean {

@@ -90,8 +90,9 @@ export class Mending {
     const keys = this.#keys;
     this.#due.delete(key);
     const cells = keys.store.read(key);
-    // An edit begins by taking away what is nothing.
-    if (keys.valueIn(key, cells).type === 'none') return cells.size === 0 ? undefined : keys.edit(key, () => {});
+    const { type, expiresAt = Number.POSITIVE_INFINITY } = keys.valueIn(key, cells);
+    // An edit begins by taking away what is nothing. What has expired is left to `Expiry`: a later end may be on its way.
+    if (type === 'none' && expiresAt > keys.nowMs()) return cells.size === 0 ? undefined : keys.edit(key, () => {});
     const taken = this.#removals.takenOf(key, cells);
     if (taken !== undefined) await keys.store.edit(key, (edit) => edit.set(TAKEN, takenText(taken)));
   }

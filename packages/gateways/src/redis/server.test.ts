@@ -455,9 +455,10 @@ test('nor by a move that has waited since before', async () => {
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
   const moved = worker.says('RPUSH doing a', 'PEXPIRE doing 50', 'BLMOVE todo doing LEFT LEFT 0');
   await expect.poll(() => client.says('INFO clients', 'EXISTS doing')).toMatch(/blocked_clients:1.*\n:0\r\n$/s);
-  using _behind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get').mockReturnValue(true);
+  using isBehind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get').mockReturnValue(true);
   expect(await client.says('RPUSH todo b', 'LLEN todo')).toBe(':1\r\n:1\r\n');
-  expect(await moved).toMatch(/-ERR this node is catching up/);
+  isBehind.mockReturnValue(false);
+  expect(await moved).toMatch(/\$1\r\nb\r\n$/);
 });
 
 test('a key that seems expired is deleted all the same: it may not seem so to others', async () => {

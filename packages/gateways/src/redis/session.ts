@@ -248,8 +248,9 @@ export class Session implements ConnectionHandler, Caller, Client {
     const [name, args] = [this.lastCommand, this.#args];
     // He may have lost the permission while he waited.
     const permitted: Attempt = (among) => {
-      const objection = this.login.objectionTo(name, args) ?? this.#ends.objectionTo(name, args);
-      return objection === undefined ? attempt(among) : Promise.reject(objection);
+      const objection = this.login.objectionTo(name, args);
+      if (objection !== undefined) return Promise.reject(objection);
+      return this.#ends.putsOff(name, args, keys) ? undefined : attempt(among);
     };
     const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
     this.#endWait = () => end(this.#hasEnded ? otherwise : UNANSWERED);

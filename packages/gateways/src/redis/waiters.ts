@@ -23,12 +23,15 @@ export class Waiters implements Disposable {
   constructor(env: Pick<Env, 'clock' | 'timers' | 'tasks'>, keyspace: Keyspace) {
     this.#env = env;
     this.#keyspace = keyspace;
-    this.#listening = keyspace.onChange((key) => {
-      if (!this.#byKey.has(key)) return;
-      // Not within the change.
-      if (this.#changed.size === 0) env.tasks.defer(() => this.serve());
-      this.#changed.add(key);
-    });
+    this.#listening = keyspace.onChange((key) => this.lookAt(key));
+  }
+
+  /** Those who wait for it try again. */
+  lookAt(key: string): void {
+    if (!this.#byKey.has(key)) return;
+    // Not within the change.
+    if (this.#changed.size === 0) this.#env.tasks.defer(() => this.serve());
+    this.#changed.add(key);
   }
 
   [Symbol.dispose](): void {

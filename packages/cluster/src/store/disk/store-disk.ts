@@ -150,7 +150,9 @@ export class StoreDisk implements AsyncDisposable {
       await settleLoss(this.#env.disk, this.#opened.directory.path);
     } catch (error) {
       // The next start asks once more.
-      this.#env.log.warn('what was lost is here again, which could not be written down', { reason: reasonOf(error) });
+      this.#env.log.warn('this process has caught up, which could not be written to its disk', {
+        reason: reasonOf(error),
+      });
     }
   }
 

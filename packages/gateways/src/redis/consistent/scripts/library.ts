@@ -68,13 +68,16 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
       return undefined;
     },
   ],
-  ['redis.error_reply', ([text], line) => named('err', textIn(text, line).replace(/^-/, ''))],
+  ['redis.error_reply', ([text], line) => named('err', withCode(textIn(text, line).replace(/^-/, '')))],
   ['redis.status_reply', ([text], line) => named('ok', textIn(text, line))],
   // The node's log is not for applications.
   ['redis.log', () => undefined],
   // What a script changes goes to others as what has come of it, and never otherwise.
   ['redis.replicate_commands', () => true],
 ]);
+
+/** Of several words the first is the code. */
+const withCode = (error: string): string => (error.includes(' ') ? error : `ERR ${error}`);
 
 /** Undefined when it is no such number. */
 function inBase(text: string, base: number, line: number): number | undefined {

@@ -1,4 +1,6 @@
 /** Runs a script, with an end to what it may take. */
+
+import { VERSION, VERSION_NUMBER } from '../../commands/version.ts';
 import { formatNumber } from '../../format-number.ts';
 import { Refusal } from '../../reply.ts';
 import { lengthOf, library, tableIn } from './library.ts';
@@ -58,6 +60,8 @@ export class Machine {
     scope.set('math', math);
     const redis = new Table();
     for (const [level, name] of ['DEBUG', 'VERBOSE', 'NOTICE', 'WARNING'].entries()) redis.set(`LOG_${name}`, level);
+    redis.set('REDIS_VERSION', VERSION);
+    redis.set('REDIS_VERSION_NUM', VERSION_NUMBER);
     scope.set('redis', redis);
     for (const [name, texts] of Object.entries(given)) scope.set(name, Table.of(texts));
     const end = await this.#block(script, scope);

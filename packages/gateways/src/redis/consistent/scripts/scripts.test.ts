@@ -68,6 +68,8 @@ test.each([
   [`return ${'('.repeat(1000)}1${')'.repeat(1000)}`, /more than \d+ levels/],
   [`return 1${' + 1'.repeat(1000)}`, /more than \d+ operators in a row/],
   ["error(redis.error_reply('-LIMIT reached'))", /^LIMIT reached/],
+  ["error(redis.error_reply('nope'))", /^ERR nope/],
+  ['error(redis.REDIS_VERSION .. " is " .. redis.REDIS_VERSION_NUM)', /7\.2\.0 is 459264/],
   ['return #12', /length of a number/],
   ['return {double=1.5}', /give a text or a list/],
   ['local t = {} t[1] = t return t', /lists in lists/],
