@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { asBuilt } from './tools/as-built.ts';
 import SlowFirst from './tools/slow-first.ts';
 
 // With further authorities Node.js takes four times as long to start, and tests start thousands of processes. Only npm needs them.
@@ -11,7 +12,9 @@ export const FROM_SOURCE = {
   ssr: { resolve: { conditions: ['quorate:source'] } },
 };
 /** Loaded by Node.js itself, as for users: several times as fast as through the runner, in each file's process. */
-const AS_BUILT = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+const AS_BUILT = { server: { deps: { external: [/\/(packages\/[^/]+|tests)\/dist\//] } } };
+/** `npm test` builds first. `npx vitest` does not, and so reads the sources of the packages. */
+const IS_BUILT = process.env['npm_lifecycle_event'] === 'test';
 
 export default defineConfig({
   test: {
@@ -25,15 +28,19 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        ...FROM_SOURCE,
+        ...(IS_BUILT ? { plugins: [asBuilt] } : FROM_SOURCE),
         // One process for all their files, which halves their time: no module here keeps anything that a test could leave behind.
-        test: { ...suite('packages', 'packages/*/src/**/*.test.ts'), isolate: false },
+        test: { ...suite('packages', 'packages/*/src/**/*.test.ts'), isolate: false, ...AS_BUILT },
       },
       {
         extends: true,
         test: { ...suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts'), ...AS_BUILT },
       },
-      { extends: true, test: { ...suite('kernels', 'tests/kernels/**/*.test.ts'), ...AS_BUILT } },
+      {
+        extends: true,
+        plugins: IS_BUILT ? [asBuilt] : [],
+        test: { ...suite('kernels', 'tests/kernels/**/*.test.ts'), ...AS_BUILT },
+      },
     ],
   },
 });

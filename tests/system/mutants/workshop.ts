@@ -101,7 +101,8 @@ export async function runChanged(change: Change | undefined, program: string, in
 
 function run(program: string, input: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const typed = ['--input-type=module', '--eval', program];
+    // These processes end before the optimizer's inlining has paid: without it they take a fifth less.
+    const typed = ['--no-turbo-inlining', '--input-type=module', '--eval', program];
     const options = { cwd: join(ROOT, 'tests'), maxBuffer: OUTPUT_BYTES_MAX, timeout: TRIAL_MS_MAX };
     const child = execFile(process.execPath, typed, options, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);

@@ -83,8 +83,11 @@ test('a request that was not begun can be repeated, however late the write shows
   }));
 
 test('the errors of an engine from another copy of the package are understood', async () => {
-  vi.resetModules();
-  const shared = (await import('../memory/index.ts')).memory();
+  const shared = memory();
+  const claim = shared.claim.bind(shared);
+  vi.spyOn(shared, 'claim').mockImplementation((...given) =>
+    claim(...given).catch((error: EngineError) => Promise.reject(Object.assign(new Error(error.message), error))),
+  );
   await judge(shared, payment(), {});
   expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status: 409 } });
   await shared.close({ timeoutMs: 0 });

@@ -45,9 +45,9 @@ export class Cluster implements NodeHost {
   readonly invariants: Invariants = new Invariants();
   readonly nodes: Map<NodeId, FixtureNode> = new Map();
   readonly proposed: Map<number, 'proposed' | 'refused'> = new Map();
-  /** Reads that were answered, by how. */
   /** How often each kind of thing happened, so that a test can tell that it tested something. */
   readonly counts: Map<string, number> = new Map();
+  /** Reads that were answered, by how. */
   readonly readResults: { ready: number; failed: number } = { ready: 0, failed: 0 };
   weather: Weather = { ...FAIR };
   now = 0;
