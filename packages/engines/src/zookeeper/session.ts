@@ -29,8 +29,15 @@ const IDLE_PART = 4;
 const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat, Op.multi];
 const CONFLICTS: readonly number[] = [Refused.noNode, Refused.nodeExists, Refused.badVersion, Refused.notEmpty];
 
+/** What the sessions of one engine have in common. */
+export interface Ensemble extends Access {
+  readonly prefix: string;
+  /** The latest change that a server has told any of them of. */
+  readonly seen: { zxid: bigint };
+}
+
 export class Session {
-  readonly #access: Access;
+  readonly #access: Ensemble;
   readonly #acl: Acl;
   readonly #timeoutMs: number;
   readonly #hearing: Hearing | undefined;
@@ -42,7 +49,7 @@ export class Session {
   #at = 0;
   #isOver = false;
 
-  constructor(access: Access, timeoutMs: number, timing?: Timing) {
+  constructor(access: Ensemble, timeoutMs: number, timing?: Timing) {
     this.#access = access;
     this.#hearing = timing && new Hearing(timing);
     // More has no place on the wire, and is more than any server grants.
@@ -74,11 +81,15 @@ export class Session {
 
   /** A server answers reads from its own copy, which may be behind. After this it has what the leader had committed when it was called. */
   async sync(): Promise<void> {
-    await this.#ask(
+    const { prefix, seen } = this.#access;
+    const wanted = seen.zxid;
+    const zxid = await this.#ask(
       Op.sync,
       (writer) => writer.text('/'),
-      () => {},
+      (_reader, at) => at,
     );
+    // Another session may have got a lock from the successor of this leader, and what is read under that must be its.
+    if (zxid < wanted) await this.confirm(prefix);
   }
 
   /**
@@ -201,7 +212,11 @@ export class Session {
     const connection = await this.#connected();
     const answered = this.#hearing?.asks(BY_LEADER.includes(type));
     try {
-      const answer = await connection.ask(type, write, read);
+      const answer = await connection.ask(type, write, (reader, zxid) => {
+        const { seen } = this.#access;
+        if (zxid > seen.zxid) seen.zxid = zxid;
+        return read(reader, zxid);
+      });
       if (connection === this.#connection) answered?.();
       return answer;
     } catch (error) {
@@ -287,12 +302,12 @@ export class Session {
 
 /** The sessions of one purpose, by their time. */
 export class Sessions {
-  readonly #access: Access;
+  readonly #access: Ensemble;
   readonly #timing: Timing | undefined;
   readonly #sessions = new Map<number, Session>();
 
   /** `timing`: for those of leases. */
-  constructor(access: Access, timing?: Timing) {
+  constructor(access: Ensemble, timing?: Timing) {
     this.#access = access;
     this.#timing = timing;
   }

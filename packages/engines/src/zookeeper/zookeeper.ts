@@ -53,7 +53,7 @@ export class ZooKeeperEngine implements Engine {
     if (digest !== undefined && !/^[^:]+:./.test(digest)) throw invalid('digest must be name:password');
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'hint', ttlMinMs };
-    const access = { addresses: addressesIn(endpoints), digest, tls };
+    const access = { addresses: addressesIn(endpoints), digest, tls, prefix, seen: { zxid: 0n } };
     const timing = { clock: env.clock, tellsMs: ttlMinMs * TELLS_PART };
     // What is written must not keep a lease alive that nobody renews.
     const [ofLeases, ofData, ofLarge] = [new Sessions(access, timing), new Sessions(access), new Sessions(access)];

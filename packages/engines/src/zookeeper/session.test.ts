@@ -1,0 +1,17 @@
+import { expect, test, vi } from 'vitest';
+import { Connection } from './connection.ts';
+import { Session } from './session.ts';
+
+test('a server that has less than another session has seen is not believed without a majority', async () => {
+  using open = vi.spyOn(Connection, 'open');
+  const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
+  const confirmationsAt = async (zxid: bigint): Promise<number> => {
+    const ask = async (_type: number, _write: unknown, read: (reader: null, at: bigint) => unknown) => read(null, zxid);
+    open.mockResolvedValue({ connection: { isClosed: false, ask }, ticket: { id: 1n, timeoutMs: 1000 } } as never);
+    const session = new Session(access as never, 1000);
+    const confirm = vi.spyOn(session, 'confirm').mockResolvedValue(undefined);
+    await session.sync();
+    return confirm.mock.calls.length;
+  };
+  expect([await confirmationsAt(9n), await confirmationsAt(9n), await confirmationsAt(7n)]).toEqual([0, 0, 1]);
+});
