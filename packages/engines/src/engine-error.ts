@@ -47,10 +47,6 @@ export class EngineError extends Error {
 export const isEngineError = (error: unknown): error is EngineError =>
   (error as Error | undefined)?.name === 'EngineError';
 
-/** Of work that has failed with it. A lease that is lost stays so, but the next attempt takes another. */
-export const isFinal = (error: unknown): boolean =>
-  Object(error).retryable === false && !(isEngineError(error) && error.code === 'lease-lost');
-
 export function invalid(message: string): EngineError {
   return new EngineError('invalid-argument', message);
 }

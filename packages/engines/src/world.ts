@@ -89,3 +89,10 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal | undefine
     promise.then(resolve, reject).finally(() => offAbort(signal, end));
   });
 }
+
+/** Of a second, then twice as long each time, up to about `maxMs`. They differ by a quarter either way: else what has failed together would come again together, and fail. */
+export function spreadPauseMs(env: EngineEnv, attempt: number, maxMs: number): number {
+  const seconds = Math.min(maxMs / 1000, 2 ** (attempt - 1));
+  // Whole seconds: what comes in the same one shares its requests.
+  return 1000 * Math.round(seconds * (0.75 + env.random.stream('engine retries').float() / 2));
+}

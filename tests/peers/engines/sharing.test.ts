@@ -281,6 +281,13 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     subscriber.disconnect();
   });
 
+  test('half of a surrogate pair is not taken for the character that replaces it', async () => {
+    const tags = redis(own, { prefix: `case ${++count}` }).store('tags', { type: 'set' });
+    await tags.add('k', '\ufffd');
+    await tags.remove('k', '\ud800');
+    expect([await tags.has('k', '\ud800'), await tags.get('k')]).toEqual([false, ['\ufffd']]);
+  });
+
   test('a loop over a room that the server refuses says so', async () => {
     const refusing = sendingBy(() => own.call('eval', 'return redis.error_reply("NOPERM no")', 0));
     const loop = redis(refusing).presence('lobby')[Symbol.asyncIterator]();

@@ -33,7 +33,7 @@ export interface RelayOptions {
   readonly sendingMax?: number;
   /** How often a message is delivered in vain before it is parked. Default 20, which take about an hour. */
   readonly attemptsMax?: number;
-  /** How long to wait after attempt `attempt`, from 1. Default: a second, doubled each time, to five minutes. */
+  /** How long to wait after attempt `attempt`, from 1. Default: a second, then about twice as long each time, to about five minutes. */
   readonly delayMs?: (attempt: number) => number;
   /** What is parked holds up the later messages of its key (`hold-key`), or nothing (`skip`). Default `hold-key`. */
   readonly whenPoisoned?: 'hold-key' | 'skip';

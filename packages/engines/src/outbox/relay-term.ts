@@ -9,11 +9,12 @@ import {
 } from '@quorate/patterns/transactions';
 import { askedPauseMs } from '../asked-pause.ts';
 import type { Bells } from '../bells.ts';
-import { EngineError, isFinal } from '../engine-error.ts';
+import { EngineError } from '../engine-error.ts';
+import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone } from '../undone.ts';
-import { type EngineEnv, limited, orAborted, rest } from '../world.ts';
+import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
 
@@ -48,10 +49,12 @@ const LOOK_BACK_POLLS = 20;
 const SEND_MS = 30_000;
 /** Together: a receiver may be away for an hour. */
 const ATTEMPTS_MAX = 20;
-const defaultDelayMs = (attempt: number): number => Math.min(300_000, 1000 * 2 ** (attempt - 1));
+const PAUSE_MAX_MS = 300_000;
+
+type Delay = (attempt: number) => number;
 
 /** That of the application may give no time, or fail, which must not keep its messages from going out. A time that is over means at once. */
-function pauseOf(outbox: string, delayMs: (attempt: number) => number): (attempt: number) => number {
+function pauseOf(outbox: string, delayMs: Delay, defaultDelayMs: Delay): Delay {
   return (attempt) => {
     let why = 'it must give a number';
     try {
@@ -89,6 +92,8 @@ export class RelayTerm<Tx, M> {
   /** The kernel's last question. */
   #readId = 0;
   #readTo = 0;
+  #deliveries = 0;
+  #hasWarned = false;
   #isStopping = false;
   #isAstray = false;
   #settle: () => void = () => {};
@@ -97,12 +102,13 @@ export class RelayTerm<Tx, M> {
   constructor(parts: RelayParts<Tx, M>, options: Partial<OutboxRelayOptions>, term: Held<Tx>) {
     this.#parts = parts;
     this.#term = term;
+    const defaultDelayMs: Delay = (attempt) => spreadPauseMs(parts.env, attempt, PAUSE_MAX_MS);
     const { sendMs = SEND_MS, attemptsMax = ATTEMPTS_MAX, delayMs = defaultDelayMs, ...rest } = options;
     this.#sendMs = sendMs;
     const own = {
       sendMs,
       attemptsMax,
-      delayMs: pauseOf(parts.outbox, delayMs),
+      delayMs: pauseOf(parts.outbox, delayMs, defaultDelayMs),
       aheadMax: AHEAD_MAX,
       aheadSize: AHEAD_SIZE,
       acknowledges: 'each',
@@ -169,6 +175,7 @@ export class RelayTerm<Tx, M> {
 
   #carryOut(effect: OutboxRelayEffect<NumberedMessage>, message: NumberedMessage | undefined): void {
     if (effect.kind === 'acknowledge') {
+      this.#deliveries += 1;
       this.#delivered.push(message!);
       this.#removing ??= this.#remove();
       return;
@@ -270,8 +277,10 @@ export class RelayTerm<Tx, M> {
     const { id, key, body } = message;
     const controller = new AbortController();
     this.#sending.add(controller);
+    const deliveries = this.#deliveries;
     const timer = env.timers.at(Instant.add(env.clock.monotonic(), this.#sendMs), () => {
       controller.abort(new EngineError('timed-out', `message ${id} was not taken within ${this.#sendMs} ms`));
+      if (this.#deliveries > deliveries && this.#sending.size > 1) this.#warnOfLine();
       // Whether it ends or not.
       this.#leave(controller);
     });
@@ -292,6 +301,14 @@ export class RelayTerm<Tx, M> {
     timer[Symbol.dispose]();
     this.#step(answer, message);
     this.#leave(controller);
+  }
+
+  /** Others got through while this one's time ran out: it may only have stood in line. */
+  #warnOfLine(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const message = `a delivery of outbox ${this.#parts.outbox} was given up after ${this.#sendMs} ms, and comes again. If deliveries wait for a limit or a pool, that counts: lower sendingMax (${this.#sending.size} are under way), or raise sendMs`;
+    globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
   }
 
   async #deliver(delivery: Delivery<M>): Promise<void> {

@@ -49,6 +49,7 @@ test.each([
   ['ERR Script attempted to execute a write command while the cluster is down and readonly', 'unavailable', 'unknown'],
   ['ERR Script attempted to access a slot not served', 'unavailable', 'unknown'],
   ['connect ECONNREFUSED 127.0.0.1:6379', 'unavailable', 'unknown'],
+  ['ERR Connection timed out', 'unavailable', 'unknown'],
   ['Socket closed unexpectedly', 'unavailable', 'unknown'],
   ['WRONGTYPE Operation against a key holding the wrong kind of value', 'refused', 'not-applied'],
   ['MOVED 3999 127.0.0.1:6381', 'refused', 'not-applied'],
@@ -224,4 +225,8 @@ test.each([
     const client = isCluster ? { ...clientOf(MEMORY, refuse), status, nodes: () => [server] } : server;
     await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
   }
+});
+
+test('close may be told not to wait', async () => {
+  await expect(redis(clientOf(MEMORY)).close({ timeoutMs: 0 })).resolves.toBeUndefined();
 });

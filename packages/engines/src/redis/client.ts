@@ -178,6 +178,10 @@ const PASSING = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAI
 /** A script has begun, and then its slot has moved or lost its node, or the cluster is down and lets it read only. These have no code of their own. */
 const CLUSTER_CHANGED = /non local key|cluster is down|slot not served|rehashing of the slot/;
 
+/** twemproxy passes on what its system says of the way to the server. */
+const LOST_BY_PROXY =
+  /^ERR (?:(?:Connection|Operation) (?:refused|reset|timed out)|Broken pipe|Host is down|No route|Network is unreachable)/;
+
 const READ_ONLY =
   "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
@@ -194,7 +198,8 @@ export function translated(error: unknown): EngineError {
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(code) || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
-  if (CLUSTER_CHANGED.test(message)) return new EngineError('unavailable', `Redis: ${message}`, details);
+  if (CLUSTER_CHANGED.test(message) || LOST_BY_PROXY.test(message))
+    return new EngineError('unavailable', `Redis: ${message}`, details);
   // Clients of a cluster follow it by themselves.
   const advice = code === 'MOVED' ? ': this server belongs to a cluster, which needs a client for clusters' : '';
   return new EngineError('refused', `Redis: ${message}${advice}`, details);

@@ -2,7 +2,8 @@
 import { reasonOf } from '@quorate/patterns/base';
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
-import { EngineError, invalid, isFinal, shown } from '../engine-error.ts';
+import { EngineError, invalid, shown } from '../engine-error.ts';
+import { isFinal, isOfOurCall } from '../failed-work.ts';
 import { checkResult } from '../json.ts';
 import { Operation, type OperationCall } from '../operations/operation.ts';
 import { warnOfUndone } from '../undone.ts';
@@ -78,10 +79,6 @@ export type SagasNamed = Pick<OperationCall<'saga.step'>, 'engine' | 'name'>;
 
 const OPERATION = new Operation('saga.step');
 
-/** By their names, since they may be of another package, or another copy of this one. */
-const OF_OUR_CALLS = /^(?:Actor|Core|Engine|Register|Resilience|Saga)Error$/;
-const isOfOurCall = (error: unknown): boolean => OF_OUR_CALLS.test(Object(error).name);
-
 /**
  * An error that says `not-applied` speaks of one call within the step, not of what the step has done before. Believed, it would let the next attempt do that again
  * under a new key, and nobody would undo it. So that of a lock, a limit or a breaker is never believed, and after `once` has written, only a refusal of the application's own.
@@ -89,11 +86,11 @@ const isOfOurCall = (error: unknown): boolean => OF_OUR_CALLS.test(Object(error)
 function ofWholeStep(error: unknown): unknown {
   const { outcome, retryable } = Object(error) as { readonly outcome?: unknown; readonly retryable?: unknown };
   const isRefusal = retryable === false && !isOfOurCall(error);
-  const isLostLease = retryable === false && !isFinal(error);
-  if (!isLostLease && (outcome !== 'not-applied' || isRefusal)) return error;
+  const mayPass = retryable === false && !isFinal(error);
+  if (!mayPass && (outcome !== 'not-applied' || isRefusal)) return error;
   return Object.assign(new Error(reasonOf(error), { cause: error }), {
     outcome: 'unknown',
-    retryable: isLostLease || retryable,
+    retryable: mayPass || retryable,
   });
 }
 

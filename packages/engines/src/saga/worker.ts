@@ -5,7 +5,7 @@ import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import type { Pace } from '../pace.ts';
-import { drawId, rest } from '../world.ts';
+import { drawId, rest, spreadPauseMs } from '../world.ts';
 import { type Begun, type Claim, SagaJournal } from './journal.ts';
 import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
@@ -232,7 +232,7 @@ export class SagaWorker<Tx, I, R> {
       last = undefined;
     }
     const pauseMs = (starts: number): number =>
-      Math.max(Math.min(PAUSE_MAX_MS, 1000 * 2 ** (starts - 1)), askedPauseMs(last, PAUSE_MAX_MS));
+      Math.max(spreadPauseMs(place.env, starts, PAUSE_MAX_MS), askedPauseMs(last, PAUSE_MAX_MS));
     const world = {
       log: { read: async () => records, append },
       pause: (starts: number) => rest(place.env, pauseMs(starts), this.#held.signal),

@@ -1,6 +1,6 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
-import { checkAbove } from '../../arguments.ts';
+import { checkFrom } from '../../arguments.ts';
 import { EngineError, invalid, shown } from '../../engine-error.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../sharing.ts';
 import { drawId, type EngineEnv, limited } from '../../world.ts';
@@ -90,10 +90,11 @@ export class RedisSharing implements Sharing {
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {
+    checkFrom('timeoutMs', timeoutMs, 0);
     const deaf = this.#ears.close();
     const { env, order } = this.#parts;
     // The application may end its client next.
-    const sent = limited(env, checkAbove('timeoutMs', timeoutMs, 0), 'closing', async () => order.ended());
+    const sent = limited(env, timeoutMs, 'closing', async () => order.ended());
     const told = limited(env, Math.min(timeoutMs, UNSUBSCRIBE_MS), 'closing', () => deaf);
     await Promise.all([Promise.allSettled([sent, told]), this.#presences.close(timeoutMs)]);
   }

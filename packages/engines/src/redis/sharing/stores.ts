@@ -260,13 +260,16 @@ export class RedisCounter extends RedisStore<number> implements SharedCounter {
   }
 }
 
+/** Half of a surrogate pair is never stored, and would be sent as another character. */
+const mayBeThere = (name: string, what: string): boolean => !/\p{Surrogate}/u.test(textKey(name, what));
+
 export class RedisSet extends RedisStore<string[]> implements SharedSet {
   override async get(key: string, options?: SessionOption): Promise<string[]> {
     return ((await this.ask(SET_GET, key, options)) as unknown[]).map(String).sort(byText);
   }
 
   async has(key: string, item: string, options?: SessionOption): Promise<boolean> {
-    return Number(await this.ask(SET_HAS, key, options, textKey(item, 'an element'))) === 1;
+    return mayBeThere(item, 'an element') && Number(await this.ask(SET_HAS, key, options, String(item))) === 1;
   }
 
   async add(key: string, item: string, options?: SessionOption): Promise<void> {
@@ -274,7 +277,7 @@ export class RedisSet extends RedisStore<string[]> implements SharedSet {
   }
 
   async remove(key: string, item: string, options?: SessionOption): Promise<void> {
-    await this.change(SET_REMOVE, key, options, textKey(item, 'an element'));
+    if (mayBeThere(item, 'an element')) await this.change(SET_REMOVE, key, options, String(item));
   }
 }
 
@@ -290,7 +293,7 @@ export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements
   }
 
   async remove(key: string, name: string, options?: SessionOption): Promise<void> {
-    await this.change(MAP_REMOVE, key, options, textKey(name, 'a name'));
+    if (mayBeThere(name, 'a name')) await this.change(MAP_REMOVE, key, options, String(name));
   }
 }
 

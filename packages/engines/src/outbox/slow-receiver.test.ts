@@ -1,0 +1,32 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('a burst gets through to a receiver that takes one a second, and refuses the others', () =>
+  simulated(async (shared, env) => {
+    const outbox = shared.outbox();
+    for (let i = 0; i < 40; i++) await outbox.send(undefined, { key: `${i}`, body: i });
+    const taken: number[] = [];
+    void outbox.relay(() => {
+      if (env.clock.wall() - (taken.at(-1) ?? 0) < 1000) throw new Error('too many');
+      taken.push(env.clock.wall());
+    });
+    await pause(env, 400_000);
+    await shared.close();
+    expect(taken).toHaveLength(40);
+  }));
+
+test.each([
+  [64, 1],
+  [8, 0],
+])('with %d under way behind a limit of one a second, %d warning says that their time runs out', (sendingMax, count) =>
+  simulated(async (shared, env) => {
+    using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const [outbox, limit] = [shared.outbox(), shared.limit('mail', { perSecond: 1, burst: 1 })];
+    for (let i = 0; i < 64; i++) await outbox.send(undefined, { key: `${i}`, body: i });
+    void outbox.relay(({ signal }) => limit.take({ signal }), { sendingMax });
+    await pause(env, 100_000);
+    await shared.close();
+    expect(warned.mock.calls.filter(([text]) => /lower sendingMax/.test(`${text}`))).toHaveLength(count);
+  }),
+);
