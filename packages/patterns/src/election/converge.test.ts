@@ -1,6 +1,6 @@
 /** Members that are cut, healed, restarted and paused, with losses, delays and repetitions: afterwards one leads, and all know it. */
 import { describe, expect, test } from 'vitest';
-import { Instant, randomBelow } from '../base/index.ts';
+import { assert, Instant, randomBelow } from '../base/index.ts';
 import { Trouble } from '../detection/trouble.fixture.ts';
 import { World } from '../detection/world.fixture.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -132,7 +132,7 @@ test.each(seeds)('emergent leader: one leads, of all who live; seed %d', (seed) 
     node.step(input, at(world.now), out);
     const held = node.held(at(world.now));
     if (held !== undefined) {
-      expect(byToken.get(held.token) ?? self).toBe(self);
+      assert((byToken.get(held.token) ?? self) === self, 'a token has one leader');
       byToken.set(held.token, self);
     }
     return out.filter((effect) => effect.kind === 'send');
@@ -192,7 +192,7 @@ describe('elections in a store', () => {
       const step = (input: LeaseElectionInput): Sent<Message>[] => {
         const out: LeaseElectionEffect[] = [];
         node.step(input, at(world.now), out);
-        expect(held().length).toBeLessThan(2);
+        assert(held().length < 2, 'at most one leads');
         return out.flatMap((effect) =>
           effect.kind === 'leader' || effect.kind === 'lost' ? [] : [{ to: 'store', message: effect }],
         );
@@ -270,7 +270,7 @@ describe('elections in a store', () => {
         const out: ExternalLeaderEffect[] = [];
         node.step(input, at(world.now), out);
         for (const { kind } of out) if (kind === 'campaign') session = `${self} ${++sessions}`;
-        expect(held().length).toBeLessThan(2);
+        assert(held().length < 2, 'at most one leads');
       };
       step({ kind: 'stand' });
       world.add(self, {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Instant, randomBelow } from '../base/index.ts';
+import { assert, Instant, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
 import {
   EmergentLeader,
@@ -132,8 +132,8 @@ describe('election by lease', () => {
           feed(one, { kind: 'tick' }, now);
       }
       const acting = nodes.filter(({ node }) => node.held(at(now)) !== undefined);
-      expect(acting.length).toBeLessThanOrEqual(1);
-      for (const { node } of acting) expect(resource.admit(node.held(at(now))!.token)).toBe(true);
+      assert(acting.length < 2, 'at most one leads');
+      for (const { node } of acting) assert(resource.admit(node.held(at(now))!.token), 'who leads is admitted');
     }
     return lease.token;
   }
@@ -203,12 +203,12 @@ describe('emergent leader', () => {
       node.step(input, at(this.now), out);
       for (const effect of out) {
         if (effect.kind === 'send') {
-          expect(effect.to).not.toBe(name);
+          assert(effect.to !== name, 'nobody sends to itself');
           this.mail.push({ from: name, ...effect });
         } else this.hear(name, effect);
       }
       const held = node.held(at(this.now));
-      expect(this.said.get(name)).toBe(held?.token);
+      assert(this.said.get(name) === held?.token, 'it has said what it holds');
       if (held === undefined) return;
       expect(held).toEqual(node.known);
       expect(held.leader).toBe(name);
