@@ -29,3 +29,8 @@ test('the process does other things while many entries are gone through', async 
   for await (const [key] of new KeyvStore({ keys, get: async () => 1 } as never).iterator()) events.push(key);
   expect(events.slice(0, -1)).toContain('turn');
 });
+
+test('two stores differ as JSON, by which NestJS 10 tells its modules apart', () => {
+  const [users, orders] = [1, 2].map(() => JSON.stringify(new KeyvStore({} as never)));
+  expect(users).not.toBe(orders);
+});

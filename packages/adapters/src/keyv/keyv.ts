@@ -11,10 +11,12 @@ const BARE = '\0';
 /** A thousand years. */
 const FOR_EVER_MS = 1000 * 365 * 86_400_000;
 
+let made = 0;
+
 /** Where Keyv keeps its values: `new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) })`. */
 export class KeyvStore extends EventEmitter {
-  /** Keyv offers its iterator for those that it knows only. */
-  readonly opts: { readonly dialect: string; readonly url: string } = { dialect: 'redis', url: '' };
+  /** Keyv offers its iterator for those that it knows only. NestJS 10 takes modules for one whose options are the same as JSON. */
+  readonly opts: { readonly dialect: string; readonly url: string } = { dialect: 'redis', url: `quorate:${++made}` };
   /** Set by Keyv. It begins the keys. */
   namespace: string | undefined;
   readonly #values: ExpiringValues;

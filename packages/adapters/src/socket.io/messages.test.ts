@@ -23,3 +23,13 @@ test('a date is what the toJSON of the application makes of it', () => {
   using _ = vi.spyOn(Date.prototype, 'toJSON').mockReturnValue('04/03/2027');
   expect(fromText(toText([new Date(0)], 'for-clients'))).toEqual(['04/03/2027']);
 });
+
+test('no list of numbers is made of a buffer, and a circle around one is refused', () => {
+  using toJson = vi.spyOn(Buffer.prototype, 'toJSON');
+  const file = Buffer.from('abc');
+  const message = { file, data: ['upload', file, { file }] };
+  const text = toText(message);
+  expect(toJson).not.toHaveBeenCalled();
+  expect(fromText(text)).toEqual(message);
+  expect(() => toText(Object.assign(message, { message }))).toThrow(TypeError);
+});

@@ -1,4 +1,3 @@
-import { DATAGRAM_MAX_BYTES } from '@quorate/env';
 import type { MemberUpdate, SwimMessage } from '@quorate/patterns/detection';
 import { expect, test } from 'vitest';
 import { packetsOf, readPacket } from './packets.ts';
@@ -23,8 +22,8 @@ test('a message goes in as many datagrams as it needs, each full, and nothing of
     expect(read.flatMap(({ message }) => message.updates)).toEqual(updates);
     expect(read.at(-1)!.message).toMatchObject({ ...message, updates: read.at(-1)!.message.updates });
     expect(new Set(read.slice(0, -1).map(({ message }) => message.kind))).toEqual(new Set(['news']));
-    for (const packet of packets) expect(packet.length).toBeLessThanOrEqual(DATAGRAM_MAX_BYTES - 60);
-    for (const packet of packets.slice(0, -1)) expect(packet.length).toBeGreaterThan(DATAGRAM_MAX_BYTES - 120);
+    for (const packet of packets) expect(packet.length).toBeLessThanOrEqual(1200 - 60);
+    for (const packet of packets.slice(0, -1)) expect(packet.length).toBeGreaterThan(1200 - 120);
   }
 });
 

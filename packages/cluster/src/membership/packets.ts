@@ -1,7 +1,6 @@
 /**
  * Membership's datagrams: version, cluster, sender, one message. What does not fit into one goes in several: news needs no order, and what is lost of it comes again.
  */
-import { DATAGRAM_MAX_BYTES } from '@quorate/env';
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { SwimMessage } from '@quorate/patterns/detection';
 import { readMessage, readName, writeKind, writeUpdate } from './swim-codec.ts';
@@ -23,10 +22,13 @@ export interface Received {
   readonly message: SwimMessage;
 }
 
+/** Whole within an MTU of 1,280, the least of IPv6 and that of many tunnels: fragments are often dropped. */
+const PACKET_MAX_BYTES = 1200;
+
 /** The datagrams of one message. The last one has its kind; those before it are news. */
 export function packetsOf(from: string, message: SwimMessage, context: PacketContext): Uint8Array[] {
   const bare = headOf(from, message, context);
-  const roomBytes = DATAGRAM_MAX_BYTES - context.overheadBytes - bare.length - COUNT_BYTES;
+  const roomBytes = PACKET_MAX_BYTES - context.overheadBytes - bare.length - COUNT_BYTES;
   const packets: Uint8Array[] = [];
   const writer = new ByteWriter(roomBytes);
   let count = 0;

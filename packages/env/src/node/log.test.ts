@@ -1,3 +1,4 @@
+import { Writable } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
 import { NodeLog } from './log.ts';
 
@@ -50,5 +51,18 @@ test.each([
   const write = vi.fn(() => true);
   vi.spyOn(process, 'stderr', 'get').mockReturnValue({ isTTY: true, write } as never);
   new NodeLog().info('hello');
-  expect(write).toHaveBeenCalledWith(expect.stringContaining(coloured ? '\u001b[36minfo' : ' info'));
+  expect(write).toHaveBeenCalledWith(
+    expect.stringContaining(coloured ? '\u001b[36minfo' : ' info'),
+    expect.any(Function),
+  );
+});
+
+test('a line that cannot be written does not end the process', async () => {
+  const full = new Writable({ write: (_line, _encoding, done) => done(new Error('no space left')) });
+  vi.spyOn(process, 'stderr', 'get').mockReturnValue(full as never);
+  const emit = vi.spyOn(full, 'emit');
+  new NodeLog().warn('lost');
+  await new Promise((closed) => full.on('close', closed));
+  const at = emit.mock.calls.findIndex(([event]) => event === 'error');
+  expect(emit.mock.results[at]).toEqual({ type: 'return', value: true });
 });

@@ -17,6 +17,14 @@ export interface NodeLogOptions {
 const RANK: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 };
 const COLOUR: Readonly<Record<string, string>> = { debug: '90', info: '36', warn: '33', error: '31' };
 
+/** A line that cannot be written, to a full disk or a reader who has gone, is lost: the error, which is emitted after the callback, would end the process. */
+function toStandardError(line: string): void {
+  const { stderr } = process;
+  stderr.write(line, (error) => {
+    if (error && stderr.listenerCount('error') === 0) stderr.once('error', () => {});
+  });
+}
+
 export class NodeLog implements Log {
   readonly #rank: number;
   readonly #format: LogFormat;
@@ -31,7 +39,7 @@ export class NodeLog implements Log {
     // Only one that says something counts: https://no-color.org
     this.#colours = terminal && !process.env['NO_COLOR'];
     this.#fields = options.fields ?? {};
-    this.#write = options.write ?? ((line) => void process.stderr.write(line));
+    this.#write = options.write ?? toStandardError;
   }
 
   debug(message: string, fields?: LogFields): void {
