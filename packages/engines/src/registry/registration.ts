@@ -97,7 +97,8 @@ export class Registration<V> implements AsyncDisposable {
     const registration = new Registration(place as unknown as Place<unknown>, service, value, options);
     const warning = registration.#warnIfTaken();
     await new Promise<void>((resolve, reject) => {
-      registration.#running = registration.#run(resolve);
+      // `close` waits for what is held; this goes on under a lease that counts as lost, too.
+      registration.#running = place.lines.leaves(registration.#run(resolve));
       registration.#running.then(resolve, reject);
     }).finally(() => warning[Symbol.dispose]());
     return registration;

@@ -166,3 +166,15 @@ test('many that die together are gone about as soon as one, also where writes ta
     expect(web.all).toEqual([]);
     await shared.close();
   }));
+
+test('close takes an instance out whose lease the engine has kept through an outage', () =>
+  simulated(async (shared, env, engine) => {
+    const [take, put] = [engine.leases.take.bind(engine.leases), engine.records.put.bind(engine.records)];
+    engine.leases.take = (request) => take({ ...request, ttlMs: 60_000 });
+    engine.leases.renew = () => new Promise(() => {});
+    engine.records.put = (...asked) => pause(env, 10).then(() => put(...asked));
+    await shared.register('web', 1);
+    await pause(env, 12_000);
+    await shared.close();
+    expect(await engine.records.list('instances/')).toEqual([]);
+  }));
