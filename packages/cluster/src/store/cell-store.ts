@@ -161,10 +161,17 @@ export class CellStore extends Store<'cells'> {
   /** Applications that share the data of nodes do not stand in for them. */
   protected override readonly copyPlace: CopyPlace = 'on disks';
   readonly #times: StoreHost['times'];
+  readonly #writers: StoreHost['writers'];
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'cells', options);
     this.#times = host.times;
+    this.#writers = host.writers;
+  }
+
+  /** Whether this run of this process writes under that name. */
+  isOwn(actor: string): boolean {
+    return this.#writers.has(actor);
   }
 
   /** The edits that `write` makes before it returns are all earlier, or all later, than one that is made elsewhere meanwhile. */

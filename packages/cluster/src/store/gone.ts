@@ -32,11 +32,15 @@ export class Writers {
     this.#prefix = run + NUMBER_MARK;
   }
 
+  has(actor: string): boolean {
+    return actor.startsWith(this.#prefix);
+  }
+
   /** The one that has written to this key before, or one that has never been used. */
   of<K extends KindName>(kind: K, state: States[K]): string {
     if (!isCausal(kind)) return this.#run;
     const { actors } = (state as Causal<unknown>).context;
-    return actors.find((actor) => actor.startsWith(this.#prefix)) ?? this.#prefix + (this.#next++).toString(16);
+    return actors.find((actor) => this.has(actor)) ?? this.#prefix + (this.#next++).toString(16);
   }
 }
 

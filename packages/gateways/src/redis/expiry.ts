@@ -20,6 +20,8 @@ class Ending extends WheelTimer {
 
 /** Takes away what has expired. Nobody sees it any more; this gives its memory back. Every node does it, and they do not disturb each other. */
 export class Expiry implements Disposable {
+  /** When the keys that were there before are known. */
+  readonly reviewed: Promise<void>;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #keyspace: Keyspace;
   readonly #listening: Disposable;
@@ -42,7 +44,9 @@ export class Expiry implements Disposable {
     this.#keyspace = keyspace;
     this.#wheel = new TimingWheel(Instant.of(keyspace.nowMs));
     this.#listening = keyspace.onChange((key, { expiresAt }) => this.#note(key, expiresAt));
-    keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt));
+    const rest = (): Promise<void> =>
+      new Promise((resolve) => env.timers.at(Instant.add(env.clock.monotonic(), 1), resolve));
+    this.reviewed = keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt), rest);
     heardUntilMs();
     this.#timer = this.#lookIn(LOOK_MS);
   }

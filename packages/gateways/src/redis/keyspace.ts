@@ -7,10 +7,15 @@ import { weightOf } from './reply.ts';
 import { ValueEdit } from './value-edit.ts';
 import { Value } from './values.ts';
 
+const REVIEWED_AT_ONCE = 1000;
+
 type KeyListener = (key: string, value: Value) => void;
 
 /** What a keyspace needs of its store. */
-export type KeyCells = Pick<CellStore, 'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime'>;
+export type KeyCells = Pick<
+  CellStore,
+  'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
+>;
 
 interface KeyspaceOptions {
   /** Whether another node may have taken commands of which nothing is known here. */
@@ -122,11 +127,13 @@ export class Keyspace implements Disposable {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Calls `listener` with each key that the store has now, also those that have expired. */
-  review(listener: KeyListener): void {
-    for (const key of this.#store.names) {
-      const value = this.#valueOf(key, this.#store.read(key));
-      if (value.type === 'none') this.#void.add(key);
+  /** Calls `listener` with each key that the store has now, also those that have expired. `rest`: lets others have a turn. */
+  async review(listener: KeyListener, rest: () => Promise<void>): Promise<void> {
+    for (const [at, key] of this.#store.names.entries()) {
+      if ((at + 1) % REVIEWED_AT_ONCE === 0) await rest();
+      const cells = this.#store.read(key);
+      const value = this.#valueOf(key, cells);
+      if (value.type === 'none' && cells.size > 0) this.#void.add(key);
       listener(key, value);
     }
   }

@@ -3,7 +3,7 @@
  * its own, which spread like any.
  */
 import type { CellChange, CellStore, Cells } from '@quorate/cluster/store';
-import { ADDED, EXPIRY } from './letters.ts';
+import { ADDED, EXPIRY, TYPE } from './letters.ts';
 import { numberOf } from './numbers.ts';
 import { Removals } from './removals.ts';
 import { TAKEN, takenText } from './taken.ts';
@@ -12,7 +12,7 @@ import { isNeverOfLostTexts, type Value } from './values.ts';
 
 /** What mending needs of its keyspace. */
 export interface Mended {
-  readonly store: Pick<CellStore, 'read' | 'edit'>;
+  readonly store: Pick<CellStore, 'read' | 'edit' | 'isOwn'>;
   nowMs(): number;
   valueIn(key: string, cells: Cells): Value;
   edit(key: string, change: (edit: ValueEdit) => void): Promise<void>;
@@ -20,12 +20,14 @@ export interface Mended {
 
 export class Mending {
   readonly #keys: Mended;
+  readonly #startedMs: number;
   readonly #removals: Removals = new Removals();
   /** Keys whose cell `TAKEN` is about to be put right. */
   readonly #due: Set<string> = new Set();
 
   constructor(keys: Mended) {
     this.#keys = keys;
+    this.#startedMs = keys.nowMs();
   }
 
   /**
@@ -60,6 +62,7 @@ export class Mending {
     const keys = this.#keys;
     const { expiresAt } = keys.valueIn(key, before);
     if (expiresAt === undefined || !isPartOf(rest, before)) return;
+    if (!rest.names.some((name) => name !== TAKEN && this.#hasWritten(rest, name))) return;
     soon(async () => {
       const cells = keys.store.read(key);
       if (cells.size === 0 || cells.has(EXPIRY)) return;
@@ -78,12 +81,23 @@ export class Mending {
     const { expiresAt } = keys.valueIn(key, before);
     const others = after.all(EXPIRY).filter(({ length }) => length > 0);
     if (expiresAt === undefined || !isNeverOfLostTexts(after)) return;
-    if (latestTextMs(after) !== latestTextMs(before)) return;
+    if (latestTextMs(after) !== latestTextMs(before) || !this.#hasWritten(after, 's')) return;
     const endMs = Math.max(expiresAt, ...others.map(numberOf));
     soon(async () => {
       const cells = keys.store.read(key);
       if (cells.size > 0 && isPartOf(cells, after)) await keys.edit(key, (edit) => edit.expireAt(endMs));
     });
+  }
+
+  /**
+   * Only its writer knows that a write was made before a change that comes now. Others get the changes of two nodes in any order, and would take a new value for the rest of
+   * the old one. What is from before this node started it may have written under another name.
+   */
+  #hasWritten(cells: Cells, name: string): boolean {
+    const isDated = name === TYPE || name === 's';
+    return cells
+      .writers(name)
+      .some(({ actor, atMs }) => this.#keys.store.isOwn(actor) || (isDated && atMs < this.#startedMs));
   }
 
   async #mend(key: string): Promise<void> {

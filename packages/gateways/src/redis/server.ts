@@ -56,6 +56,7 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
   const { core, prefixes = [] } = options.consistent ?? {};
   const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
   const gate = new Port({ env, node, keyspace, copies, connectionsMax, audit, consistent });
+  await gate.expiry.reviewed;
   const tell = sayRarely(env.log);
   const listener = await env.net.listen({ host, port }, (connection) => {
     const { host: from } = connection.remote;

@@ -7,6 +7,8 @@ import { type Content, readInto, type Write } from './content.ts';
 import { Journal } from './journal.ts';
 import { partsIn, writeParts } from './snapshot.ts';
 
+const SLICE_BYTES = 128 * 1024;
+
 type KeptEnv = Pick<Env, 'log' | 'tasks' | 'clock'>;
 
 export interface Storage {
@@ -97,11 +99,11 @@ export class KeptContent {
     const reader = await snapshots.open(group);
     if (reader !== undefined) {
       this.#snapshotBytes = reader.sizeBytes;
-      for await (const part of partsIn(reader)) readInto(this.#content, part);
+      await this.#readAll(partsIn(reader));
       await reader[Symbol.asyncDispose]();
     }
     const found = log.recovered.get(group);
-    for (const part of partsInLog(found)) readInto(this.#content, part);
+    await this.#readAll(partsInLog(found));
     const mark = snapshots.latest(group);
     const lastIndex = found?.entries.at(-1)?.index ?? 0;
     this.#loss = found === undefined ? log.damage : (found.damage ?? gapBefore(found, mark));
@@ -109,6 +111,18 @@ export class KeptContent {
     const reached = Math.max(lastIndex, mark?.index ?? 0, this.#loss === undefined ? 0 : (found?.commit ?? 0));
     this.#journal = new Journal(this.#env, log, this.#content, reached);
     if (this.#loss === undefined && mark !== undefined && mark.index > lastIndex) this.#restart(mark);
+  }
+
+  /** In slices: a node's core runs already, and its probes are asked. */
+  async #readAll(parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
+    let bytes = 0;
+    for await (const part of parts) {
+      readInto(this.#content, part);
+      bytes += part.length;
+      if (bytes < SLICE_BYTES) continue;
+      bytes = 0;
+      await new Promise<void>((resolve) => this.#env.tasks.defer(resolve));
+    }
   }
 
   /** The log goes on behind a snapshot. */

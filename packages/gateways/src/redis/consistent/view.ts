@@ -43,6 +43,7 @@ export class View {
       read: (key) => this.#of(key),
       get: (key) => this.#of(key),
       edit: async (key, make) => void this.#cells.set(key, this.#of(key).changed(make)),
+      isOwn: () => true,
       onChange: () => NOBODY,
       atOneTime: (write) => write(),
     };
