@@ -65,7 +65,7 @@ export function certificateFault(
   )
     return fault(
       'refused',
-      `${server} asks for a certificate of a CA that it trusts: give ${option}.cert and ${option}.key`,
+      `${server} asks for a certificate of a CA that it trusts: give ${option}.cert and ${option}.key, or renew them`,
     );
   if (/wrong version number|packet length too long|not support (?:SSL|secure) connection/i.test(message))
     return fault('refused', `${server} does not speak TLS there: connect without it`);

@@ -229,7 +229,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /**
    * For the end of the process, as in a handler of SIGTERM: who waits is sent away, who holds something is asked to stop by its signal, and what is still held after `timeoutMs`
-   * is given back, for which a silent engine gets 5 seconds more. A lease that counts as lost after an outage may be left to end by itself. The application's client stays open.
+   * is given back, for which a silent engine gets 5 seconds more. After an outage, or with hardly any time, a lease or an instance may be left to expire.
+   * The application's client stays open.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);

@@ -125,3 +125,14 @@ test('a slow answer does not lead back to an address that has just failed', asyn
   for (const _ of [1, 2]) await endpoints.ask({ method: 'GET', path: '/', isRepeatable: true });
   expect(failures).toBe(1);
 });
+
+test('one address that is refused for good, among two that are away, is an outage', async () => {
+  const servers = [1, 2, 3].map(() => createServer(({ socket }) => socket.destroy()));
+  await Promise.all(servers.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+  const [a, b, c] = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const ask = (...addresses: string[]) =>
+    new Endpoints('it', addresses, 'example').ask({ method: 'GET', path: '/', isRepeatable: true });
+  await expect(ask(`https://${c}`)).rejects.toMatchObject({ code: 'refused' });
+  await expect(ask(a!, b!, `https://${c}`)).rejects.toMatchObject({ code: 'unavailable' });
+  for (const server of servers) server.close();
+});

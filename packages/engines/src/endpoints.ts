@@ -91,7 +91,7 @@ export class Endpoints {
   async ask(question: Question, isOwn: (answer: Answer) => boolean = () => true): Promise<Answer> {
     const first = this.#at;
     let answer: Answer | undefined;
-    let failure: unknown;
+    const failures: unknown[] = [];
     for (let i = 0; i < this.#urls.length; i++) {
       const at = (first + i) % this.#urls.length;
       const hasOthers = i < this.#urls.length - 1 && performance.now() >= this.#slowUntil;
@@ -113,7 +113,7 @@ export class Endpoints {
       } catch (error) {
         // No fault of that address.
         if (question.signal?.aborted === true) throw error;
-        failure = error;
+        failures.push(error);
         this.#shunnedUntil[at] = performance.now() + SLOW_FOR_MS;
         if (question.isRepeatable !== true && (error as EngineError).outcome !== 'not-applied') break;
       }
@@ -121,7 +121,14 @@ export class Endpoints {
     // Another one begins next time.
     if (this.#at === first) this.#at = (first + 1) % this.#urls.length;
     if (answer !== undefined) return answer;
-    throw failure instanceof EngineError
+    throw this.#ofAll(failures);
+  }
+
+  /** The last; but those that are silent now may have the right certificate. */
+  #ofAll(failures: readonly unknown[]): unknown {
+    const passing = failures.filter((each) => each instanceof EngineError && each.retryable);
+    const failure = (2 * passing.length >= failures.length ? passing : failures).at(-1);
+    return failure instanceof EngineError
       ? failure
       : (certificateFault(this.#service, 'the server', failure) ?? failure);
   }
@@ -212,6 +219,10 @@ export class Endpoints {
         };
         if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', connected);
         else connected();
+        // Node.js lets the first time-out pass while a write waits for the handshake.
+        if (isSent || !isSecure) return;
+        const timer = setTimeout(() => isSent || request.emit('timeout'), timeout);
+        request.once('close', () => clearTimeout(timer));
       });
       request.on('timeout', () => {
         const silence = new Error(`no answer within ${Math.round(timeout)} ms`);

@@ -17,6 +17,8 @@ test('what is handed over is refused where JSON would keep nothing of a part, wh
   await refused(settings.set({ any: () => {} }), 'any must be something that JSON can hold');
   expect(settings.values).toEqual({ shop: {}, any: null });
   await refused(shared.register('web', { tags: new Set(['a']) }), 'tags in value is a Set');
+  for (const part of [new File(['a'], 'a.txt'), new FormData(), prices.values(), new ReadableStream()])
+    await refused(shared.outbox().send(undefined, { key: 'a', body: { part } }), 'part in body is a ');
   const body = { total: Promise.resolve(1) };
   await refused(shared.outbox().send(undefined, { key: 'a', body }), 'total in body is a Promise');
   await refused(shared.sagas('x', [{ name: 'a', run() {} }]).run('1', { prices }), 'prices in input is a Map');

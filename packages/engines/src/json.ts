@@ -42,7 +42,14 @@ export function partOf(
 const EMPTIED = new Set(['Map', 'Set', 'RegExp', 'Promise', 'ArrayBuffer', 'Blob', 'Headers', 'URLSearchParams']);
 
 const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
-const isEmptied = (value: unknown): boolean => typeof value === 'object' && EMPTIED.has(kindOf(value));
+
+/** Also files, forms, streams and iterators. Not errors: who reports one must not get another for it. Nor the response with which much work ends. */
+function isEmptied(value: unknown): boolean {
+  if (typeof value !== 'object' || ArrayBuffer.isView(value)) return false;
+  const kind = kindOf(value);
+  if (['Object', 'Array', 'Error', 'DOMException', 'Response'].includes(kind)) return false;
+  return EMPTIED.has(kind) || JSON.stringify(value) === '{}';
+}
 
 const warned = new WeakSet<object>();
 

@@ -40,7 +40,9 @@ function followed(port: object, outage: Outage): object {
       if (typeof method !== 'function') return method;
       return (...args: unknown[]) => {
         const answer: unknown = method.apply(port, args);
-        return answer instanceof Promise ? outage.follow(name, args[0], answer) : answer;
+        return typeof Object(answer).then === 'function'
+          ? outage.follow(name, args[0], answer as Promise<unknown>)
+          : answer;
       };
     },
   });

@@ -1,6 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { memory } from './memory/index.ts';
+import { simulated } from './simulated.fixture.ts';
 import { warnOfUndone } from './undone.ts';
+import { pause } from './world.ts';
 
 test('work that gives an Observable or a failed Response is a warning, once', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -20,3 +22,23 @@ test('so is a generator', () => {
   warnOfUndone('a job', (async function* () {})());
   expect(warn.mock.calls[0]?.[0]).toMatch(/a generator, which nobody runs/);
 });
+
+test('and a process that still runs', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfUndone('a backup', { exitCode: null, kill() {} });
+  expect(warn.mock.calls[0]?.[0]).toMatch(/await its end/);
+});
+
+test('queries that are sent only when they are awaited are sent, also in a list', () =>
+  simulated(async (shared, env) => {
+    const sent = new Set<string>();
+    const query = (name: string) => ({ then: (done: () => void) => sent.add(name) && done() });
+    await shared.outbox().send(undefined, { key: 'k', body: 1 });
+    void shared.outbox().relay(() => [query('delivery')]);
+    const failing = () => [query('job'), Promise.reject(new Error('no'))];
+    await shared.job('j', { everyMs: 1000, onError: () => query('onError') }, failing);
+    await shared.sagas('s', [{ name: 'a', run: () => [query('step')] }]).run('1', 0);
+    await pause(env, 2000);
+    await shared.close();
+    expect([...sent].sort()).toEqual(['delivery', 'job', 'onError', 'step']);
+  }));

@@ -4,6 +4,12 @@ const GENERATORS = new Set<unknown>(['Generator', 'AsyncGenerator']);
 
 const warned = new Set<string>();
 
+/** Users of postgres.js give a list of queries, none of which is sent before it is awaited; others what `map` has made of an async function. */
+export function whole<T>(answer: T): T | Promise<T> {
+  const isPending = Array.isArray(answer) && answer.some((each) => typeof each?.then === 'function');
+  return isPending ? (Promise.all(answer) as Promise<T>) : answer;
+}
+
 /** Once for each `what`, of which there are few. */
 export function warnOfUndone(what: string, result: unknown): void {
   if (typeof result !== 'object' || result === null || warned.has(what)) return;
@@ -21,6 +27,8 @@ function doubtAbout(result: object): string | undefined {
     return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
   if (GENERATORS.has(partOf(result, Symbol.toStringTag)))
     return 'a generator, which nobody runs: write an async function';
+  if (partOf(result, 'exitCode') === null && typeof partOf(result, 'kill') === 'function')
+    return 'a process that still runs: await its end';
   if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
   return undefined;
 }

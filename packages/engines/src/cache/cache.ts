@@ -195,9 +195,10 @@ export class Cache<V> {
     const { env } = this.#place;
     const leases = this.#leases;
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
-    const name = this.#record(key);
+    const text = textOfKey(this.name, key);
+    const name = this.#record(text);
     const attempt = drawId(env);
-    const known = this.#own.peek(String(key))?.revision;
+    const known = this.#own.peek(text)?.revision;
     const startedAt = env.clock.monotonic();
     /** Behind other keys of this process. */
     const waited = { ms: 0 };

@@ -17,3 +17,10 @@ test('a number is the same key as its text', () =>
     await users.forget('7');
     expect(await users.get(7 as never)).toBe(2);
   }));
+
+test('lists that differ are different keys', () =>
+  simulated(async (shared) => {
+    const cache = shared.cache('c', (key) => JSON.stringify(key), { freshMs: 60_000 });
+    for (const key of [['a', 'b,c'], ['a,b', 'c'], [['a', 'b'], 'c'], [new Date(1)], [new Date(2)]])
+      expect(await cache.get(key as never)).toBe(JSON.stringify(key));
+  }));

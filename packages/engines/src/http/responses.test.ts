@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { memory } from '../memory/index.ts';
@@ -21,5 +21,20 @@ test('for a client that has left, nothing asks for compression, whose stream wou
   const asked = { method: 'POST', headers: { 'idempotency-key': 'k', 'accept-encoding': 'gzip' } };
   await fetch(url, { ...asked, signal: client.signal }).catch(() => {});
   await expect.poll(async () => (await fetch(url, asked)).text(), { timeout: 20_000 }).toBe('gzip, then identity');
+  server.closeAllConnections();
+});
+
+test.each<[string, string | null, (response: ServerResponse) => void]>([
+  ['location', '/7', (response) => response.writeHead(201, null as never, { location: '/7' }).end()],
+  ['content-length', null, (response) => Object.assign(response, { statusCode: 204 }).end('done')],
+])('the header %s is %s as without a key, also in a repetition', async (name, value, answer) => {
+  await using shared = memory();
+  await using server = createServer((request, response) =>
+    idempotency(shared)(request, response, () => answer(response)),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  for (const headers of [{}, { 'idempotency-key': 'k' }, { 'idempotency-key': 'k' }])
+    expect((await fetch(url, { method: 'POST', headers })).headers.get(name)).toBe(value);
   server.closeAllConnections();
 });

@@ -20,7 +20,7 @@ import {
 
 export function send(response: ServerResponse, answer: Answer): void {
   for (const [name, value] of headerLists(answer)) response.setHeader(name, value);
-  if (answer.body.length > 0) response.setHeader('content-length', answer.body.length);
+  if (answer.body.length > 0 && answer.status !== 204) response.setHeader('content-length', answer.body.length);
   // Before the end: together with it, Node.js garbles file names that are not ASCII.
   response.writeHead(answer.status);
   response.end(answer.body);
@@ -112,7 +112,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   };
   own.writeHead = (status, ...rest) => {
     // As the handler means it: others may have wrapped the response, and change what is sent, as to compress it.
-    const headers = headersWith(response, rest.find((each) => typeof each === 'object') ?? {});
+    const headers = headersWith(response, rest.find((each) => typeof each === 'object' && each !== null) ?? {});
     const written = writeHead.call(response, status, ...rest);
     head ??= { status: status as number, headers };
     isAnswered = true;
@@ -189,7 +189,7 @@ const FRAMING = ['content-length', 'transfer-encoding', 'trailer'];
 
 /** `length`: 0 when it is not to be said. Throws for a status that there is not, and leaves nothing behind then. */
 function writeOwnHead(response: ServerResponse, length: number): void {
-  const saysLength = length > 0 && !FRAMING.some((name) => response.hasHeader(name));
+  const saysLength = length > 0 && response.statusCode !== 204 && !FRAMING.some((name) => response.hasHeader(name));
   if (saysLength) response.setHeader('content-length', length);
   try {
     response.writeHead(response.statusCode);

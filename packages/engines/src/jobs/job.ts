@@ -8,7 +8,7 @@ import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import type { Fence } from '../ports.ts';
-import { warnOfUndone } from '../undone.ts';
+import { warnOfUndone, whole } from '../undone.ts';
 import { limited, orAborted, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
 import { type Calendar, calendarOf, type ScheduleOptions } from './calendar.ts';
@@ -402,7 +402,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #do(turn: JobTurn<Tx>): Promise<void> {
     const { env, lines } = this.#place;
     const run = (): Promise<unknown> =>
-      runWithin(lines, turn.held, async () => warnOfUndone('a job', await this.#work(turn)));
+      runWithin(lines, turn.held, async () => warnOfUndone('a job', await whole(await this.#work(turn))));
     const maxMs = this.#runMaxMs;
     const work = (): Promise<unknown> => {
       if (maxMs === undefined) return run();
@@ -473,7 +473,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     try {
       // It may be async: then it fails later.
       const told: unknown = this.#onError(error, run && runOf(run));
-      if (told instanceof Promise) told.catch(failed);
+      Promise.resolve(told).catch(failed);
     } catch (thrown) {
       failed(thrown);
     }

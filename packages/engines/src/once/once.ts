@@ -5,7 +5,7 @@ import { warnOfLoss } from '../json.ts';
 import type { LockOptions, Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfOnly } from '../pool.ts';
-import { warnOfUndone } from '../undone.ts';
+import { warnOfUndone, whole } from '../undone.ts';
 import { answerTo, encodeAnswer, inProgress } from './answers.ts';
 import { type Claim, checkKeep, claim, inTime, type Request, recordName } from './claims.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -131,12 +131,6 @@ async function answered<Tx, T>(
     throw error;
   }
   return answerIn<T>(key, await kept(engine, claimed, key, answer));
-}
-
-/** Users of postgres.js give a list of queries, none of which is sent before it is awaited. */
-function whole<T>(answer: T): T | Promise<T> {
-  const isPending = Array.isArray(answer) && answer.some((each) => typeof each?.then === 'function');
-  return isPending ? (Promise.all(answer) as Promise<T>) : answer;
 }
 
 /** The keys that are in progress, by engine and transaction: a server lets a transaction claim again what it has. */

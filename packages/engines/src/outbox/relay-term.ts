@@ -13,7 +13,7 @@ import { EngineError } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
-import { warnOfUndone } from '../undone.ts';
+import { warnOfUndone, whole } from '../undone.ts';
 import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
@@ -316,12 +316,12 @@ export class RelayTerm<Tx, M> {
     const { id, key, attempt, signal } = delivery;
     let delivered: Promise<unknown> | undefined;
     const begin = (): Promise<unknown> => {
-      delivered = (async () => deliver(delivery))();
+      delivered = (async () => whole(await deliver(delivery)))();
       // For who watches, one that is given up has failed, whether or not it ever ends.
       return orAborted(delivered, signal);
     };
     if (DELIVER.isObserved) DELIVER.trace({ engine, name: outbox, id, key, attempt }, begin).catch(() => {});
-    warnOfUndone('the delivery of a message', await (delivered ?? deliver(delivery)));
+    warnOfUndone('the delivery of a message', await (delivered ?? whole(await deliver(delivery))));
   }
 
   #leave(controller: AbortController): void {

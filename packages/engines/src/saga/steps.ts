@@ -6,7 +6,7 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import { isFinal, isOfOurCall } from '../failed-work.ts';
 import { checkResult } from '../json.ts';
 import { Operation, type OperationCall } from '../operations/operation.ts';
-import { warnOfUndone } from '../undone.ts';
+import { warnOfUndone, whole } from '../undone.ts';
 
 export interface StepTools<Tx> {
   /** Aborts when another instance takes over, and when this one is to end: then the step comes again, under the same key. */
@@ -103,7 +103,7 @@ async function outcome<Tx, R>(
   let result: R;
   try {
     try {
-      result = await work(tools);
+      result = await whole(await work(tools));
     } finally {
       await end();
     }
@@ -155,7 +155,7 @@ export function planOf<Tx, I, R>(
       return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
       const undo = async (tools: StepTools<Tx>): Promise<void> =>
-        warnOfUndone('a step of a saga', await step.compensate!(ownCopy(scope), { ...call, ...tools }));
+        warnOfUndone('a step of a saga', await whole(await step.compensate!(ownCopy(scope), { ...call, ...tools })));
       await observed(name, 'back', call, () => outcome(step, toolsOf(call.key), undo));
     };
     return { ...shared, kind: 'compensatable', compensate };

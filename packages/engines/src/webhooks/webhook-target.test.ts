@@ -106,3 +106,9 @@ test.each([
   expect(warn).toHaveBeenCalledTimes(count);
   warn.mockRestore();
 });
+
+test('the message of an error names the host, and not the path', async () => {
+  const fetch: WebhookFetch = (url) => Promise.reject(new Error(`request to ${url} failed`));
+  const deliver = webhookTarget({ url: 'https://shop.example/hooks/token', secret, fetch });
+  await expect(deliver(message)).rejects.toThrow(/request to shop.example failed$/);
+});

@@ -50,7 +50,7 @@ export function webhookTarget<M = unknown>(
       'webhook-timestamp': timestamp,
       'webhook-signature': keys.map((key) => signature(key, id, timestamp, text)).join(' '),
     };
-    const { host } = new URL(url);
+    const { host, href } = new URL(url);
     let status: number;
     let pauseMs: number | undefined;
     try {
@@ -61,7 +61,9 @@ export function webhookTarget<M = unknown>(
       // Cancelling waits for a clone that nobody may read.
       void dropBody(answer);
     } catch (cause) {
-      throw new EngineError('unavailable', `${host} did not take the message: ${reasonOf(cause)}`, { cause });
+      // node-fetch repeats the address, whose path may be a secret.
+      const why = reasonOf(cause).replaceAll(href, host);
+      throw new EngineError('unavailable', `${host} did not take the message: ${why}`, { cause });
     }
     if (status >= 200 && status < 300) return;
     const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };
