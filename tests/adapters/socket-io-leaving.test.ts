@@ -57,3 +57,16 @@ test('a server that has closed does not count again for a room that still shows 
   await node.presence('socket.io/').join(Reflect.get(adapter, 'uid'));
   for (let i = 0; i < 3; i++) expect(await staying.timeout(20_000).emitWithAck('ready?')).toEqual(['yes']);
 });
+
+test('an answer comes after what its server has said before it, and before what it says then', async () => {
+  const { staying, leaving } = await twoServers();
+  const heard: unknown[] = [];
+  staying.on('said', (word) => heard.push(word));
+  leaving.on('speak', (answer) => {
+    for (const word of [1, 2, 3, 4, 5]) leaving.serverSideEmit('said', word);
+    answer();
+    leaving.serverSideEmit('said', 6);
+  });
+  staying.serverSideEmit('speak', () => heard.push('answer'));
+  await expect.poll(() => heard, { timeout: 20_000 }).toEqual([1, 2, 3, 4, 5, 'answer', 6]);
+});

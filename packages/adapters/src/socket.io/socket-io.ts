@@ -1,5 +1,6 @@
 /** What servers of Socket.IO tell each other, over the channels that processes share. */
 import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
+import { AnswerOrder, type Counted } from './answer-order.ts';
 import { fromText, toText } from './messages.ts';
 import { RollCalls } from './roll-calls.ts';
 
@@ -82,6 +83,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #options: SocketIoOptions;
   /** Asks in place of this one once that is closed, and is there for no longer. */
   #deputy: SharedAdapter | undefined;
+  readonly #order: AnswerOrder<ClusterResponse> = new AnswerOrder((response) => this.#answered(response));
+  #sent = 0;
   #isClosed = false;
   /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
   #hasAskedHere = false;
@@ -118,13 +121,14 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     });
     const messages = this.#follow(this.#all, (text) => {
       const message = fromText(text) as ClusterMessage;
+      this.#order.message(message);
       if (message.type === MessageType.ADAPTER_CLOSE) this.#hasLeft(message.uid);
       this.onMessage(message);
       if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined && message.uid !== this.uid)
         this.#forgetLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
-      text === ECHO ? this.#met() : this.#answered(fromText(text) as ClusterResponse),
+      text === ECHO ? this.#met() : this.#order.answer(fromText(text) as ClusterResponse),
     );
     let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
@@ -149,7 +153,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   async doPublish(message: ClusterMessage): Promise<string> {
     const isLate = this.#isClosed && message.type !== MessageType.ADAPTER_CLOSE;
-    const text = textOf(isLate ? { ...message, uid: NO_SERVER } : message);
+    const text = textOf({ ...message, ...(isLate && { uid: NO_SERVER }), sent: ++this.#sent });
     if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) {
       this.#held ??= this.#meeting;
       this.#question = { id: message.data.requestId, timeoutMs: message.data.opts.flags?.timeout ?? 0 };
@@ -164,7 +168,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   async doPublishResponse(to: string, response: ClusterResponse): Promise<void> {
-    await this.#answersTo(to).publish(textOf(response));
+    await this.#answersTo(to).publish(textOf({ ...response, sent: this.#sent }));
   }
 
   // These four call the plain adapter: the cluster's methods are `async`, and nobody awaits them, so what they throw would end the process instead of reaching the caller.
@@ -256,6 +260,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   #hasLeft(uid: string): void {
+    this.#order.forget(uid);
     this.#there.delete(uid);
     this.#closed.add(uid);
     setTimeout(() => this.#closed.delete(uid), CLOSED_MS).unref();
@@ -289,6 +294,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   #heard(uid: string, type: MessageType.HEARTBEAT | MessageType.ADAPTER_CLOSE): void {
+    if (type === MessageType.ADAPTER_CLOSE) this.#order.forget(uid);
     if (type === MessageType.HEARTBEAT) this.#there.add(uid);
     else this.#there.delete(uid);
     this.onMessage({ uid, type, nsp: this.nsp.name });
@@ -352,7 +358,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 const hasEnded = (error: unknown): boolean => ['stopped', 'closed'].includes(Object(error).code);
 
 /** Socket.IO passes over what cannot be sent in silence. */
-function textOf(message: ClusterMessage | ClusterResponse): string {
+function textOf(message: (ClusterMessage | ClusterResponse) & Counted): string {
   try {
     const isOfClients = message.type === MessageType.BROADCAST || message.type === MessageType.BROADCAST_ACK;
     return toText(message, isOfClients ? 'for-clients' : 'for-servers');

@@ -13,3 +13,17 @@ test('a loop of awaited writes lets the process do other things', async () => {
   for (let i = 0; i < 30_000 && !hasTurned; i++) await store.set('k', i);
   expect(hasTurned).toBe(true);
 });
+
+test('so does one of few, with work between them', async () => {
+  using env = createNodeEnv({ log: { level: 'error' } });
+  await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
+  let hasTurned = false;
+  setImmediate(() => {
+    hasTurned = true;
+  });
+  for (let i = 0; i < 10 && !hasTurned; i++) {
+    for (const until = performance.now() + 30; performance.now() < until; );
+    await node.store('s').set('k', i);
+  }
+  expect(hasTurned).toBe(true);
+});

@@ -29,6 +29,7 @@ import { within } from './within.ts';
 const BUCKETS_AT_ONCE = 64;
 /** Some thousand small writes. */
 const TURN_BYTES = 256 * 1024;
+const TURN_MS = 50;
 const ASK_MS = 5000;
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 5000;
@@ -83,6 +84,7 @@ export class Replicator implements Disposable {
   /** Ends the wait of `catchUp`. */
   #wake: (() => void) | undefined;
   /** What was changed in this turn. */
+  #batchSince = 0;
   #batch: Batch | undefined;
   /** What writes wait for that want copies. */
   readonly #awaited: Set<Promise<void>> = new Set();
@@ -113,9 +115,10 @@ export class Replicator implements Disposable {
     return this.#reachable;
   }
 
-  /** So much has been changed in this turn that it should end. */
+  /** So much has been changed in this turn, or so long ago, that it should end. */
   get isTurnLong(): boolean {
-    return (this.#batch?.sizeBytes ?? 0) > TURN_BYTES;
+    if (this.#batch === undefined) return false;
+    return this.#batch.sizeBytes > TURN_BYTES || this.#options.env.clock.monotonic() - this.#batchSince > TURN_MS;
   }
 
   /** Those of them whose data has come here since there is one. */
@@ -142,6 +145,7 @@ export class Replicator implements Disposable {
     if (isFull || this.#batch?.timeoutMs !== timeoutMs) this.#send();
     if (this.#batch === undefined) {
       this.#batch = new Batch(timeoutMs);
+      this.#batchSince = this.#options.env.clock.monotonic();
       this.#options.env.tasks.defer(() => this.#send());
     }
     this.#batch.needsDisks ||= where === 'on disks' && copies > 1 && this.#options.hasDisk === true;

@@ -142,3 +142,7 @@ function line(writer: ByteWriter, text: string): void {
   writer.raw(bytesFromBinary(text));
   writer.raw(END);
 }
+
+/** By its shape: where the application has replaced `Promise`, async functions still give the language's own. */
+export const isPending = <T>(reply: T): reply is Extract<T, Promise<unknown>> =>
+  typeof (reply as Partial<Promise<unknown>> | null | undefined)?.then === 'function';

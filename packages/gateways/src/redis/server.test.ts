@@ -469,3 +469,9 @@ test('a key that seems expired is deleted all the same: it may not seem so to ot
   expect(await client.says('DEL login')).toBe(':0\r\n');
   expect(nodes.at(-1)!.cells('quorate/redis').names).toEqual([]);
 });
+
+test('writes are answered where the application has replaced Promise', async () => {
+  const client = await connected();
+  vi.stubGlobal('Promise', class extends Promise<unknown> {});
+  expect(await client.says('INCR n').finally(() => vi.unstubAllGlobals())).toBe(':1\r\n');
+});

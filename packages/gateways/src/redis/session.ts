@@ -13,7 +13,7 @@ import { binaryOf, type Keyspace, nameOf } from './keyspace.ts';
 import { whileLoading } from './loading.ts';
 import type { Login } from './login.ts';
 import type { Client, Port } from './port.ts';
-import { encodeReply, Refusal, type Reply, refusalOf } from './reply.ts';
+import { encodeReply, isPending, Refusal, type Reply, refusalOf } from './reply.ts';
 import { ARGUMENT_BYTES, ProtocolError, RequestReader } from './request-reader.ts';
 import {
   ANSWERED_BYTES_MAX,
@@ -347,7 +347,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       const reply = isLater ? this.#queue(name, command, args, work) : this.#perform(name, command, args, work);
       if (reply === undefined) return;
       this.#mute(place);
-      if (!(reply instanceof Promise)) return this.#answer(place, reply, true);
+      if (!isPending(reply)) return this.#answer(place, reply, true);
       this.#places.push(place);
       place.loadBytes = this.keyspace.loadBytes - loadBytes;
       this.#writingBytes += place.loadBytes;

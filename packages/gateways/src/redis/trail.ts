@@ -3,7 +3,7 @@ import { type Audit, type AuditEntry, auditedKey } from '@quorate/cluster/core';
 import { bytesFromBinary, reasonOf } from '@quorate/patterns/base';
 import { demandsOf } from './demands.ts';
 import type { Login } from './login.ts';
-import { Refusal } from './reply.ts';
+import { isPending, Refusal } from './reply.ts';
 import type { Run } from './transaction.ts';
 
 const KEYS_MAX = 100;
@@ -29,7 +29,7 @@ export class Trail {
     const fail = (error: unknown): void => this.#tell(command, args, error);
     try {
       const reply = run();
-      if (reply instanceof Promise) reply.then(tell, fail);
+      if (isPending(reply)) reply.then(tell, fail);
       else tell(reply);
       return reply;
     } catch (error) {
