@@ -47,6 +47,14 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     },
   );
 
+  test('that the server has ended meanwhile says why', async () => {
+    const done = postgres(pool).once('slow', async (tx) => {
+      await tx.query('set local idle_in_transaction_session_timeout = 10');
+      await new Promise((ended) => tx.once('error', ended));
+    });
+    await expect(done).rejects.toThrow('idle-in-transaction timeout');
+  });
+
   test('is called done, also to who asks again, only when a synchronous standby has it', async () => {
     const own = new pg.Pool(settings());
     onTestFinished(() => own.end());

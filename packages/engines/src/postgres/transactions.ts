@@ -1,4 +1,5 @@
 /** Transactions on the application's own client. */
+import { reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
 import { anotherTransaction, type Pinned, type Transactions } from '../once/transactions.ts';
@@ -124,9 +125,12 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClie
   const client = await asked(() => pool.connect());
   const query = queryOf(client, 'client');
   const loan = new Loan();
-  // The query that finds it broken says so; an event that nobody hears would end the process.
-  const ignore = (): void => {};
-  client.on('error', ignore);
+  // The query that finds it broken does not say why; an event that nobody hears would end the process.
+  let ending: unknown;
+  const note = (error?: unknown): void => {
+    ending ??= error;
+  };
+  client.on('error', note);
   let broken: unknown;
   try {
     await query('begin');
@@ -139,9 +143,11 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClie
     await limited(env, ROLLBACK_MS, 'rolling back', () => query('rollback')).catch((problem: unknown) => {
       broken = problem;
     });
+    if (ending !== undefined && error instanceof Error && error.message.endsWith('is not queryable'))
+      error.message += `: ${reasonOf(ending)}`;
     throw error;
   } finally {
-    client.off('error', ignore);
+    client.off('error', note);
     client.release(broken);
   }
 }
