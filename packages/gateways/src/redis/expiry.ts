@@ -11,6 +11,8 @@ const AGAIN_MS = 20;
 
 class Ending extends WheelTimer {
   readonly key: string;
+  /** A write to a new value may have overtaken the one that took the old end away: that gets its time to come. */
+  changedMs = 0;
 
   constructor(key: string) {
     super();
@@ -29,7 +31,7 @@ export class Expiry implements Disposable {
   readonly #endings: Map<string, Ending> = new Map();
   readonly #wheel: TimingWheel<Ending>;
   readonly #heardUntilMs: () => number;
-  /** Have expired, and when; they are still to be taken away. */
+  /** Have expired, and when, or have last changed; they are still to be taken away. */
   readonly #ended: Map<string, number> = new Map();
   #timer: Disposable;
 
@@ -43,7 +45,11 @@ export class Expiry implements Disposable {
     this.#env = env;
     this.#keyspace = keyspace;
     this.#wheel = new TimingWheel(Instant.of(keyspace.nowMs));
-    this.#listening = keyspace.onChange((key, { expiresAt }) => this.#note(key, expiresAt));
+    this.#listening = keyspace.onChange((key, { expiresAt }) => {
+      this.#note(key, expiresAt);
+      const ending = this.#endings.get(key);
+      if (ending !== undefined) ending.changedMs = keyspace.nowMs;
+    });
     const rest = (): Promise<void> =>
       new Promise((resolve) => env.timers.at(Instant.add(env.clock.monotonic(), 1), resolve));
     this.reviewed = keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt), rest);
@@ -90,7 +96,7 @@ export class Expiry implements Disposable {
       if (due.dueAt > now) early.push(due);
       else {
         this.#endings.delete(due.key);
-        this.#ended.set(due.key, due.dueAt);
+        this.#ended.set(due.key, Math.max(due.dueAt, Math.min(due.changedMs, now)));
         this.#keyspace.noteEnded(due.key);
       }
     }

@@ -2,15 +2,14 @@
 import { DataNode } from '@quorate/cluster/store';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
+import { Expiry } from './expiry.ts';
 import { Keyspace } from './keyspace.ts';
 import type { ValueEdit } from './value-edit.ts';
 
 type Change = (edit: ValueEdit) => unknown;
 
-test.each<[string, number, Change]>([
-  ['a set that is new where one has expired', 50, (edit) => edit.addMember('tea')],
-  ['a count that is new where one was deleted', 60_000, (edit) => edit.add(1)],
-])('%s stays, and has no end', async (_what, forMs, write) => {
+/** With one key. `lagging`: meanwhile, and for 1.5 seconds, `c` hears nothing from `a`. */
+async function threeNodes() {
   const world = new World({ seed: 1n });
   const keys = new Map<string, Keyspace>();
   for (const host of 'abc')
@@ -18,15 +17,56 @@ test.each<[string, number, Change]>([
       const listen = { host, port: 7500 };
       const node = await DataNode.start(env, { cluster: 'test', listen, advertise: listen, seeds: ['a:7500'] });
       keys.set(host, new Keyspace(node.cells('keys', { copies: 2 }), () => env.clock.wall()));
+      new Expiry(env, keys.get(host)!, () => node.heardUntilMs());
     });
-  const at = (name: string, change: Change) =>
-    world.settle(world.node(name).call(() => keys.get(name)!.edit('k', change)));
-  await world.run({ forMs: 5000 });
-  await at('a', (edit) => [write(edit), edit.expireAt(keys.get('a')!.nowMs + forMs)]);
+  await world.run({ forMs: 40_000 });
+  return {
+    world,
+    nowMs: () => keys.get('a')!.nowMs,
+    at: (name: string, change: Change) => world.settle(world.node(name).call(() => keys.get(name)!.edit('k', change))),
+    async lagging(write: () => Promise<unknown>): Promise<void> {
+      using _held = world.net.hold({ from: 'a', to: 'c' });
+      await write();
+      await world.run({ forMs: 1500 });
+    },
+    async expectEndless(): Promise<void> {
+      await world.run({ forMs: 2000 });
+      for (const each of keys.values()) expect([each.has('k'), each.read('k').expiresAt]).toEqual([true, undefined]);
+    },
+  };
+}
+
+test.each([100, 1000, 2000, 3000, 4000, 5000, 6000])(
+  'a set that is new %d ms after one has expired stays',
+  async (forMs) => {
+    const { world, nowMs, at, lagging, expectEndless } = await threeNodes();
+    await at('a', (edit) => [edit.addMember('tea'), edit.expireAt(nowMs() + 50)]);
+    await world.run({ forMs });
+    await lagging(async () => {
+      for (const name of 'ab') await at(name, (edit) => edit.addMember('tea'));
+    });
+    await expectEndless();
+  },
+);
+
+test('a count that is new where one was deleted does not get its end', async () => {
+  const { world, nowMs, at, lagging, expectEndless } = await threeNodes();
+  await at('a', (edit) => [edit.add(1), edit.expireAt(nowMs() + 60_000)]);
   await world.run({ forMs: 100 });
-  world.net.degrade({ bytesPerMs: 0.5 }, { from: 'a', to: 'c' });
-  await at('a', (edit) => edit.clear());
-  await at('b', write);
-  await world.run({ forMs: 2000 });
-  for (const each of keys.values()) expect([each.has('k'), each.read('k').expiresAt]).toEqual([true, undefined]);
+  await lagging(async () => {
+    await at('a', (edit) => edit.clear());
+    await at('b', (edit) => edit.add(1));
+  });
+  await expectEndless();
+});
+
+test('two texts of one node, between which that of another is missing, have no end', async () => {
+  const { world, at, lagging, expectEndless } = await threeNodes();
+  const set: Change = (edit) => edit.setText(Uint8Array.of(97), false);
+  await at('b', (edit) => [set(edit), edit.expireAt(undefined)]);
+  await world.run({ forMs: 100 });
+  await lagging(async () => {
+    for (const name of 'ab') await at(name, set);
+  });
+  await expectEndless();
 });

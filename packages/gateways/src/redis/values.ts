@@ -98,8 +98,8 @@ export class Value {
 /** Of several expiries that were set at once the longest counts, and never is the longest, unless it was said of a text that has lost against one with an expiry. */
 function expiryOf(cells: Cells): number | undefined {
   const set = cells.all(EXPIRY);
-  if (set.length === 0) return undefined;
   const times = set.filter(({ length }) => length > 0);
+  if (times.length === 0) return undefined;
   const isEndless = times.length === set.length ? isOfLostTexts(cells) : !isNeverOverruled(cells);
   return isEndless ? undefined : Math.max(...times.map(numberOf));
 }
