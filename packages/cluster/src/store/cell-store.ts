@@ -99,6 +99,7 @@ export class CellEdit {
   writtenBytes = 0;
   readonly #atMs: number;
   #state: States['cells'];
+  #isCleared = false;
   readonly #deltas: States['cells'][] = [];
 
   constructor(state: States['cells'], actor: string, atMs: number) {
@@ -112,9 +113,9 @@ export class CellEdit {
     return new Cells(this.#state);
   }
 
-  /** Made of deltas alone: with a whole state among them, to merge it would take a look at every name. */
+  /** Made of deltas alone, unless all was cleared: with a whole state among them, to merge it would take a look at every name. */
   get delta(): States['cells'] {
-    return mergeAll(cellsType, this.#deltas);
+    return this.#isCleared ? this.#state : mergeAll(cellsType, this.#deltas);
   }
 
   /** What was there, with the changes so far. */
@@ -142,6 +143,13 @@ export class CellEdit {
 
   remove(name: string): void {
     this.#add(cellsType.remove(this.#state, name));
+  }
+
+  /** Also where a write is still held that had been replaced here: the change that did so may reach that process later. */
+  clear(): void {
+    if (this.cells.size === 0) return;
+    for (const name of this.cells.names) this.remove(name);
+    this.#isCleared = true;
   }
 
   #add(delta: States['cells']): void {

@@ -70,3 +70,15 @@ test('two texts of one node, between which that of another is missing, have no e
   });
   await expectEndless();
 });
+
+test('a deletion takes a write with it that had been replaced before', async () => {
+  const { world, nowMs, at, lagging, expectEndless } = await threeNodes();
+  await at('c', (edit) => [edit.add(1), edit.expireAt(nowMs() + 60_000)]);
+  await world.run({ forMs: 100 });
+  await lagging(async () => {
+    await at('a', (edit) => edit.setText(Uint8Array.of(48), true));
+    await at('b', (edit) => edit.clear());
+    await at('a', (edit) => edit.add(1));
+  });
+  await expectEndless();
+});

@@ -26,7 +26,7 @@ export class ValueEdit {
     this.#orders = orders;
     this.#nowMs = nowMs;
     if (edit.cells.size === 0) return;
-    if (this.value.type === 'none') this.#empty();
+    if (this.value.type === 'none') edit.clear();
     // They would keep the key there when the last of what it is has gone.
     else for (const name of losersOf(edit.cells)) edit.remove(name);
   }
@@ -38,11 +38,7 @@ export class ValueEdit {
 
   clear(): void {
     this.hasCleared ||= this.#edit.cells.size > 0;
-    this.#empty();
-  }
-
-  #empty(): void {
-    for (const name of this.#edit.cells.names) this.#edit.remove(name);
+    this.#edit.clear();
   }
 
   /** `keepExpiry`: the key goes when it was to go. */
