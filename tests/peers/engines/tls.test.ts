@@ -96,7 +96,7 @@ describe('over TLS', () => {
       const open = (tls?: object): Coordinator => etcd({ endpoints: [url], ...(tls && { tls }) });
       await refusesStrangers('etcd', open);
       await expect(locked(open({ ca: authority.ca }))).rejects.toThrow(
-        /asks for a certificate .* tls\.cert and tls\.key$/,
+        /asks for a certificate .* tls\.cert and tls\.key, or renew them$/,
       );
 
       await member.kill();
