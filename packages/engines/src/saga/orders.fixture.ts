@@ -30,13 +30,19 @@ class Services {
 }
 
 const ORDERS = 8;
+/** Then services are well, too: after ten failures in a row the pauses alone would outlast the run. */
+const FAILING_MS = 120_000;
 const names = ['a', 'b', 'c'];
 
-function stepsOf(services: Services, env: Env): Step<never, { id: string; isPoor: boolean }, string>[] {
+function stepsOf(
+  services: Services,
+  env: Env,
+  nowMs: () => number,
+): Step<never, { id: string; isPoor: boolean }, string>[] {
   const random = env.random.stream('services');
   const trouble = async (): Promise<void> => {
     await pause(env, random.below(300));
-    if (random.below(8) === 0) throw new Error('the line is bad');
+    if (random.below(8) === 0 && nowMs() < FAILING_MS) throw new Error('the line is bad');
   };
   const doing = async (key: string, what: string): Promise<string> => {
     await trouble();
@@ -73,8 +79,8 @@ export async function ordered(seed: bigint): Promise<void> {
   const { shared, world } = await troubledWorld({
     seed,
     troubleMs: 30_000,
-    async main(process, env, name) {
-      const sagas = process.sagas('orders', stepsOf(services, env), { ttlMs: 1000 });
+    async main(process, env, name, nowMs) {
+      const sagas = process.sagas('orders', stepsOf(services, env, nowMs), { ttlMs: 1000 });
       const recovering = sagas.recover({ pollMs: 500 });
       while (next.get(name)! < ORDERS) {
         const number = next.get(name)!;
