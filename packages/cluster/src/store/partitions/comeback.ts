@@ -10,6 +10,7 @@ import type { Replicator } from '../replicator.ts';
 import type { Holdings } from './holdings.ts';
 import type { Line } from './line.ts';
 import { keyOf, majority, type Place } from './placement.ts';
+import { type Others, type Past, Renaming } from './renaming.ts';
 import type { Ring } from './ring.ts';
 
 export interface ComebackOptions {
@@ -28,8 +29,6 @@ export interface ComebackOptions {
 
 /** A copy of a disk passes for the disk when its process has run on for less than this. */
 const MARK_MS = 5000;
-/** In which others notice that nobody is there any more under the name that this process had. Who answers to it later is somebody else. */
-const RENAMING_MS = 30_000;
 
 export class Comeback {
   readonly #options: ComebackOptions;
@@ -37,11 +36,11 @@ export class Comeback {
   readonly #lastRun: Run | undefined;
   /** What others knew of it then, as far as the disk can tell. */
   readonly #lastToldId: string | undefined;
-  #renamingUntil: Instant;
-  /** It has begun, and a core has not committed all of it yet. */
-  #isRenaming = false;
-  /** What it has kept under the name that it had; undefined until it has begun. */
-  #renamed: ReadonlySet<string> | undefined;
+  readonly #past: Past;
+  /** Once it is back, under another name. */
+  #renaming: Renaming | undefined;
+  /** See `KeeperRun.before`. */
+  #before: string | undefined;
   #isBack: boolean;
   #marks = 0;
   #markAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
@@ -53,7 +52,8 @@ export class Comeback {
     this.#lastRun = shares.run;
     this.#lastToldId = this.#lastRun && ring.runOf(this.#lastRun.name).run;
     this.#isBack = this.#lastRun === undefined;
-    this.#renamingUntil = Instant.add(options.env.clock.monotonic(), RENAMING_MS);
+    const kept = this.#lastRun && ring.heldBy(this.#lastRun.name).map(keyOf);
+    this.#past = { keepers: new Set(ring.keepers.map(({ name }) => name)), kept: new Set(kept) };
   }
 
   /** Whether there is something on the disk that others may need, and that does not count yet. */
@@ -74,15 +74,18 @@ export class Comeback {
   }
 
   /** Takes part, and says what the others must know of this process. `awaited`: who takes part, and is not given up. */
-  async look(awaited: readonly string[], present: ReadonlySet<string>): Promise<void> {
+  async look(awaited: readonly string[], others: Others): Promise<void> {
     const { ring, line, zone, shares } = this.#options;
     const { self } = line;
     if (!ring.keepers.some(({ name }) => name === self)) ring.join({ name: self, zone, was: this.#was });
     if (!this.#isBack) await this.#comeBack(awaited);
     this.#vouch();
     if (!this.#isBack || !shares.isKept) return;
-    if (this.#was !== undefined && !present.has(this.#was)) this.#takeOver(this.#was);
-    else this.#endRenaming();
+    this.#renaming?.look(others);
+    if (this.#before !== undefined && this.#renaming?.isOver) {
+      this.#before = undefined;
+      ring.say({ before: undefined });
+    }
     await this.#mark();
   }
 
@@ -102,17 +105,29 @@ export class Comeback {
 
   async #comeBack(awaited: readonly string[]): Promise<void> {
     const { ring, line, replicator, holdings } = this.#options;
-    const up = ring.keepers.filter(({ name }) => line.isUp(name));
-    const there = new Set(up.flatMap(({ name }) => [name, ring.runOf(name).was]));
-    if (awaited.filter((name) => there.has(name)).length < majority(awaited.length)) return;
-    if (!(await replicator.compareWithAll())) return;
+    if (!this.#areMostThere(awaited) || !(await replicator.compareWithAll())) return;
     const { name, id } = this.#lastRun!;
-    const toldId = ring.runOf(name).run;
+    const { run, before = run } = ring.runOf(name);
+    const toldId = this.#was === undefined || run === id || run === this.#lastToldId ? run : before;
     const isOld = toldId !== id && toldId !== this.#lastToldId;
     for (const holding of holdings)
       if (isOld) holding.forget();
       else holding.recall();
     this.#isBack = true;
+    if (this.#was === undefined) return;
+    this.#renaming = new Renaming(this.#options, this.#was, this.#past);
+    this.#before = ring.runOf(line.self).run;
+  }
+
+  #areMostThere(awaited: readonly string[]): boolean {
+    const { ring, line } = this.#options;
+    const up = ring.keepers.map(({ name }) => name).filter((name) => line.isUp(name));
+    const names = up.flatMap((name) => [name, ring.runOf(name).was]);
+    if (awaited.filter((name) => names.includes(name)).length >= majority(awaited.length)) return true;
+    // Who has got the name of another has not said yet which one it had: so processes are counted, each once.
+    const there = up.filter((name) => awaited.includes(name));
+    const twice = there.filter((name) => !this.#past.keepers.has(name) && awaited.includes(ring.runOf(name).was!));
+    return there.length >= majority(awaited.length - twice.length);
   }
 
   /** All know from now on that there has been this run; and how far it has come, more or less. On the disk it is before anybody knows. */
@@ -129,31 +144,6 @@ export class Comeback {
     // It may have been drained meanwhile.
     const isKeeper = ring.keepers.some(({ name }) => name === run.name);
     if (isWritten && isKeeper)
-      ring.join({ ...ring.runOf(run.name), name: run.name, zone, was: this.#was, run: run.id });
-  }
-
-  /** What was kept by this process under the name that it had is kept by it under the one that it has. Again and again: of owners that do so at once only one has its way. */
-  #takeOver(formerly: string): void {
-    const { env, ring, line } = this.#options;
-    if (!this.#isRenaming && env.clock.monotonic() >= this.#renamingUntil) return;
-    const kept = this.#renamed ?? new Set(ring.heldBy(formerly).map(keyOf));
-    this.#renamed = kept;
-    const left = (): Place[] => ring.heldBy(formerly).filter((place) => kept.has(keyOf(place)));
-    const renamed = (names: readonly string[]): readonly string[] => [
-      ...new Set(names.map((name) => (name === formerly ? line.self : name))),
-    ];
-    for (const place of left()) {
-      const { owners, next } = ring.at(place)!;
-      ring.change(place, { owners: renamed(owners), next: renamed(next) });
-    }
-    this.#isRenaming = left().length > 0;
-    const isListed = ring.keepers.some(({ name }) => name === formerly);
-    if (isListed && ring.heldBy(formerly).length === 0) ring.leave(formerly);
-  }
-
-  /** Who answers to that name once this process has given it up is somebody else. */
-  #endRenaming(): void {
-    this.#isRenaming = false;
-    if (this.#renamed !== undefined) this.#renamingUntil = Instant.of(Number.NEGATIVE_INFINITY);
+      ring.join({ ...ring.runOf(run.name), name: run.name, zone, was: this.#was, run: run.id, before: this.#before });
   }
 }

@@ -3,15 +3,17 @@ import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
 
 const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
+const KEYS = Array.from({ length: 30 }, (_, i) => String(i));
 
-test('processes that all come back with their disks at other addresses have all copies within seconds', async () => {
-  const before = new SimApps('abcde', 1n, { onDisk: true });
+/** Each has the disk of the one at its position in `formerly`. */
+async function comeBack(formerly: string, names: string): Promise<SimApps> {
+  const before = new SimApps(formerly, 1n, { onDisk: true });
   await before.untilAllMet();
   for (const name of before.names) await before.within(name, async (node) => void orders(node));
-  await before.within('a', (node) => orders(node).set('7', 'paid'));
+  await before.within('a', (node) => Promise.all(KEYS.map((key) => orders(node).set(key, 'paid'))));
   await before.world.run({ forMs: 6000 });
 
-  const apps = new SimApps('vwxyz', 1n, { onDisk: true });
+  const apps = new SimApps(names, 2n, { onDisk: true });
   for (const [at, name] of apps.names.entries()) {
     const machine = apps.world.node(name);
     machine.kill();
@@ -21,6 +23,26 @@ test('processes that all come back with their disks at other addresses have all 
   await apps.untilAllMet();
   for (const name of apps.names) apps.begin(name, async (node) => void orders(node));
   await apps.world.run({ forMs: 15_000 });
-  expect(apps.names.map((name) => apps.node(name).figures.partitionsShort)).toEqual([0, 0, 0, 0, 0]);
-  expect(await apps.within('v', (node) => orders(node).get('7'))).toBe('paid');
+  return apps;
+}
+
+const readAll = (apps: SimApps) =>
+  apps.within(apps.names[0]!, (node) => Promise.all(KEYS.map((key) => orders(node).get(key))));
+
+test.each([
+  ['abcde', 'vwxyz'],
+  ['abc', 'xab'],
+])('%s that come back with their disks as %s have all copies within seconds', async (formerly, names) => {
+  const apps = await comeBack(formerly, names);
+  for (const name of names) expect(apps.node(name).figures.partitionsShort).toBe(0);
+  expect(await readAll(apps)).toEqual(KEYS.map(() => 'paid'));
+});
+
+test.each([
+  ['abc', 'xa'],
+  ['abcd', 'xab'],
+  ['abcd', 'bca'],
+  ['abcde', 'xayc'],
+])("%s that come back at each other's addresses as %s do without the last", async (formerly, names) => {
+  expect(await readAll(await comeBack(formerly, names))).toEqual(KEYS.map(() => 'paid'));
 });

@@ -162,7 +162,8 @@ export class Planner implements Disposable {
     this.#passOver();
     // What an earlier run of this process has said may arrive only now.
     if (this.#isLeaving && this.#isKeeper) this.#sayLeaving();
-    if (!this.#isLeaving || this.#isKeeper) await comeback.look(this.#awaited(present), present);
+    if (!this.#isLeaving || this.#isKeeper)
+      await comeback.look(this.#awaited(present), { present, isWhole: (name) => this.isWhole(name) });
     if (this.#isClosed) return;
     for (const name of this.#passedOver.keys()) present.delete(name);
     if (this.#isInformed && this.#isCalm(present)) {
@@ -204,7 +205,11 @@ export class Planner implements Disposable {
   #fit(gone: ReadonlySet<string>): PlanRequest['members'] {
     const { ring, line } = this.#options;
     const newcomers = this.#newcomers;
-    const isUnfit = (name: string): boolean => newcomers.has(name) && (!line.isUp(name) || this.#crashLoops.has(name));
+    const former = new Set(ring.keepers.map(({ name }) => ring.runOf(name).was));
+    const isVacated = (name: string): boolean =>
+      former.has(name) && !line.isUp(name) && !ring.named('owners').has(name);
+    const isUnfit = (name: string): boolean =>
+      isVacated(name) || (newcomers.has(name) && (!line.isUp(name) || this.#crashLoops.has(name)));
     return ring.keepers
       .filter(({ name }) => !gone.has(name) && !isUnfit(name))
       .map(({ name, ...about }) => ({ id: name, ...about }));

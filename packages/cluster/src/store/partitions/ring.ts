@@ -30,6 +30,8 @@ export interface KeeperRun {
   readonly run?: string | undefined;
   /** What it was called before. */
   readonly was?: string | undefined;
+  /** For a while, the last `run` of another that had this name, and may be about to come back under a new one. */
+  readonly before?: string | undefined;
   /** The number of its run as a member, once that has all of what it keeps. */
   readonly whole?: number | undefined;
   /** The number of its run as a member, once that is about to stop: it is asked to write only where no other owner is. */
