@@ -148,7 +148,7 @@ export type End =
   | { readonly kind: 'done' }
   | { readonly kind: 'failed'; readonly error: unknown; readonly retryAfterMs: number }
   /** The process is ending: another one begins anew, and this does not count. */
-  | { readonly kind: 'interrupted' }
+  | { readonly kind: 'interrupted'; readonly retryAfterMs?: number }
   /** The same, before any of the work was done. */
   | { readonly kind: 'not-begun' };
 
@@ -165,7 +165,13 @@ function ended(run: KeptRun, end: End, now: number, attemptsMax: number): KeptRu
     case 'done':
       return { ...rest, endedAt: now, outcome: 'done', error: undefined, isAskedFor: undefined };
     case 'interrupted':
-      return { ...rest, endedAt: now, outcome: 'retrying', attempts: run.attempts - 1, retryAt: now };
+      return {
+        ...rest,
+        endedAt: now,
+        outcome: 'retrying',
+        attempts: run.attempts - 1,
+        retryAt: now + (end.retryAfterMs ?? 0),
+      };
     case 'not-begun':
       return { ...rest, startedAt: undefined, outcome: 'retrying', attempts: run.attempts - 1, retryAt: now };
     case 'failed': {

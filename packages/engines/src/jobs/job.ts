@@ -1,4 +1,4 @@
-import { offAbort, onAbort } from '@quorate/patterns/base';
+import { type Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { Backoff, type BackoffOptions } from '@quorate/patterns/resilience';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { askedPauseMs } from '../asked-pause.ts';
@@ -7,20 +7,18 @@ import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
-import type { Fence } from '../ports.ts';
 import { warnOfUndone, whole } from '../undone.ts';
-import { limited, orAborted, wait } from '../world.ts';
+import { orAborted, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
 import { type Calendar, calendarOf, type ScheduleOptions } from './calendar.ts';
 import { historyOf, JOBS, type JobRun, runOf } from './history.ts';
+import { JobBook, type Page } from './job-book.ts';
 import {
   askFor,
   type Claim,
   claim,
-  decodeRecord,
   dueAt,
   type End,
-  encodeRecord,
   finish,
   type JobRecord,
   type JobRules,
@@ -70,6 +68,13 @@ export type JobWork<Tx> = (turn: JobTurn<Tx>) => unknown;
 /** `now`: when it was claimed. */
 type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number };
 
+/** `now`: the engine's time, as heard `at` that instant. */
+type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
+
+/** The record is read so long before a run, and a pool opens its connections then. */
+const AHEAD_MS = 1000;
+/** For so long the engine's time is not asked for again. */
+const FRESH_MS = 200;
 /** Clocks are set, and machines sleep: so nobody relies on a timer for longer. */
 const LOOK_MS = 60_000;
 /** Who was too late for one run looks no sooner whether there is another. */
@@ -87,7 +92,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #capMs: number;
   readonly #lock: Lock<Tx>;
   readonly #ttlMs: number;
-  readonly #timeoutMs: number;
+  readonly #book: JobBook<Tx>;
   readonly #runMaxMs: number | undefined;
   readonly #room: Room;
   readonly #onError: (error: unknown, run?: JobRun) => void;
@@ -104,6 +109,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   /** How long looks have taken that have failed since the last that has not: who stands in line has missed nothing. */
   #waitedMs = 0;
   #hasWarned = false;
+  /** The record, read shortly before it was to be due. */
+  #ahead: { readonly page: Page; readonly at: Instant } | undefined;
 
   private constructor(place: Place<Tx>, name: string, calendar: Calendar, options: JobOptions, work: JobWork<Tx>) {
     const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000 } = options;
@@ -128,7 +135,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#capMs = capMs;
     this.#lock = new Lock(place, JOBS + name, options);
     this.#ttlMs = options.ttlMs ?? 10_000;
-    this.#timeoutMs = options.timeoutMs ?? 5000;
+    this.#book = new JobBook(place, name, options.timeoutMs ?? 5000);
     this.#runMaxMs = options.runMaxMs === undefined ? undefined : checkAbove('runMaxMs', options.runMaxMs, 0);
     this.#onError = options.onError ?? ((error) => warn(name, error));
   }
@@ -138,8 +145,8 @@ export class Job<Tx = never> implements AsyncDisposable {
     checkFunction('work', work);
     const job = new Job(place, checkName(name), await calendarOf(options), options, work);
     const makeKnown = async (): Promise<void> => {
-      const now = await job.#now();
-      await job.#change((record) => register(record, job.#rules, now));
+      const now = await job.#book.now();
+      await job.#book.change((record) => register(record, job.#rules, now));
     };
     const { closing, closed } = place.lines;
     const known = job.#insist(() => place.running.pace.run(makeKnown), closing);
@@ -150,7 +157,7 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** The last runs, the newest first, on whichever instance. */
   async history(): Promise<readonly JobRun[]> {
-    return historyOf((await this.#read()).record);
+    return historyOf((await this.#book.read()).record);
   }
 
   /**
@@ -158,10 +165,10 @@ export class Job<Tx = never> implements AsyncDisposable {
    * runs, since runs never overlap.
    */
   async runNow(): Promise<boolean> {
-    const now = await this.#now();
+    const now = await this.#book.now();
     await this.#endOrphan(now);
     let isNew = false;
-    await this.#change((record) => {
+    await this.#book.change((record) => {
       const known = register(record, this.#rules, now);
       const changed = askFor(known, this.#rules, now);
       isNew = changed !== known;
@@ -173,12 +180,12 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** While it is paused nobody takes over, so a run whose process has died would seem to go on. */
   async #endOrphan(now: number): Promise<void> {
-    const { record } = await this.#read();
+    const { record } = await this.#book.read();
     if (record?.isPaused !== true || record.runs.at(-1)?.outcome !== 'running' || this.#running !== undefined) return;
     const held = await this.#lock.tryTake();
     if (held === undefined) return;
     try {
-      await this.#change((found) => found && withoutOrphan(found, this.#rules, now), held);
+      await this.#book.change((found) => found && withoutOrphan(found, this.#rules, now), held);
     } finally {
       await held[Symbol.asyncDispose]();
     }
@@ -199,9 +206,9 @@ export class Job<Tx = never> implements AsyncDisposable {
     const set = async (): Promise<void> => {
       const wanted = this.#nextPause!.isPaused;
       this.#nextPause = undefined;
-      const now = await this.#now();
+      const now = await this.#book.now();
       // Also when it is so already: the opposite may have timed out, and still be on its way.
-      await this.#change((record) => withPause(register(record, this.#rules, now), wanted, now));
+      await this.#book.change((record) => withPause(register(record, this.#rules, now), wanted, now));
     };
     if (this.#nextPause === undefined) this.#pausing = this.#pausing.then(set, set);
     this.#nextPause = { isPaused };
@@ -227,6 +234,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     let failures = 0;
     while (!this.#isOver) {
       let pauseMs: number;
+      if (this.#news.signal.aborted) this.#ahead = undefined;
       this.#news = new AbortController();
       try {
         pauseMs = await this.#look();
@@ -249,9 +257,9 @@ export class Job<Tx = never> implements AsyncDisposable {
     let room: Disposable | undefined;
     let held: Held<Tx> | undefined;
     try {
-      const { dueInMs, othersMs } = await running.pace.run(() => this.#whenDue());
+      const { dueInMs, othersMs, seen } = await running.pace.run(() => this.#whenDue());
       this.#waitedMs = 0;
-      if (dueInMs > 0) return Math.min(dueInMs, LOOK_MS);
+      if (seen === undefined) return Math.min(dueInMs > 2 * AHEAD_MS ? dueInMs - AHEAD_MS : dueInMs, LOOK_MS);
       const lookedAt = env.clock.monotonic();
       const [waits, entering] = [this.#room.isFull, this.#room.enter(this.#stop.signal, lines.closing)];
       // Without it, it is only not safe from others.
@@ -259,7 +267,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       room = await entering;
       const begun = await running.pace.run(async () => {
         held = this.#isOver ? undefined : await this.#lock.tryTake();
-        return held && this.#claim(held, since);
+        return held && this.#claim(held, since, seen);
       });
       if (begun === undefined) return Math.max(0, othersMs - (env.clock.monotonic() - lookedAt));
       await this.#runClaimed(begun);
@@ -275,24 +283,31 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   async #reserve(cameAt: number): Promise<void> {
     if (this.#isOver) return;
-    const now = await this.#now();
+    const now = await this.#book.now();
     const waitedMs = this.#place.env.clock.monotonic() - cameAt;
-    await this.#change((record) => record && reserve(record, this.#rules, now, waitedMs));
+    await this.#book.change((record) => record && reserve(record, this.#rules, now, waitedMs));
   }
 
-  /** `othersMs`: after which to look again when another runs it. */
-  async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number }> {
+  /** `othersMs`: after which to look again when another runs it. `seen`: when it is due. */
+  async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number; readonly seen?: Seen }> {
     if (this.#isOver) return { dueInMs: LOOK_MS, othersMs: 0 };
-    const now = await this.#now();
-    const { record } = await this.#read();
+    const { clock } = this.#place.env;
+    const now = await this.#book.now();
+    const at = clock.monotonic();
+    const ahead = this.#ahead !== undefined && at - this.#ahead.at < 3 * AHEAD_MS ? this.#ahead : undefined;
+    this.#ahead = undefined;
+    const page = ahead?.page ?? (await this.#book.read());
+    const { record } = page;
     if (record === undefined) {
       // Somebody has removed it.
-      await this.#change((found) => register(found, this.#rules, now));
+      await this.#book.change((found) => register(found, this.#rules, now));
       return this.#whenDue();
     }
     this.#checkTime(record, now);
     const due = dueAt(record, this.#rules, now) ?? Number.POSITIVE_INFINITY;
-    return { dueInMs: due - now, othersMs: due > now ? 0 : this.#othersTurnMs(now) };
+    if (due <= now) return { dueInMs: 0, othersMs: this.#othersTurnMs(now), seen: { page, now, at } };
+    if (due - now <= 2 * AHEAD_MS) this.#ahead = ahead ?? { page, at };
+    return { dueInMs: Math.max(1, due - now - (clock.monotonic() - at)), othersMs: 0 };
   }
 
   /** Should whoever runs it vanish, its lease ends within `ttlMs`. Should he have done it and stopped, the next time is for somebody else. */
@@ -311,18 +326,23 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** `cameAt`: when this instance was there for it. */
-  async #claim(held: Held<Tx>, cameAt: number): Promise<Begun<Tx>> {
+  async #claim(held: Held<Tx>, cameAt: number, seen: Seen): Promise<Begun<Tx>> {
     const { clock } = this.#place.env;
     const token = String(held.token);
-    const now = await this.#now();
+    const ageMs = clock.monotonic() - seen.at;
+    const now = ageMs < FRESH_MS ? seen.now + ageMs : await this.#book.now();
     const waitedMs = clock.monotonic() - cameAt;
     let claimed!: Claim;
     // Whether the engine has it must be known: otherwise the run would count as one that vanished.
     await this.#insist(async () => {
-      await this.#change((record) => {
-        claimed = claim(register(record, this.#rules, now), this.#rules, now, token, waitedMs);
-        return claimed.record;
-      }, held);
+      await this.#book.change(
+        (record) => {
+          claimed = claim(register(record, this.#rules, now), this.#rules, now, token, waitedMs);
+          return claimed.record;
+        },
+        held,
+        seen.page,
+      );
     }, held.signal);
     return { ...claimed, held, now };
   }
@@ -339,7 +359,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     // Needs no lease: whoever takes over changes the record, and only that counts.
     let ended: KeptRun | undefined;
     await this.#insist(() =>
-      this.#change((record) => {
+      this.#book.change((record) => {
         const finished = record && finish(record, token, end, endedAt, this.#rules);
         ended = finished?.runs.at(-1);
         return finished;
@@ -388,10 +408,11 @@ export class Job<Tx = never> implements AsyncDisposable {
     } catch (error) {
       const isStopped = signal.aborted && (signal.reason as Partial<EngineError>).code !== 'timed-out';
       if (isStopped && !this.#isOver) return undefined;
+      const askedMs = Math.ceil(askedPauseMs(error, this.#capMs));
       // Who was told to stop has not failed, and another begins anew: but not what may be begun only once.
-      if (isStopped && this.#rules.attemptsMax > 1) return { kind: 'interrupted' };
+      if (isStopped && this.#rules.attemptsMax > 1) return { kind: 'interrupted', retryAfterMs: askedMs };
       const pauseMs = this.#backoff.delayMs(attempts, 0, () => 0);
-      return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, Math.ceil(askedPauseMs(error, this.#capMs))) };
+      return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, askedMs) };
     } finally {
       this.#running = undefined;
       offAbort(this.#stop.signal, interrupt);
@@ -413,37 +434,6 @@ export class Job<Tx = never> implements AsyncDisposable {
     const { scheduledAt, attempt } = turn;
     const call = { engine: this.#place.engine.name, name: this.name, scheduledAt, attempt };
     await RUN.trace(call, work);
-  }
-
-  /** By the engine's clock, so that instances whose own is wrong are on time. */
-  #now(): Promise<number> {
-    const { engine, env } = this.#place;
-    return engine.now === undefined
-      ? Promise.resolve(env.clock.wall())
-      : this.#ask('asking for the time', () => engine.now!());
-  }
-
-  async #read(): Promise<{ readonly record: JobRecord | undefined; readonly revision: bigint }> {
-    const { records } = this.#place.engine;
-    const stored = await this.#ask('reading', () => records.get(JOBS + this.name));
-    return { record: stored && decodeRecord(stored.value), revision: stored?.revision ?? 0n };
-  }
-
-  /** `change` may be asked several times, and gives the same record when there is nothing to do. */
-  async #change(change: (record: JobRecord | undefined) => JobRecord | undefined, under?: Fence): Promise<void> {
-    const { records } = this.#place.engine;
-    for (;;) {
-      const { record, revision } = await this.#read();
-      const changed = change(record);
-      if (changed === undefined || changed === record) return;
-      const put = (): Promise<{ readonly stored: boolean }> =>
-        records.put(JOBS + this.name, encodeRecord(changed), revision, under);
-      if ((await this.#ask('writing', put)).stored) return;
-    }
-  }
-
-  #ask<T>(what: string, call: () => Promise<T>): Promise<T> {
-    return limited(this.#place.env, this.#timeoutMs, `${what} for the job ${this.name}`, call);
   }
 
   /** Until it succeeds, fails for good, or `signal` aborts. A process that is ending tries for a moment more. */

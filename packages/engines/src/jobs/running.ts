@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { Pace } from '../pace.ts';
+import { SharedTime } from './shared-time.ts';
 
 /** Jobs with one `runningMax`. Were all counted together, those with a larger one could keep the others waiting for ever. */
 export class Room {
@@ -46,6 +47,7 @@ export class Room {
 export class Running {
   /** Many are due together. */
   readonly pace: Pace = new Pace();
+  readonly time: SharedTime = new SharedTime();
   /** That they have taken all connections of the pool. */
   hasWarned = false;
   readonly #rooms = new Map<number, Room>();

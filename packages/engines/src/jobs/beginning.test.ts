@@ -1,0 +1,34 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+const everyMs = 60_000;
+
+test('a job that another pauses after its record was read for the next run does not begin', () =>
+  simulated(async (shared, env) => {
+    const work = vi.fn();
+    const other = await shared.job('x', { everyMs }, work);
+    await other.stop();
+    await shared.job('x', { everyMs }, work);
+    await pause(env, everyMs - (env.clock.wall() % everyMs) - 100);
+    await other.pause();
+    await pause(env, 5000);
+    expect(work).not.toHaveBeenCalled();
+  }));
+
+test('the pause that an error asks for is kept though its instance was being stopped', () =>
+  simulated(async (shared, env) => {
+    const first = await shared.job('x', { everyMs: 1e10 }, async () => {
+      await pause(env, 1000);
+      throw Object.assign(new Error('later'), { retryAfterMs: 30_000 });
+    });
+    await first.runNow();
+    await pause(env, 100);
+    await first.stop();
+    const work = vi.fn();
+    await shared.job('x', { everyMs: 1e10 }, work);
+    await pause(env, 29_000);
+    expect(work).not.toHaveBeenCalled();
+    await pause(env, 2000);
+    expect(work).toHaveBeenCalledOnce();
+  }));
