@@ -45,7 +45,7 @@ const kindOf = (value: unknown): string => Object.prototype.toString.call(value)
 
 /** Also files, forms, streams and iterators. Not errors: who reports one must not get another for it. Nor the response with which much work ends. */
 function isEmptied(value: unknown): boolean {
-  if (typeof value !== 'object' || ArrayBuffer.isView(value)) return false;
+  if (typeof value !== 'object' || (ArrayBuffer.isView(value) && 'length' in value)) return false;
   const kind = kindOf(value);
   if (['Object', 'Array', 'Error', 'DOMException', 'Response'].includes(kind)) return false;
   return EMPTIED.has(kind) || JSON.stringify(value) === '{}';
@@ -66,4 +66,13 @@ export function checkResult(owner: object, what: string, value: unknown): string
   const text = jsonOf(what, value);
   warnOfLoss(owner, what, value, text);
   return text;
+}
+
+/** Where others read what work gives. */
+export function warnOfResponse(owner: object, value: unknown): void {
+  if (kindOf(value) !== 'Response' || warned.has(owner)) return;
+  warned.add(owner);
+  const message =
+    'load gives a Response, of which other instances get only {}: throw unless it is ok, and give its json()';
+  globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JSON' });
 }

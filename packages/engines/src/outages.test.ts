@@ -87,6 +87,7 @@ test.each([
   'PostgreSQL: password authentication failed for user "app" (28P01)',
   'PostgreSQL: FATAL of a pooler (08P01)',
   'Consul: ACL not found',
+  'Consul: Permission denied',
   'MySQL: Account is blocked due to 5 consecutive failed logins (3955)',
   'PostgreSQL: no such user in the directory (28000)',
   "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",

@@ -84,11 +84,13 @@ const LOGIN_REFUSALS: readonly RegExp[] = [
 ];
 
 /** A login that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
-function asPassingLogin(error: unknown): unknown {
+function asPassingLogin(error: unknown, wasAllowed: boolean): unknown {
   if (!(error instanceof EngineError && error.code === 'refused')) return error;
   // So PostgreSQL and its poolers mark all that ends a connection, whatever the words.
   const isFatal = Object(error.cause).severity === 'FATAL';
-  if (!isFatal && !LOGIN_REFUSALS.some((words) => words.test(error.message))) return error;
+  // While Consul reads its log it goes by earlier texts of a policy.
+  const isOfBefore = wasAllowed && /^Consul: .*permission denied/is.test(error.message);
+  if (!isFatal && !isOfBefore && !LOGIN_REFUSALS.some((words) => words.test(error.message))) return error;
   return new EngineError('unavailable', error.message, { outcome: 'not-applied', cause: error.cause });
 }
 
@@ -102,6 +104,8 @@ class Outage {
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
   #isTold = false;
   #hasAnswered = false;
+  /** Methods that have written. */
+  readonly #allowed = new Set<PropertyKey | undefined>();
 
   constructor(env: EngineEnv, engine: string) {
     this.#env = env;
@@ -115,27 +119,28 @@ class Outage {
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
     answer.then(
       (value) => this.#answered(method, subject, value),
-      (error: unknown) => this.#failed(questionOf(method, subject), this.#told(error)),
+      (error: unknown) => this.#failed(questionOf(method, subject), this.#told(error, method)),
     );
-    return this.logIn(answer);
+    return this.logIn(answer, method);
   }
 
-  logIn(answer: Promise<unknown>): Promise<unknown> {
+  logIn(answer: Promise<unknown>, method?: PropertyKey): Promise<unknown> {
     return answer.then(
       (value) => {
         this.#hasAnswered = true;
         return value;
       },
-      (error: unknown) => Promise.reject(this.#told(error)),
+      (error: unknown) => Promise.reject(this.#told(error, method)),
     );
   }
 
-  #told(error: unknown): unknown {
-    return this.#hasAnswered ? asPassingLogin(error) : error;
+  #told(error: unknown, method?: PropertyKey): unknown {
+    return this.#hasAnswered ? asPassingLogin(error, this.#allowed.has(method)) : error;
   }
 
   #answered(method: PropertyKey, subject: unknown, value: unknown): void {
     this.#silence = undefined;
+    if (hasWritten(method, value)) this.#allowed.add(method);
     if (this.#failing.size > 0) {
       if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
       // One whose disk is full still changes rows in their place.

@@ -94,7 +94,8 @@ export interface Stored {
 }
 
 export interface Records {
-  get(key: string): Promise<Stored | undefined>;
+  /** `after`: a lease that the caller has. A server that may answer from an earlier state must know of that one. */
+  get(key: string, after?: Fence): Promise<Stored | undefined>;
   /**
    * Writes if the key has that revision; 0n: if there is none. `value` undefined removes it. The answer has the new revision, or the present one, 0n for none.
    * `under`: rejects with `lease-lost` unless that lease is held under that token, judged in the same step as the write.

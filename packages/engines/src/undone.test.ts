@@ -42,3 +42,21 @@ test('queries that are sent only when they are awaited are sent, also in a list'
     await shared.close();
     expect([...sent].sort()).toEqual(['delivery', 'job', 'onError', 'step']);
   }));
+
+test('work that gives a list of which one fails has ended when all of it has', () =>
+  simulated(async (shared, env) => {
+    const ended = vi.fn();
+    const failing = shared.once('k', () => [pause(env, 100).then(ended), Promise.reject(new Error('no'))]);
+    await expect(failing).rejects.toThrow('no');
+    expect(ended).toHaveBeenCalled();
+  }));
+
+test('a list of promises from a lock and a Response from a load are warnings, and bytes no key', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  await shared.lock('k').run(() => [Promise.resolve()]);
+  const cache = shared.cache('c', async () => new Response(), { freshMs: 1000 });
+  await cache.get('k');
+  expect(warn.mock.calls.join()).toMatch(/Promise.all.*its json/);
+  await expect(cache.get(Buffer.of(200) as never)).rejects.toThrow('not bytes');
+});

@@ -7,7 +7,25 @@ const warned = new Set<string>();
 /** Users of postgres.js give a list of queries, none of which is sent before it is awaited; others what `map` has made of an async function. */
 export function whole<T>(answer: T): T | Promise<T> {
   const isPending = Array.isArray(answer) && answer.some((each) => typeof each?.then === 'function');
-  return isPending ? (Promise.all(answer) as Promise<T>) : answer;
+  return isPending ? (allEnded(answer) as Promise<T>) : answer;
+}
+
+/** Rejects with the first failure, but not before all have ended: else they would go on beside the next attempt, or after they were undone. */
+async function allEnded(list: readonly unknown[]): Promise<unknown[]> {
+  // A query may be sent each time that it is awaited.
+  const begun = list.map((each) => Promise.resolve(each));
+  const all = Promise.all(begun);
+  await Promise.allSettled([all, ...begun]);
+  return all;
+}
+
+/** What the work of a lock gives. It is not awaited: a list is also how one hands a promise out, which may need the lock. */
+export function handedOut<T>(result: T): T {
+  if (!Array.isArray(result) || !(result[0] instanceof Promise) || warned.has('list')) return result;
+  warned.add('list');
+  const message = 'a lock is given back, but its work has given a list of promises: return Promise.all() of it';
+  globalThis.process?.emitWarning?.(message, { code: 'QUORATE_UNDONE' });
+  return result;
 }
 
 /** Once for each `what`, of which there are few. */

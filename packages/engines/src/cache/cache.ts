@@ -9,7 +9,7 @@ import { checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names
 import { EngineClock } from '../engine-clock.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
-import { checkResult } from '../json.ts';
+import { checkResult, warnOfResponse } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
@@ -343,6 +343,7 @@ export class Cache<V> {
     try {
       const value = await this.#fetchers.during(filler, this.#ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };
+      warnOfResponse(this, value);
       // That there is nothing is an answer, too.
       if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
       const kept = { value, at: this.#time.now(), freshMs, ...by };

@@ -74,7 +74,7 @@ export class ConsulClient {
   }
 
   async #transact(operations: readonly Operation[], patienceMs?: number): Promise<Outcome> {
-    const isRead = operations.every(({ Verb }) => Verb.startsWith('get'));
+    const isRead = operations.every(({ Verb }) => Verb.startsWith('get') || Verb === 'check-index');
     const body = JSON.stringify(operations.map((KV) => ({ KV })));
     // Without `consistent` a leader that has been replaced may answer, and does not know it.
     const path = isRead ? '/v1/txn?consistent' : '/v1/txn';

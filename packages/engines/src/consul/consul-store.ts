@@ -1,5 +1,5 @@
 /** Records and logs. A write under a lease is one transaction with the question whether its key is still as that lease has left it. */
-import { leaseLost } from '../engine-error.ts';
+import { EngineError, leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import type { ConsulClient, ConsulKey, Operation } from './client.ts';
 import type { ConsulLeases } from './consul-leases.ts';
@@ -10,13 +10,19 @@ interface Place {
   readonly prefix: string;
 }
 
+const guardOf = (leases: ConsulLeases, { name, token }: Fence): Operation => ({
+  Verb: 'check-index',
+  Key: leases.keyOf(name),
+  Index: Number(token),
+});
+
 /** What the last operation left there; undefined when one of them was refused, and none carried out. */
 async function write(
   { client, leases }: Place,
   operations: Operation[],
   under?: Fence,
 ): Promise<ConsulKey | undefined> {
-  const guard = under && ({ Verb: 'check-index', Key: leases.keyOf(under.name), Index: Number(under.token) } as const);
+  const guard = under && guardOf(leases, under);
   const outcome = await client.transact(...(guard === undefined ? [] : [guard]), ...operations);
   if ('keys' in outcome) return outcome.keys.at(-1);
   if (under !== undefined && outcome.failed === 0) throw leaseLost(under);
@@ -35,9 +41,20 @@ export class ConsulRecords implements Records {
     this.#prefix = `${place.prefix}/record/`;
   }
 
-  async get(key: string): Promise<Stored | undefined> {
-    const present = await this.#place.client.read(this.#prefix + key);
+  async get(key: string, after?: Fence): Promise<Stored | undefined> {
+    const Key = this.#prefix + key;
+    const present = await (after === undefined ? this.#place.client.read(Key) : this.#readAfter(Key, after));
     return present && { value: decoded(present), revision: BigInt(present.ModifyIndex) };
+  }
+
+  /** A leader that has stood still and been replaced answers even `consistent` reads from its old state for a moment. */
+  async #readAfter(Key: string, after: Fence): Promise<ConsulKey | undefined> {
+    const { client, leases } = this.#place;
+    const outcome = await client.transact(guardOf(leases, after), { Verb: 'get', Key });
+    if ('keys' in outcome) return outcome.keys.at(-1);
+    if (outcome.failed > 0) return undefined;
+    const message = `Consul: the server that answered does not know the lease ${after.name}: ask again`;
+    throw new EngineError('unavailable', message, { outcome: 'not-applied' });
   }
 
   async put(

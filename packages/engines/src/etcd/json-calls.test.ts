@@ -6,6 +6,8 @@ import { JsonCalls, Refusal, translated } from './json-calls.ts';
 test.each([
   [1, 'grpc: the client connection is closing', 'unavailable'],
   [2, 'raft proposal dropped', 'unavailable'],
+  [2, 'OK: HTTP status code 200; transport: missing content-type field', 'unavailable'],
+  [13, 'stream terminated by RST_STREAM', 'unavailable'],
   [2, 'context canceled', 'unavailable'],
   [3, 'etcdserver: key is not provided', 'refused'],
 ])('what etcd says with the code %i, "%s", is %s', (grpcCode, message, code) => {

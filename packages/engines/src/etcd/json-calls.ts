@@ -18,12 +18,14 @@ export interface Asking {
 export const Code = {
   invalidArgument: 3,
   cancelled: 1,
+  unknown: 2,
   deadlineExceeded: 4,
   notFound: 5,
   permissionDenied: 7,
   resourceExhausted: 8,
   failedPrecondition: 9,
   outOfRange: 11,
+  internal: 13,
   unavailable: 14,
   unauthenticated: 16,
 } as const;
@@ -196,6 +198,9 @@ export function translated(error: Refusal): EngineError {
   if (PASSING.includes(grpcCode) || STOPPING.test(message))
     return new EngineError('unavailable', `etcd: ${message}`, details);
   const isLogin = /user name is empty|invalid user ID or password|auth/.test(message);
+  // Whatever goes wrong between a member's gateway and itself, before or after a write.
+  if (!isLogin && (grpcCode === Code.unknown || grpcCode === Code.internal))
+    return new EngineError('unavailable', `etcd: ${message}`, details);
   const advice =
     grpcCode === Code.permissionDenied
       ? ': this user must read and write all keys that begin with the prefix'

@@ -1,6 +1,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
+import { handedOut } from '../undone.ts';
 import type { Held } from './held.ts';
 import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
 import { type LockTakeOptions, patiently, promptly } from './patience.ts';
@@ -101,7 +102,7 @@ export class JointLock<Tx = never> {
       async () => fn(joint),
     );
     try {
-      return await within();
+      return handedOut(await within());
     } finally {
       await joint[Symbol.asyncDispose]();
     }

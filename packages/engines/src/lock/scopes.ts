@@ -1,5 +1,6 @@
 /** What code runs within: whoever takes that again would wait for itself, for ever. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
+import { handedOut } from '../undone.ts';
 import type { Held } from './held.ts';
 import type { Lines } from './line.ts';
 
@@ -45,7 +46,7 @@ export async function runAndRelease<Tx, T>(
   fn: (held: Held<Tx>) => T | Promise<T>,
 ): Promise<T> {
   try {
-    return await runWithin(lines, held, fn);
+    return handedOut(await runWithin(lines, held, fn));
   } finally {
     await held[Symbol.asyncDispose]();
   }

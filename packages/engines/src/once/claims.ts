@@ -5,7 +5,7 @@ import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
-import type { Engine, Records, Stored } from '../ports.ts';
+import type { Engine, Fence, Records, Stored } from '../ports.ts';
 import { limited, pause } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { Begun } from './begun.ts';
@@ -57,8 +57,9 @@ export async function inTime(
   name: string,
   keepMs: number | undefined,
   ask: 'removeIfOver' | 'isOver' = 'removeIfOver',
+  after?: Fence,
 ): Promise<Stored | undefined> {
-  const stored = await records.get(name);
+  const stored = await records.get(name, after);
   if (stored === undefined || keepMs === undefined || records[ask] === undefined) return stored;
   // If it is not, another may just have removed what was read.
   return (await records[ask](name)) ? undefined : records.get(name);
@@ -80,22 +81,22 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
   const name = recordName(key);
   const { atWork, untold } = ownOf(place);
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
-  /** `isAlone`: nobody can be at work any more. */
-  const known = async (isAlone: boolean): Promise<string | undefined> => {
+  /** `held`: with it, nobody can be at work any more. */
+  const known = async (held?: Fence): Promise<string | undefined> => {
     const stored = await limited(place.env, limitMs, `looking for the answer of ${key}`, () =>
-      inTime(records, name, keepMs),
+      inTime(records, name, keepMs, 'removeIfOver', held),
     );
     const reply = answerTo(key, fingerprint, stored);
-    return isAlone || begunBy(stored) === undefined ? reply : undefined;
+    return held !== undefined || begunBy(stored) === undefined ? reply : undefined;
   };
-  const before = await known(false);
+  const before = await known();
   if (before !== undefined) return before;
   if (atWork.has(name) || untold.has(name)) throw inProgress(key);
   const held = await new Lock(place, name, options).tryTake();
   let isMine = false;
   try {
     // It may have been done between the question and the lease.
-    const reply = await known(held !== undefined);
+    const reply = await known(held);
     if (reply !== undefined) return reply;
     if (held === undefined) throw inProgress(key);
     const begun = unfinished === undefined ? undefined : new Begun(place, held, keepMs);
