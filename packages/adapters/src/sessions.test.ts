@@ -211,3 +211,22 @@ test('what is set during a save is written by the next, though the session calls
   await done((callback) => sessions.set('a', session, callback));
   expect(calls).toContainEqual(['set', 'a', { cart: 'tea' }, expect.anything()]);
 });
+
+test('the notice of a logout is kept under an id that was destroyed, until its end, which is a number', async () => {
+  const held = new Map<string, { value: unknown; ttlMs: number | undefined }>();
+  const sessions = new Sessions({
+    ...asked().values,
+    get: async (key) => held.get(key)?.value,
+    set: async (key, value, options) => void held.set(key, { value, ttlMs: options?.ttlMs }),
+    delete: async (key) => held.delete(key),
+  });
+  const read = () => new Promise((resolve) => sessions.get('a', (_error, found) => resolve(found)));
+  for (const days of [7, 30]) {
+    const notice = { cookie: { expires: Date.now() + days * 86_400_000 } };
+    await done((callback) => sessions.destroy('a', callback));
+    expect(await read()).toBeUndefined();
+    await done((callback) => sessions.set('a', notice, callback));
+    expect(await read()).toEqual(notice);
+    expect(Math.round(held.get('a')!.ttlMs! / 86_400_000)).toBe(days);
+  }
+});

@@ -13,7 +13,7 @@ export interface SessionOptions {
 export interface WithCookie {
   readonly cookie?:
     | {
-        readonly expires?: Date | string | boolean | null | undefined;
+        readonly expires?: Date | string | number | boolean | null | undefined;
         readonly originalMaxAge?: number | null | undefined;
       }
     | undefined;
@@ -37,6 +37,10 @@ const cookieOf = (id: string): string => `cookie:${id}`;
 const isSession = (key: string): boolean => !key.startsWith(endOf('')) && !key.startsWith(cookieOf(''));
 
 type Written = { readonly cookie?: Readonly<Record<string, Json>> };
+
+/** No session: `express-openid-connect` notes so that a user was logged out, under an id that it destroys at each login. */
+const isNotice = ({ cookie, ...data }: Written): boolean =>
+  typeof cookie?.['expires'] === 'number' && Object.keys(data).length === 0;
 
 /** Sessions have methods, and dates. */
 const asWritten = (session: WithCookie): Written => JSON.parse(JSON.stringify(session));
@@ -138,7 +142,9 @@ export class Sessions {
   }
 
   protected async end(id: string): Promise<void> {
-    const ttlMs = this.longestOf(((await this.#values.get(id)) ?? {}) as WithCookie);
+    const kept = (await this.#values.get(id)) ?? {};
+    if (isNotice(kept as Written)) return void (await this.#values.delete(id));
+    const ttlMs = this.longestOf(kept as WithCookie);
     try {
       await this.#values.set(endOf(id), true, { ttlMs });
     } catch (error) {
@@ -162,7 +168,7 @@ export class Sessions {
   }
 
   async #put(id: string, value: Written, ttlMs: number): Promise<void> {
-    if (await this.inOrder(id, this.#values.get(endOf(id)))) return;
+    if ((await this.inOrder(id, this.#values.get(endOf(id)))) && !isNotice(value)) return;
     await Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
   }
 
@@ -193,7 +199,7 @@ export class Sessions {
   protected async read(id: string): Promise<unknown> {
     const keys = [id, endOf(id), cookieOf(id)];
     const [session, end, noted] = await Promise.all(keys.map((key) => this.#values.get(key)));
-    if (session === undefined) return undefined;
+    if (session === undefined || isNotice(session as Written)) return session;
     // It was saved while it was destroyed, perhaps for longer than that is known.
     if (end !== undefined) return void this.#values.delete(id).catch(() => {});
     if (!noted) return session;
@@ -203,7 +209,7 @@ export class Sessions {
 
   #leftOf({ cookie }: WithCookie): number {
     const expires = cookie?.expires;
-    const isDate = expires instanceof Date || typeof expires === 'string';
+    const isDate = expires instanceof Date || typeof expires === 'string' || typeof expires === 'number';
     return isDate ? new Date(expires).getTime() - Date.now() : this.#ttlMs;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Messages to all and answers come by two channels, whose loops take turns. So each server counts its messages, and an answer waits for those that were sent before it: only
- * until the end of this turn, since they may have been missed.
+ * Messages to all and answers come by two channels, whose loops take turns. So each server counts its messages; and from an answer on, all that comes in that turn is
+ * gathered, and put into the order in which it was sent. Nothing waits for longer: what is missing may have been missed.
  */
 export interface Counted {
   readonly uid: string;
@@ -8,48 +8,41 @@ export interface Counted {
   readonly sent?: number;
 }
 
-export class AnswerOrder<Answer extends Counted> {
-  readonly #take: (answer: Answer) => void;
-  readonly #heard: Map<string, number> = new Map();
-  readonly #waiting: Map<string, Answer[]> = new Map();
+type Act = () => void;
+type Heard = Required<Counted> & { readonly act: Act };
 
-  constructor(take: (answer: Answer) => void) {
-    this.#take = take;
+export class AnswerOrder {
+  #answers: Heard[] = [];
+  #messages: Heard[] = [];
+  #isGathering = false;
+
+  answer({ uid, sent = 0 }: Counted, act: Act): void {
+    this.#answers.push({ uid, sent, act });
+    if (!this.#isGathering) setImmediate(() => this.#release());
+    this.#isGathering = true;
   }
 
-  answer(answer: Answer): void {
-    const { uid, sent = 0 } = answer;
-    const waiting = this.#waiting.get(uid);
-    if (waiting !== undefined) return void waiting.push(answer);
-    if (sent <= (this.#heard.get(uid) ?? 0)) return this.#take(answer);
-    this.#waiting.set(uid, [answer]);
-    setImmediate(() => this.#release(uid));
+  /** Without a count it comes after all answers of that server. */
+  message({ uid, sent = Number.POSITIVE_INFINITY }: Counted, act: Act): void {
+    if (this.#isGathering) this.#messages.push({ uid, sent, act });
+    else act();
   }
 
-  /** Before a message is acted on. */
-  message({ uid, sent = 0 }: Counted): void {
-    this.#heard.set(uid, sent);
-    this.#release(uid, sent);
-  }
-
-  /** Before a server counts as gone. */
-  forget(uid: string): void {
-    this.#heard.delete(uid);
-    this.#release(uid);
-  }
-
-  /** Each by itself: what a callback of the application throws holds up no other. */
-  #release(uid: string, before: number = Number.POSITIVE_INFINITY): void {
-    const waiting = this.#waiting.get(uid) ?? [];
-    while (waiting.length > 0 && waiting[0]!.sent! < before) {
-      try {
-        this.#take(waiting.shift()!);
-      } catch (error) {
-        queueMicrotask(() => {
-          throw error;
-        });
-      }
+  /** Each by itself: who awaits an answer goes on before the next message, and what he throws holds up no other. */
+  #release(): void {
+    this.#isGathering = this.#answers.length + this.#messages.length > 0;
+    if (!this.#isGathering) return;
+    /** By server, the first last. */
+    const answers = new Map<string, Heard[]>(this.#answers.map(({ uid }) => [uid, []]));
+    for (const answer of this.#answers.reverse()) answers.get(answer.uid)!.push(answer);
+    for (const { uid, sent, act } of this.#messages) {
+      const own = answers.get(uid) ?? [];
+      while (own.length > 0 && own.at(-1)!.sent < sent) setImmediate(own.pop()!.act);
+      setImmediate(act);
     }
-    if (waiting.length === 0) this.#waiting.delete(uid);
+    for (const own of answers.values()) for (const { act } of own.reverse()) setImmediate(act);
+    this.#answers = [];
+    this.#messages = [];
+    setImmediate(() => this.#release());
   }
 }

@@ -83,7 +83,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #options: SocketIoOptions;
   /** Asks in place of this one once that is closed, and is there for no longer. */
   #deputy: SharedAdapter | undefined;
-  readonly #order: AnswerOrder<ClusterResponse> = new AnswerOrder((response) => this.#answered(response));
+  readonly #order: AnswerOrder = new AnswerOrder();
   #sent = 0;
   #isClosed = false;
   /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
@@ -121,14 +121,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     });
     const messages = this.#follow(this.#all, (text) => {
       const message = fromText(text) as ClusterMessage;
-      this.#order.message(message);
-      if (message.type === MessageType.ADAPTER_CLOSE) this.#hasLeft(message.uid);
-      this.onMessage(message);
-      if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined && message.uid !== this.uid)
-        this.#forgetLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
+      this.#order.message(message, () => this.#unlessTooDeep(() => this.#told(message)));
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
-      text === ECHO ? this.#met() : this.#order.answer(fromText(text) as ClusterResponse),
+      text === ECHO ? this.#met() : this.#answered(fromText(text) as ClusterResponse),
     );
     let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
@@ -138,8 +134,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         // A loop begins with all who are there.
         if (isFirst) this.#there.clear();
         isFirst = false;
-        for (const { id } of joined) if (!this.#closed.has(id)) this.#heard(id, MessageType.HEARTBEAT);
-        for (const { id } of left) this.#heard(id, MessageType.ADAPTER_CLOSE);
+        for (const { id } of joined) if (!this.#closed.has(id)) this.#meet(id);
+        for (const { id } of left) this.#miss(id);
         void this.#untilAnswersAreHeard();
       },
       () => {
@@ -255,12 +251,29 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     }
   }
 
+  #told(message: ClusterMessage): void {
+    if (message.type === MessageType.ADAPTER_CLOSE) this.#hasLeft(message.uid);
+    this.onMessage(message);
+    if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined && message.uid !== this.uid)
+      this.#forgetLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
+  }
+
   #answered(response: ClusterResponse): void {
-    if (this.#rollCalls.hear(response.data.requestId, response.uid)) this.onResponse(response);
+    this.#order.answer(response, () => {
+      if (this.#rollCalls.hear(response.data.requestId, response.uid))
+        this.#unlessTooDeep(() => this.onResponse(response));
+    });
+  }
+
+  /** Its last answers count. */
+  #miss(uid: string): void {
+    this.#there.delete(uid);
+    this.#order.message({ uid }, () => {
+      if (!this.#there.has(uid)) this.onMessage({ uid, type: MessageType.ADAPTER_CLOSE, nsp: this.nsp.name });
+    });
   }
 
   #hasLeft(uid: string): void {
-    this.#order.forget(uid);
     this.#there.delete(uid);
     this.#closed.add(uid);
     setTimeout(() => this.#closed.delete(uid), CLOSED_MS).unref();
@@ -293,16 +306,14 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     return this.#shared.channel(`${this.#name}#${uid}`);
   }
 
-  #heard(uid: string, type: MessageType.HEARTBEAT | MessageType.ADAPTER_CLOSE): void {
-    if (type === MessageType.ADAPTER_CLOSE) this.#order.forget(uid);
-    if (type === MessageType.HEARTBEAT) this.#there.add(uid);
-    else this.#there.delete(uid);
-    this.onMessage({ uid, type, nsp: this.nsp.name });
+  #meet(uid: string): void {
+    this.#there.add(uid);
+    this.onMessage({ uid, type: MessageType.HEARTBEAT, nsp: this.nsp.name });
   }
 
   /** Who is present counts. After this process has stood still, or while it does not hear its Redis, the base class would give up all for their silence, and answer questions alone. */
   #look(): void {
-    for (const uid of this.#there) this.#heard(uid, MessageType.HEARTBEAT);
+    for (const uid of this.#there) this.#meet(uid);
   }
 
   /** Who was too slow, or could not begin to listen, has missed something, and goes on with what comes then. `begin`: before each attempt. */
