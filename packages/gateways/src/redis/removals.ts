@@ -30,31 +30,30 @@ export class Removals {
   }
 
   wasDeleted(key: string): boolean {
-    return this.#of(key)?.wasDeleted === true;
+    return this.#of(key).some(({ wasDeleted }) => wasDeleted);
   }
 
   /** Notes the shares that a change has removed. Whether the cell `TAKEN` has to be written, or is left over. */
   follow(key: string, { before, names }: CellChange, after: Cells): boolean {
     if (before.size > 0) for (const name of names ?? before.names) this.#note(key, name, before, after);
-    const shares = this.#of(key)?.shares;
-    if (shares === undefined) return false;
-    const asked = names === undefined || names.includes(TAKEN) ? [...shares.keys()] : names;
+    if (!this.hasShares(key)) return false;
+    const asked = names === undefined || names.includes(TAKEN) ? this.#namesOf(key) : names;
     return asked.some((name) => after.shares(name).some((share) => this.#unsaid(key, name, share, after)));
   }
 
   /** Whether it has seen increments of this key go. */
   hasShares(key: string): boolean {
-    return this.#of(key)?.shares !== undefined;
+    return this.#young.get(key)?.shares !== undefined || this.#old.get(key)?.shares !== undefined;
   }
 
   /** Whether it has seen a count go that was all of this key. */
   wasCount(key: string): boolean {
-    return this.#of(key)?.shares?.has(ADDED.s!) === true;
+    return this.#of(key).some(({ shares }) => shares?.has(ADDED.s!));
   }
 
   /** What the cell `TAKEN` is to say; undefined when it says all that this node knows. */
   takenOf(key: string, cells: Cells): Taken[] | undefined {
-    const names = new Set([...namesTaken(cells), ...(this.#of(key)?.shares?.keys() ?? [])]);
+    const names = new Set([...namesTaken(cells), ...this.#namesOf(key)]);
     let isNews = false;
     const all = [...names].flatMap((name) =>
       cells.shares(name).flatMap((share) => {
@@ -67,8 +66,8 @@ export class Removals {
   }
 
   #unsaid(key: string, name: string, share: CellShare, cells: Cells): Taken | undefined {
-    const seen = this.#of(key)?.shares?.get(name);
-    const taken = seen?.find((each) => isSameRun(each, share));
+    const seen = this.#of(key).flatMap(({ shares }) => shares?.get(name) ?? []);
+    const taken = seen.find((each) => isSameRun(each, share));
     return taken && taken.count > (takenOf(cells, name, share)?.count ?? 0) ? taken : undefined;
   }
 
@@ -85,8 +84,13 @@ export class Removals {
     }
   }
 
-  #of(key: string): Removal | undefined {
-    return this.#young.get(key) ?? this.#old.get(key);
+  #namesOf(key: string): string[] {
+    return this.#of(key).flatMap(({ shares }) => [...(shares?.keys() ?? [])]);
+  }
+
+  /** The later first. Generations may have changed in the middle of one deletion. */
+  #of(key: string): Removal[] {
+    return [this.#young.get(key), this.#old.get(key)].filter((removal) => removal !== undefined);
   }
 
   /** A key that is used again and again begins anew in each generation: else what is known of it would grow without end. */
