@@ -3,10 +3,10 @@ import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { CoreError } from '@quorate/cluster/client';
 
-/** As text: a node may have been put together into one file, beside which there is no other. */
+/** As text: a node may have been put together into one file, beside which there is no other. It may be read as a module, or not. */
 const CODE = `
-const { parentPort, workerData } = require('node:worker_threads');
-const { compareSync, hashSync } = require(workerData);
+const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
+const { compareSync, hashSync } = process.getBuiltinModule('node:module').createRequire(workerData)(workerData);
 parentPort.on('message', ({ id, password, hash, cost }) => {
   try {
     parentPort.postMessage({ id, value: hash === undefined ? hashSync(password, cost) : compareSync(password, hash) });

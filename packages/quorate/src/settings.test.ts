@@ -98,6 +98,8 @@ test('a variable that is nearly the name of a setting is noticed, and what other
 
 test('what Kubernetes tells of a service named quorate is not the port of a node', () => {
   expect(load({}, { QUORATE_PORT: 'tcp://10.96.0.1:7410' }).port).toBe(7410);
+  const others = { QUORATE_REDIS_PORT: 'tcp://10.96.0.2:6379', QUORATE_DATA_PORT: 'udp://10.96.0.3:7414' };
+  expect(load({}, others)).toEqual(load({}, {}));
 });
 
 describe('a setting that cannot be used is refused with its name, its source and what was expected', () => {

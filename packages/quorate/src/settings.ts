@@ -259,10 +259,10 @@ export function loadSettings(sources: SettingSources): NodeSettings {
   return checkTogether(merged as unknown as NodeSettings, '--insecure');
 }
 
-/** Kubernetes tells the pods of a service named `quorate` where that is, in a variable that looks like this node's port. */
+/** Kubernetes tells the pods of a service named `quorate`, or `quorate-redis`, where that is, in a variable that looks like a port of this node. */
 function variableOf(key: keyof NodeSettings, environment: SettingSources['environment']): string | undefined {
   const value = environment[variableName(key)];
-  return key === 'port' && value?.startsWith('tcp://') === true ? undefined : value;
+  return variableName(key).endsWith('_PORT') && /^(?:tcp|udp):\/\//.test(value ?? '') ? undefined : value;
 }
 
 /** Variables that nobody reads, though they look like those of settings, each with what may be meant. The environment holds other names that begin alike. */

@@ -1,4 +1,4 @@
-import { Writable } from 'node:stream';
+import { PassThrough, Writable } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
 import { NodeLog } from './log.ts';
 
@@ -57,8 +57,9 @@ test.each([
   );
 });
 
-test('a line that cannot be written does not end the process', async () => {
+test.each([0, 1])('a line that cannot be written does not end a process with %i workers', async (workers) => {
   const full = new Writable({ write: (_line, _encoding, done) => done(new Error('no space left')) });
+  if (workers > 0) new PassThrough().pipe(full);
   vi.spyOn(process, 'stderr', 'get').mockReturnValue(full as never);
   const emit = vi.spyOn(full, 'emit');
   new NodeLog().warn('lost');

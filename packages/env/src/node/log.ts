@@ -21,9 +21,12 @@ const COLOUR: Readonly<Record<string, string>> = { debug: '90', info: '36', warn
 function toStandardError(line: string): void {
   const { stderr } = process;
   stderr.write(line, (error) => {
-    if (error && stderr.listenerCount('error') === 0) stderr.once('error', () => {});
+    // That of a pipe, which each worker thread has, throws when it is the only one.
+    if (error && !stderr.listeners('error').includes(lose)) stderr.once('error', lose);
   });
 }
+
+function lose(): void {}
 
 export class NodeLog implements Log {
   readonly #rank: number;

@@ -10,8 +10,10 @@ class Sfc32 implements RandomStream {
   #b: number;
   #c: number;
   #counter = 1;
+  readonly #isSeeded: boolean;
 
-  constructor(a: number, b: number, c: number) {
+  constructor(a: number, b: number, c: number, isSeeded: boolean) {
+    this.#isSeeded = isSeeded;
     this.#a = a | 0;
     this.#b = b | 0;
     this.#c = c | 0;
@@ -53,6 +55,7 @@ class Sfc32 implements RandomStream {
   }
 
   fill(target: Uint8Array): Uint8Array {
+    if (!this.#isSeeded) this.#stir();
     let word = 0;
     for (let i = 0; i < target.length; i++) {
       word = i % 4 === 0 ? this.uint32() : word >>> 8;
@@ -60,14 +63,23 @@ class Sfc32 implements RandomStream {
     }
     return target;
   }
+
+  /** Names are made of bytes. Processes that go on from one image of memory have the same state, also in the platform's generator, but not the same nanosecond. */
+  #stir(): void {
+    this.#a ^= process.hrtime()[1];
+    this.#b ^= Date.now();
+    for (let i = 0; i < 12; i++) this.uint32();
+  }
 }
 
 /** Streams by name. With a seed, a stream is a function of seed and name; without, each run draws its own seed. */
 export class NodeRandom implements Random {
   readonly #seed: readonly [number, number];
   readonly #streams = new Map<string, RandomStream>();
+  readonly #isSeeded: boolean;
 
   constructor(seed: number | undefined) {
+    this.#isSeeded = seed !== undefined;
     if (seed === undefined) {
       const words = randomFillSync(new Uint32Array(2));
       this.#seed = [words[0]!, words[1]!];
@@ -79,7 +91,7 @@ export class NodeRandom implements Random {
   stream(name: string): RandomStream {
     let stream = this.#streams.get(name);
     if (stream === undefined) {
-      stream = new Sfc32(this.#seed[0], this.#seed[1], fnv1a(name));
+      stream = new Sfc32(this.#seed[0], this.#seed[1], fnv1a(name), this.#isSeeded);
       this.#streams.set(name, stream);
     }
     return stream;
