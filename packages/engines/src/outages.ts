@@ -104,7 +104,7 @@ class Outage {
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
   #isTold = false;
   #hasAnswered = false;
-  /** Methods that have written. */
+  /** Methods that have written. `take` needs all rights that any does. */
   readonly #allowed = new Set<PropertyKey | undefined>();
 
   constructor(env: EngineEnv, engine: string) {
@@ -135,7 +135,7 @@ class Outage {
   }
 
   #told(error: unknown, method?: PropertyKey): unknown {
-    return this.#hasAnswered ? asPassingLogin(error, this.#allowed.has(method)) : error;
+    return this.#hasAnswered ? asPassingLogin(error, this.#allowed.has(method) || this.#allowed.has('take')) : error;
   }
 
   #answered(method: PropertyKey, subject: unknown, value: unknown): void {

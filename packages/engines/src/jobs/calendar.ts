@@ -69,11 +69,31 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   const all = patternsOf(cron).map(timesOf);
   const calendar: Calendar = {
     text: `${cron} ${timeZone}`,
-    next: (after) => least(all.map((times) => times.next(after))),
-    last: (until) => greatest(all.map((times) => times.last(until))),
+    ...remembering({
+      next: (after) => least(all.map((times) => times.next(after))),
+      last: (until) => greatest(all.map((times) => times.last(until))),
+    }),
   };
   if (calendar.next(0) === undefined) throw invalid(`cron '${cron}' names a day that never comes`);
   return calendar;
+}
+
+/** A job asks for the same few times again and again, most often when it is due, and the library takes long for each. */
+function remembering(times: Times): Times {
+  let gaps: readonly { readonly after: number; readonly next: number }[] = [];
+  const around = (time: number) => gaps.find(({ after, next }) => after <= time && time < next);
+  return {
+    next(after) {
+      const gap = around(after);
+      const next = gap?.next ?? times.next(after);
+      if (gap === undefined && next !== undefined) gaps = [{ after, next }, ...gaps.slice(0, 2)];
+      return next;
+    },
+    last(until) {
+      const after = around(until)?.after;
+      return gaps.some(({ next }) => next === after) ? after : times.last(until);
+    },
+  };
 }
 
 const timesIn = (cron: Cron): Times => ({

@@ -306,7 +306,11 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#checkTime(record, now);
     const due = dueAt(record, this.#rules, now) ?? Number.POSITIVE_INFINITY;
     if (due <= now) return { dueInMs: 0, othersMs: this.#othersTurnMs(now), seen: { page, now, at } };
-    if (due - now <= 2 * AHEAD_MS) this.#ahead = ahead ?? { page, at };
+    if (due - now <= 2 * AHEAD_MS) {
+      this.#ahead = ahead ?? { page, at };
+      // The calendar remembers it.
+      this.#rules.calendar.next(due);
+    }
     return { dueInMs: Math.max(1, due - now - (clock.monotonic() - at)), othersMs: 0 };
   }
 
