@@ -20,7 +20,7 @@ class Holder implements Tenant {
   }
 }
 
-const same = (a: Uint8Array, b: Uint8Array): boolean => a.length === b.length && a.every((byte, i) => byte === b[i]);
+const same = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
 /** Values as they come in an entry: each behind some other bytes. */
 function* entry(count: number, size: number, gap: number): Generator<Uint8Array> {

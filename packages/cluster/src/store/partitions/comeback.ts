@@ -7,6 +7,7 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { Run, Shares } from '../disk/shares.ts';
 import type { Replicator } from '../replicator.ts';
+import { Heir } from './heir.ts';
 import type { Holdings } from './holdings.ts';
 import type { Line } from './line.ts';
 import { keyOf, majority, type Place } from './placement.ts';
@@ -37,6 +38,7 @@ export class Comeback {
   /** What others knew of it then, as far as the disk can tell. */
   readonly #lastToldId: string | undefined;
   readonly #past: Past;
+  readonly #heir: Heir | undefined;
   /** Once it is back, under another name. */
   #renaming: Renaming | undefined;
   /** See `KeeperRun.before`. */
@@ -54,6 +56,7 @@ export class Comeback {
     this.#isBack = this.#lastRun === undefined;
     const kept = this.#lastRun && ring.heldBy(this.#lastRun.name).map(keyOf);
     this.#past = { keepers: new Set(ring.keepers.map(({ name }) => name)), kept: new Set(kept) };
+    this.#heir = this.#was === undefined ? undefined : new Heir(options);
   }
 
   /** Whether there is something on the disk that others may need, and that does not count yet. */
@@ -79,6 +82,7 @@ export class Comeback {
     const { self } = line;
     if (!ring.keepers.some(({ name }) => name === self)) ring.join({ name: self, zone, was: this.#was });
     if (!this.#isBack) await this.#comeBack(awaited);
+    void this.#heir?.look(awaited);
     this.#vouch();
     if (!this.#isBack || !shares.isKept) return;
     this.#renaming?.look(others);

@@ -22,6 +22,8 @@ export class Holding {
   readonly records: Records;
   /** Grows with each change. */
   version = 0;
+  /** See `heir.ts`. */
+  isInherited = false;
   readonly #shares: Shares;
   #level = 0;
   /** What the disk says of the level. */
@@ -85,7 +87,7 @@ export class Holding {
   rise({ owners }: Placement, self: string): void {
     if (this.#level === WHOLE) return;
     const others = owners.filter((owner) => owner !== self);
-    if (others.every((owner) => this.#met.has(owner))) this.#rise(WHOLE);
+    if (!this.isInherited && others.every((owner) => this.#met.has(owner))) this.#rise(WHOLE);
     const isHeard = (level: number): boolean =>
       others.filter((owner) => (this.#met.get(owner)?.level ?? 0) >= level).length >= level;
     while (this.#level < others.length && isHeard(this.#level + 1)) this.#rise(this.#level + 1);

@@ -82,6 +82,11 @@ export class Holdings {
     return holding;
   }
 
+  /** The same of one that another has kept under this name. */
+  inherit(place: Place): void {
+    (this.at(place) ?? this.#begin(place)).isInherited = true;
+  }
+
   drop({ place }: Holding): void {
     this.#holdings.delete(keyOf(place));
     this.#options.shares.drop(place);

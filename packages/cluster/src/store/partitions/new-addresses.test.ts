@@ -3,7 +3,7 @@ import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
 
 const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
-const KEYS = Array.from({ length: 30 }, (_, i) => String(i));
+const KEYS = Array.from({ length: 100 }, (_, i) => String(i));
 
 /** Each has the disk of the one at its position in `formerly`. */
 async function comeBack(formerly: string, names: string): Promise<SimApps> {
@@ -32,6 +32,7 @@ const readAll = (apps: SimApps) =>
 test.each([
   ['abcde', 'vwxyz'],
   ['abc', 'xab'],
+  ['abcdef', 'defabc'],
 ])('%s that come back with their disks as %s have all copies within seconds', async (formerly, names) => {
   const apps = await comeBack(formerly, names);
   for (const name of names) expect(apps.node(name).figures.partitionsShort).toBe(0);
@@ -45,4 +46,10 @@ test.each([
   ['abcde', 'xayc'],
 ])("%s that come back at each other's addresses as %s do without the last", async (formerly, names) => {
   expect(await readAll(await comeBack(formerly, names))).toEqual(KEYS.map(() => 'paid'));
+});
+
+test('owners that have only got the addresses of those who have a key do not say that there is none', async () => {
+  const apps = await comeBack('abcdef', 'def');
+  const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node).get(key)));
+  expect(await apps.within('d', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
 });

@@ -4,7 +4,7 @@
  */
 import type { Env } from '@quorate/env';
 import type { Json } from '@quorate/patterns/crdt';
-import { PartitionTable } from '@quorate/patterns/partitioning';
+import { hashKey, PartitionTable } from '@quorate/patterns/partitioning';
 import type { DataHost } from '../data-host.ts';
 import { KEEPERS, PLACEMENTS } from '../records.ts';
 import type { CoreLine } from './core-line.ts';
@@ -148,8 +148,10 @@ export class Ring {
   /** Tells all that it is so from now on. With a core that is later, and not at all when it is away or somebody else was first: look again. */
   change(place: Place, owners: Owners): void {
     const epoch = (this.at(place)?.epoch ?? 0) + 1;
+    // Another process of this name may have made another one of this epoch, of which nobody had heard.
+    const by = `${this.#self} ${hashKey(JSON.stringify([owners.owners, owners.next])).toString(36)}`;
     if (this.hasCore) this.#proposals.add(place, new Placement(epoch, COMMITTED + this.#self, owners));
-    else this.#publish(place, new Placement(epoch, this.#self, owners));
+    else this.#publish(place, new Placement(epoch, by, owners));
   }
 
   onChange(listener: (place: Place) => void): void {

@@ -1,0 +1,52 @@
+/**
+ * A process that comes back with its disk under the name of another is an owner of what that one has kept, on a disk that is elsewhere now. So may the other owners be: then it
+ * proves nothing to have heard them all. It does once nobody else has anything to hand over, and too few are away to have a write among themselves.
+ */
+import type { Holding } from './holding.ts';
+import type { Holdings } from './holdings.ts';
+import { Asked, type Line } from './line.ts';
+import { majority } from './placement.ts';
+import type { Ring } from './ring.ts';
+
+const ASK_MS = 5000;
+
+interface HeirOptions {
+  readonly ring: Ring;
+  readonly line: Line;
+  readonly holdings: Holdings;
+}
+
+export class Heir {
+  readonly #options: HeirOptions;
+  #isAsking = false;
+
+  constructor(options: HeirOptions) {
+    this.#options = options;
+    const { ring, line, holdings } = options;
+    for (const place of ring.heldBy(line.self)) holdings.inherit(place);
+  }
+
+  /** `awaited`: who takes part, and is not given up. */
+  async look(awaited: readonly string[]): Promise<void> {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    const inherited = [...this.#options.holdings].filter(({ isInherited }) => isInherited);
+    await Promise.all(inherited.map((holding) => this.#ask(holding, awaited)));
+    this.#isAsking = false;
+  }
+
+  async #ask(holding: Holding, awaited: readonly string[]): Promise<void> {
+    const { ring, line } = this.#options;
+    const { place } = holding;
+    const placement = ring.at(place)!;
+    const others = awaited.filter((name) => !placement.owners.includes(name));
+    const up = others.filter((name) => line.isUp(name));
+    const needed = others.length - majority(place.replicas) + 1;
+    if (up.length < needed || others.includes(line.self) || !placement.owners.every((name) => line.isUp(name))) return;
+    const answers = await Promise.all(up.map((name) => line.ask(name, Asked.owed, place, new Uint8Array(0), ASK_MS)));
+    const owes = answers.flatMap((answer) => (answer.kind === 'done' ? [answer.body[0] === 1] : []));
+    if (owes.length < needed || owes.includes(true) || ring.at(place) !== placement) return;
+    holding.isInherited = false;
+    holding.rise(placement, line.self);
+  }
+}
