@@ -13,3 +13,12 @@ test('answers and messages of a server are acted on as they were sent, and its e
   await vi.waitFor(() => expect(acts).toHaveLength(6));
   expect(acts).toEqual(['first answer', 'second answer', 'news', 'more news', 'third answer', 'end']);
 });
+
+test('an answer that comes while timers are faked holds nothing up', async () => {
+  const [order, act] = [new AnswerOrder(), vi.fn()];
+  vi.useFakeTimers();
+  order.answer({ uid: 'b' }, act);
+  vi.useRealTimers();
+  order.message({ uid: 'b' }, act);
+  await vi.waitFor(() => expect(act).toHaveBeenCalledTimes(2));
+});

@@ -8,6 +8,9 @@ export interface Counted {
   readonly sent?: number;
 }
 
+/** The real one: what a test gives to fake timers may never run, and nothing would be heard from then on. */
+const { setImmediate } = globalThis;
+
 type Act = () => void;
 type Heard = Required<Counted> & { readonly act: Act };
 
@@ -18,6 +21,11 @@ export class AnswerOrder {
 
   answer({ uid, sent = 0 }: Counted, act: Act): void {
     this.#answers.push({ uid, sent, act });
+    this.gather();
+  }
+
+  /** Answers may come later in this turn. */
+  gather(): void {
     if (!this.#isGathering) setImmediate(() => this.#release());
     this.#isGathering = true;
   }

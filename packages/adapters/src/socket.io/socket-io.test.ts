@@ -17,3 +17,22 @@ test('a message that is too deep for this server is a warning, and ends no proce
   await expect.poll(() => warn.mock.calls[0]?.[0]).toContain('nested too deeply');
   await adapter.close();
 });
+
+test('a server says goodbye only when its answers are out', async () => {
+  const sent: string[] = [];
+  const done = async (): Promise<void> => {};
+  const named = (name: string) => ({
+    ...{ join: done, leave: done },
+    async publish() {
+      if (name.includes('#')) await new Promise((resolve) => setTimeout(resolve, 20));
+      sent.push(name);
+    },
+    async *[Symbol.asyncIterator]() {
+      yield await new Promise<never>(() => {});
+    },
+  });
+  const adapter = socketIoAdapter({ channel: named, presence: named })({ name: '/', server: {} } as never);
+  void Object(adapter).doPublishResponse('a', {});
+  await adapter.close();
+  expect(sent).toEqual(['socket.io/#a', 'socket.io/']);
+});

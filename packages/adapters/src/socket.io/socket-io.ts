@@ -77,6 +77,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #closed: Set<string> = new Set();
   readonly #looking: ReturnType<typeof setInterval>;
   readonly #fetching: Set<Promise<unknown>> = new Set();
+  readonly #answering: Set<Promise<unknown>> = new Set();
   readonly #rollCalls: RollCalls = new RollCalls();
   /** To clients, until `serverCount` is asked for it. */
   #question: { readonly id: string; readonly timeoutMs: number } | undefined;
@@ -121,6 +122,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     });
     const messages = this.#follow(this.#all, (text) => {
       const message = fromText(text) as ClusterMessage;
+      if (message.type === MessageType.ADAPTER_CLOSE && this.#awaitsAnswers) this.#order.gather();
       this.#order.message(message, () => this.#unlessTooDeep(() => this.#told(message)));
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
@@ -164,7 +166,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   async doPublishResponse(to: string, response: ClusterResponse): Promise<void> {
-    await this.#answersTo(to).publish(textOf({ ...response, sent: this.#sent }));
+    const answering = this.#answersTo(to).publish(textOf({ ...response, sent: this.#sent }));
+    this.#answering.add(answering);
+    await answering.finally(() => this.#answering.delete(answering));
   }
 
   // These four call the plain adapter: the cluster's methods are `async`, and nobody awaits them, so what they throw would end the process instead of reaching the caller.
@@ -223,6 +227,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   override async close(): Promise<void> {
     // Handlers of `disconnect` have just asked.
     if (this.#fetching.size > 0) await Promise.allSettled(this.#fetching);
+    // Over several connections its goodbye would overtake them.
+    if (this.#answering.size > 0) await Promise.race([Promise.allSettled(this.#answering), aWhile()]);
     if (this.#isClosed) return;
     super.close();
     clearInterval(this.#looking);
@@ -263,6 +269,11 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       if (this.#rollCalls.hear(response.data.requestId, response.uid))
         this.#unlessTooDeep(() => this.onResponse(response));
     });
+  }
+
+  /** Private in the base class. */
+  get #awaitsAnswers(): boolean {
+    return ['customRequests', 'ackRequests'].some((name) => Object(Reflect.get(this, name)).size > 0);
   }
 
   /** Its last answers count. */
@@ -343,7 +354,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         this.#listening.delete(items!);
         void items?.return?.();
       }
-      if (!hasHeard) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS).unref());
+      if (!hasHeard) await aWhile();
     }
   }
 
@@ -364,6 +375,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     process.emitWarning(`${what}: ${String(error)}`, { code: 'QUORATE_SOCKET_IO' });
   }
 }
+
+const aWhile = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, AGAIN_MS).unref());
 
 /** The node was stopped, or what is shared was closed. */
 const hasEnded = (error: unknown): boolean => ['stopped', 'closed'].includes(Object(error).code);
