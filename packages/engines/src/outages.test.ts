@@ -86,8 +86,8 @@ test('sagas that stand still on a full disk are a warning, though locks are stil
 test.each([
   'PostgreSQL: password authentication failed for user "app" (28P01)',
   'PostgreSQL: FATAL of a pooler (08P01)',
+  'PostgreSQL: permesso negato, in postinit.c (42501)',
   'Consul: ACL not found',
-  'Consul: Permission denied',
   'MySQL: Account is blocked due to 5 consecutive failed logins (3955)',
   'PostgreSQL: no such user in the directory (28000)',
   "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",
@@ -98,7 +98,9 @@ test.each([
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const take = vi.spyOn(engine.leases, 'take');
     const elect = () => shared.election('leader').run(() => 'led');
-    const refusal = new EngineError('refused', message, { cause: { severity: /FATAL/.exec(message)?.[0] } });
+    const refusal = new EngineError('refused', message, {
+      cause: { severity: /FATAL/.exec(message)?.[0], file: /\w+\.c/.exec(message)?.[0] },
+    });
     take.mockRejectedValueOnce(refusal);
     await expect(elect()).rejects.toMatchObject({ code: 'refused' });
     await elect();

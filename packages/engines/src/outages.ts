@@ -1,4 +1,5 @@
 /** What may pass is asked again without a word, in many places. When it does not pass, that is told here, once for all of them. */
+import { Doubts } from './doubts.ts';
 import { EngineError } from './engine-error.ts';
 import type { EngineEnv } from './world.ts';
 
@@ -84,13 +85,12 @@ const LOGIN_REFUSALS: readonly RegExp[] = [
 ];
 
 /** A login that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
-function asPassingLogin(error: unknown, wasAllowed: boolean): unknown {
+function asPassingLogin(error: unknown): unknown {
   if (!(error instanceof EngineError && error.code === 'refused')) return error;
-  // So PostgreSQL and its poolers mark all that ends a connection, whatever the words.
-  const isFatal = Object(error.cause).severity === 'FATAL';
-  // While Consul reads its log it goes by earlier texts of a policy.
-  const isOfBefore = wasAllowed && /^Consul: .*permission denied/is.test(error.message);
-  if (!isFatal && !isOfBefore && !LOGIN_REFUSALS.some((words) => words.test(error.message))) return error;
+  // So PostgreSQL and its poolers mark all that ends a connection, whatever the words. `pg` gives that mark translated, but not the name of the source file.
+  const { severity, file } = Object(error.cause);
+  const isFatal = severity === 'FATAL' || ['postinit.c', 'miscinit.c', 'auth.c'].includes(file);
+  if (!isFatal && !LOGIN_REFUSALS.some((words) => words.test(error.message))) return error;
   return new EngineError('unavailable', error.message, { outcome: 'not-applied', cause: error.cause });
 }
 
@@ -102,10 +102,9 @@ class Outage {
   #failures: { readonly since: number; readonly last: number; readonly count: number } | undefined;
   /** Since the first question after the last answer or error. */
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
+  readonly #doubts = new Doubts();
   #isTold = false;
   #hasAnswered = false;
-  /** Methods that have written. `take` needs all rights that any does. */
-  readonly #allowed = new Set<PropertyKey | undefined>();
 
   constructor(env: EngineEnv, engine: string) {
     this.#env = env;
@@ -117,30 +116,38 @@ class Outage {
     const { lastedMs = 0, last = now } = this.#silence ?? {};
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
-    answer.then(
-      (value) => this.#answered(method, subject, value),
-      (error: unknown) => this.#failed(questionOf(method, subject), this.#told(error, method)),
+    const question = (): string => questionOf(method, subject);
+    return answer.then(
+      (value) => {
+        this.#hasAnswered = true;
+        this.#doubts.answered(method, question);
+        this.#answered(method, subject, value);
+        return value;
+      },
+      (error: unknown) => {
+        const told = this.#doubts.judge(method, question(), this.#told(error), this.#env.clock.monotonic());
+        this.#failed(question(), told);
+        return Promise.reject(told);
+      },
     );
-    return this.logIn(answer, method);
   }
 
-  logIn(answer: Promise<unknown>, method?: PropertyKey): Promise<unknown> {
+  logIn(answer: Promise<unknown>): Promise<unknown> {
     return answer.then(
       (value) => {
         this.#hasAnswered = true;
         return value;
       },
-      (error: unknown) => Promise.reject(this.#told(error, method)),
+      (error: unknown) => Promise.reject(this.#told(error)),
     );
   }
 
-  #told(error: unknown, method?: PropertyKey): unknown {
-    return this.#hasAnswered ? asPassingLogin(error, this.#allowed.has(method) || this.#allowed.has('take')) : error;
+  #told(error: unknown): unknown {
+    return this.#hasAnswered ? asPassingLogin(error) : error;
   }
 
   #answered(method: PropertyKey, subject: unknown, value: unknown): void {
     this.#silence = undefined;
-    if (hasWritten(method, value)) this.#allowed.add(method);
     if (this.#failing.size > 0) {
       if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
       // One whose disk is full still changes rows in their place.

@@ -4,10 +4,13 @@ const GENERATORS = new Set<unknown>(['Generator', 'AsyncGenerator']);
 
 const warned = new Set<string>();
 
+const isPending = (answer: unknown): answer is unknown[] =>
+  Array.isArray(answer) &&
+  answer.some((each) => typeof each === 'object' && each !== null && typeof partOf(each, 'then') === 'function');
+
 /** Users of postgres.js give a list of queries, none of which is sent before it is awaited; others what `map` has made of an async function. */
 export function whole<T>(answer: T): T | Promise<T> {
-  const isPending = Array.isArray(answer) && answer.some((each) => typeof each?.then === 'function');
-  return isPending ? (allEnded(answer) as Promise<T>) : answer;
+  return isPending(answer) ? (allEnded(answer) as Promise<T>) : answer;
 }
 
 /** Rejects with the first failure, but not before all have ended: else they would go on beside the next attempt, or after they were undone. */
@@ -21,7 +24,7 @@ async function allEnded(list: readonly unknown[]): Promise<unknown[]> {
 
 /** What the work of a lock gives. It is not awaited: a list is also how one hands a promise out, which may need the lock. */
 export function handedOut<T>(result: T): T {
-  if (!Array.isArray(result) || !(result[0] instanceof Promise) || warned.has('list')) return result;
+  if (!isPending(result) || warned.has('list')) return result;
   warned.add('list');
   const message = 'a lock is given back, but its work has given a list of promises: return Promise.all() of it';
   globalThis.process?.emitWarning?.(message, { code: 'QUORATE_UNDONE' });

@@ -22,6 +22,9 @@ import { decode, encode, type Failure, failureOf, type Kept, leftOf } from './ke
 import { copyOfKey, textOfKey } from './key.ts';
 import { tellingErrors } from './unseen-errors.ts';
 
+/** `gone`: the revision of this process's copy, when the engine has no value any more. */
+type Found = { gone?: bigint | undefined };
+
 const GET: Names<CacheGetOptions> = { signal: true };
 
 export interface CacheOptions {
@@ -136,7 +139,7 @@ export class Cache<V> {
     }
   }
 
-  /** The next `get` fetches anew. Other processes keep theirs for as long as it is fresh. */
+  /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
   async forget(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
     this.#own.forget(text);
@@ -185,13 +188,17 @@ export class Cache<V> {
   #fetchForAll(key: string, isWaiting: () => boolean): Promise<Known<V>> {
     const { closing } = this.#place.lines;
     const wasClosed = closing.aborted;
-    return this.#fetch(key, () => closing.aborted === wasClosed || isWaiting()).catch((cause: unknown) => {
+    const found: Found = {};
+    return this.#fetch(key, () => closing.aborted === wasClosed || isWaiting(), found).catch((cause: unknown) => {
+      // What another instance has forgotten must not stand in.
+      const text = textOfKey(this.name, key);
+      if (found.gone && found.gone === this.#own.peek(text)?.revision) this.#own.forget(text);
       throw closing.aborted === wasClosed ? new ForAll(key, { cause }) : cause;
     });
   }
 
   /** What the others have, or what this one fetches for them. */
-  async #fetch(key: string, isWanted: () => boolean): Promise<Known<V>> {
+  async #fetch(key: string, isWanted: () => boolean, found: Found): Promise<Known<V>> {
     const { env } = this.#place;
     const leases = this.#leases;
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
@@ -215,6 +222,7 @@ export class Cache<V> {
       const { taken, stored } = look;
       const present = stored && decode<V>(stored);
       const kept = present?.isForgotten === true ? undefined : present;
+      found.gone = kept === undefined ? known : undefined;
       const hasNoAge = kept === undefined || (kept.attempt === ended && kept.at > this.#time.now());
       const ageMs = hasNoAge ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
       const isNew = kept !== undefined && stored!.revision !== known;

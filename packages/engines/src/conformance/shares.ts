@@ -154,6 +154,19 @@ export const shareCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: 'a quota whose window was shortened is not held up by what was spent in the one before',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { meters } = client!.shared.engine;
+        if (meters?.spendWithin === undefined) return;
+        await meters.spendWithin('shortened', 9, { max: 10, windowMs: 86_400_000 });
+        const quota = { max: 10, windowMs: 500 };
+        for (let i = 0; i < 20; i++) if ((await meters.spendWithin('shortened', 1, quota)).waitMs > 0) break;
+        await pause(subject.env, 700);
+        expectEqual((await meters.spendWithin('shortened', 10, quota)).waitMs, 0, 'the wait for all of it');
+      }),
+  },
+  {
     name: 'who needs the whole burst gets it while others take one at a time',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {

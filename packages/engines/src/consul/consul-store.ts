@@ -51,7 +51,10 @@ export class ConsulRecords implements Records {
   async #readAfter(Key: string, after: Fence): Promise<ConsulKey | undefined> {
     const { client, leases } = this.#place;
     const outcome = await client.transact(guardOf(leases, after), { Verb: 'get', Key });
-    if ('keys' in outcome) return outcome.keys.at(-1);
+    if ('keys' in outcome) {
+      if (outcome.keys.at(-1)?.Key === Key) return outcome.keys.at(-1);
+      throw new EngineError('refused', `Consul hides ${Key}: give a token that may write the keys of the prefix`);
+    }
     if (outcome.failed > 0) return undefined;
     const message = `Consul: the server that answered does not know the lease ${after.name}: ask again`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied' });

@@ -31,7 +31,8 @@ export async function answerExpress<Tx>(
     // express-formidable keeps them apart.
     const body = files && request.fields ? [request.body, request.fields] : request.body;
     const isParsed = body !== undefined || Object.keys(files ?? {}).length > 0;
-    if (key !== undefined && !isParsed && hasBody(request)) throw unparsed(headers['content-type']);
+    if (key !== undefined && !isParsed && hasBody(request) && !(await isEmpty(request)))
+      throw unparsed(headers['content-type']);
     const accepted = headers['accept-encoding'] as string | undefined;
     const preset = headersOf(response.getHeaders());
     const type = headers['content-type'];
@@ -55,6 +56,15 @@ function unparsed(type = 'none'): Error {
   const advice = 'put express.json(), or another parser, before it';
   const message = `idempotency must see what is asked for, and nothing has read a body of the type ${type}: ${advice}`;
   return Object.assign(invalid(message), { status: 415 });
+}
+
+/** The real one, also when a test fakes timers later. */
+const { setImmediate } = globalThis;
+
+/** Some senders and proxies frame nothing as chunks. Its end comes with the headers, and is parsed after them. */
+async function isEmpty(request: IncomingMessage): Promise<boolean> {
+  await new Promise((resolve) => setImmediate(resolve));
+  return request.complete && request.readableLength === 0 && !request.readableDidRead;
 }
 
 const hasBody = ({ headers }: IncomingMessage): boolean =>

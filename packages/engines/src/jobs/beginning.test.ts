@@ -32,3 +32,15 @@ test('the pause that an error asks for is kept though its instance was being sto
     await pause(env, 2000);
     expect(work).toHaveBeenCalledOnce();
   }));
+
+test('a time at which the engine was silent is missed', () =>
+  simulated(async (shared, env, engine) => {
+    const work = vi.fn();
+    const job = await shared.job('x', { everyMs: 10 * everyMs, missed: 'none' }, work);
+    const silent = vi.spyOn(engine.records, 'get').mockReturnValue(new Promise(() => {}));
+    await pause(env, 14 * everyMs - (env.clock.wall() % (10 * everyMs)));
+    silent.mockRestore();
+    await pause(env, everyMs);
+    expect(await job.history()).toMatchObject([{ outcome: 'missed' }]);
+    expect(work).not.toHaveBeenCalled();
+  }));

@@ -273,7 +273,8 @@ export class Job<Tx = never> implements AsyncDisposable {
       await this.#runClaimed(begun);
       return 0;
     } catch (error) {
-      this.#waitedMs = env.clock.monotonic() - since;
+      // Else it has waited for the engine alone.
+      if (room !== undefined || running.count > 0) this.#waitedMs = env.clock.monotonic() - since;
       throw error;
     } finally {
       await held?.[Symbol.asyncDispose]();
@@ -341,7 +342,13 @@ export class Job<Tx = never> implements AsyncDisposable {
     await this.#insist(async () => {
       await this.#book.change(
         (record) => {
-          claimed = claim(register(record, this.#rules, now), this.#rules, now, token, waitedMs);
+          // That may have been written, and the answer lost.
+          const givenUp =
+            claimed?.givenUp && record?.runs.find(({ outcome, endedAt }) => outcome === 'failed' && endedAt === now);
+          claimed = {
+            ...(givenUp && { givenUp }),
+            ...claim(register(record, this.#rules, now), this.#rules, now, token, waitedMs),
+          };
           return claimed.record;
         },
         held,
@@ -406,6 +413,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     onAbort(this.#stop.signal, interrupt);
     onAbort(signal, lost);
     this.#running = held;
+    this.#place.running.count += 1;
     try {
       await this.#do({ scheduledAt: new Date(scheduledAt), attempt: attempts, signal, held });
       return { kind: 'done' };
@@ -419,6 +427,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, askedMs) };
     } finally {
       this.#running = undefined;
+      this.#place.running.count -= 1;
       offAbort(this.#stop.signal, interrupt);
       offAbort(signal, lost);
     }

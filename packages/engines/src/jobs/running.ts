@@ -48,6 +48,8 @@ export class Running {
   /** Many are due together. */
   readonly pace: Pace = new Pace();
   readonly time: SharedTime = new SharedTime();
+  /** How many are at work. */
+  count = 0;
   /** That they have taken all connections of the pool. */
   hasWarned = false;
   readonly #rooms = new Map<number, Room>();

@@ -25,6 +25,7 @@ test.each([
   ['a statement that took too long on MySQL', 3024, 'HY000', 'unavailable', true],
   ['a node of Galera without its cluster', 1047, '08S01', 'unavailable', true],
   ['a group that cannot commit at the moment', 3100, 'HY000', 'unavailable', true],
+  ['a group that gets another primary', 4094, 'HY000', 'unavailable', true],
   ['a member of a group that is recovering', 3796, 'HY000', 'unavailable', true],
   ['a table that was rebuilt meanwhile', 1412, 'HY000', 'unavailable', true],
   ['a commit that was cut off', 1180, 'HY000', 'unavailable', true],

@@ -117,7 +117,9 @@ const PASSING = new Set<unknown>([
   // A table was rebuilt meanwhile, as by `optimize table`.
   ...[159, 1412],
   // A member that has lost its cluster or is about to join it, in Galera and in group replication.
-  ...[1047, 3100, 3796, 3797, 3798, 3799],
+  ...[1047, 3796, 3797, 3798, 3799],
+  // A group gets another primary.
+  ...[3781, 3782, 3783, 4094],
   // Of MySQL Router, ProxySQL and RDS Proxy: no server can be reached, or none is free.
   ...[2002, 2003, 9001, 9002, 9501],
 ]);
@@ -129,7 +131,9 @@ const READ_ONLY =
 const CUT_OFF = new Set<unknown>([
   ...[1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013],
   // A file cannot be made or written, as in a full `tmpdir`: at a commit, too.
-  ...[1, 3, 14, 20, 23, 1004, 1026, 3675],
+  ...[1, 3, 14, 20, 23, 1004, 1026, 3675, 3884],
+  // A primary has left its group, which may commit what it had sent.
+  3100,
 ]);
 /** Where there is hardly room for it, the server calls it corrupt, under several numbers. */
 const TEMPORARY_FILE = /[/\\]#sql[-_\da-f]/;
@@ -158,6 +162,8 @@ function adviceOnSize(values: readonly unknown[]): string {
 function translated(error: unknown, values: readonly unknown[]): EngineError {
   const { errno, sqlState, code } = (error ?? {}) as Readonly<Record<string, unknown>>;
   const message = messageOf(error);
+  // The statement with its values, which whoever logs the error would print.
+  Reflect.deleteProperty(Object(error), 'sql');
   const details = { cause: error };
   const fault = certificateFault('MySQL', 'the server', error, 'ssl');
   if (fault !== undefined) return fault;

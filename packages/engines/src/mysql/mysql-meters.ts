@@ -108,18 +108,19 @@ export class MysqlMeters implements Meters {
     select place from ${quota} force index (free) where name = ? and place < ? and free_at <= ${NOW}
     order by free_at limit ? for update skip locked) f
 ) s join ${quota} q on q.name = ? and q.place = s.place set q.free_at = ${NOW} + ? where s.found = ?`;
-    const wait = `select (select count(*) from ${quota} where name = ? and place < ?) as places, max(free_at) - ${NOW} as wait
+    const wait = `select (select count(*) from ${quota} where name = ? and place < ?) as places, max(free_at) - ${NOW} as wait,
+  (select max(free_at) from ${quota} where name = ?) - ${NOW} as longest
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let isKnown = false, races = 0; ; isKnown = true) {
       again?.();
       const { count } = await this.#query(unchecked(take), [key, max, amount, key, window, amount]);
       if (count > 0) return { waitMs: 0 };
-      const [row] = (await this.#query(wait, [key, max, key, max, amount])).rows;
+      const [row] = (await this.#query(wait, [key, max, key, key, max, amount])).rows;
       if (isKnown || Number(row?.['places']) === max) {
         if (Number(row?.['wait'] ?? 0) <= 0 && races++ < RACES_MAX) continue;
         const waitMs = Math.max(1, Number(row?.['wait'] ?? 0) / 1000);
         // The server's clock was set back, or the window was longer before.
-        if (waitMs > windowMs + 1) await this.#correct(key, window);
+        if (Number(row?.['longest']) / 1000 > windowMs + 1) await this.#correct(key, window);
         return { waitMs: Math.min(waitMs, Math.max(1, windowMs)) };
       }
       await this.#query(

@@ -89,8 +89,9 @@ where name = $1 and place = $2::int and free_at <= clock_timestamp() returning 1
   update ${quota} q set free_at = ${END('$4')}
   where q.name = $1 and q.place = any (array(select place from free)) and (select count(*) from free) = $2::int returning q.place
 )
-select 0::float8 as wait, $3::int as places, max(place) + 1 as next from spent having count(*) > 0
-union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${places}), (array_agg(place order by free_at))[1]
+select 0::float8 as wait, $3::int as places, max(place) + 1 as next, false as outlasts from spent having count(*) > 0
+union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${places}), (array_agg(place order by free_at))[1],
+  exists (select ${places} and free_at > ${END('$4')})
 from (select place, free_at ${places} order by free_at limit $2::int) as first where not exists (select from spent)`,
       insert: `insert into ${quota} (name, place, free_at) select $1, generate_series(0, $2::int - 1), ${A_WHILE_AGO} on conflict do nothing`,
       unused: unusedIn(query, quota, 'free_at'),
@@ -128,11 +129,15 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     again?: () => void,
   ): Promise<{ waitMs: number }> {
     if (amount === 1 && (await this.#takePlace(name, max, windowMs))) return { waitMs: 0 };
-    const ask = async (): Promise<{ waitMs: number; places: number }> => {
+    const ask = async (): Promise<{ waitMs: number; places: number; outlasts: boolean }> => {
       again?.();
       const [row] = await this.#query(this.#quota.spend, [name, amount, max, windowMs]);
       if (typeof row?.['next'] === 'number') this.#places.set(name, row['next']);
-      return { waitMs: Number(row?.['wait'] ?? 1), places: Number(row?.['places'] ?? 0) };
+      return {
+        waitMs: Number(row?.['wait'] ?? 1),
+        places: Number(row?.['places'] ?? 0),
+        outlasts: row?.['outlasts'] === true,
+      };
     };
     let answer = await ask();
     if (answer.waitMs > 0 && answer.places < max) {
@@ -141,7 +146,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
       this.#quota.unused.addedNow(name);
     }
     // The server's clock was set back, or the window was longer before.
-    if (answer.waitMs > windowMs + 1) await this.#query(this.#quota.correct, [name, windowMs]);
+    if (answer.outlasts) await this.#query(this.#quota.correct, [name, windowMs]);
     return { waitMs: Math.min(answer.waitMs, windowMs) };
   }
 

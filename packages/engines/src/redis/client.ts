@@ -200,6 +200,12 @@ export function translated(error: unknown): EngineError {
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
   if (CLUSTER_CHANGED.test(message) || LOST_BY_PROXY.test(message))
     return new EngineError('unavailable', `Redis: ${message}`, details);
+  if (/unknown command .eval/i.test(message))
+    return new EngineError(
+      'refused',
+      'Redis: this server runs no scripts: if it is a Sentinel, give the address of its master',
+      details,
+    );
   // Clients of a cluster follow it by themselves.
   const advice = code === 'MOVED' ? ': this server belongs to a cluster, which needs a client for clusters' : '';
   return new EngineError('refused', `Redis: ${message}${advice}`, details);

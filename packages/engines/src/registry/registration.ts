@@ -62,7 +62,7 @@ class Shown {
     return false;
   }
 
-  async remove(records: Records, term: Held<unknown>): Promise<void> {
+  async remove(records: Records, term: Held<unknown> | undefined): Promise<void> {
     const { stored, revision } = await records.put(this.key, undefined, this.#revision, term);
     // On etcd a record gets another revision when it is told to expire.
     if (!stored && revision !== 0n) await records.put(this.key, undefined, revision, term);
@@ -228,7 +228,8 @@ export class Registration<V> implements AsyncDisposable {
         await rest(env, AGAIN_MS, ...ends());
       }
     }
-    // When the lease is lost, whoever has it next writes there, or others remove it.
-    for (const each of [value!, sign!]) await each.remove(records, term).catch(() => {});
+    // When the lease is lost, whoever has it next writes there, or others remove it. An id that was drawn has no next.
+    const under = this.#isIdGiven ? term : undefined;
+    for (const each of [value!, sign!]) await each.remove(records, under).catch(() => {});
   }
 }

@@ -284,6 +284,14 @@ describe('the registry', () => {
       expect(counts).toEqual([1]);
     }));
 
+  test('one that is closed without any time to end is out of the list', () =>
+    simulated(async (env, first, second) => {
+      await first.shared.register('web', 1);
+      await first.shared.close({ timeoutMs: 0 });
+      await pause(env, 1000);
+      expect((await second.shared.instances('web')).all).toEqual([]);
+    }));
+
   test('whatever stands still, dies or is lost: in the end all know those who live, and nobody else', async () => {
     for (let seed = 1n; seed <= 10n; seed++) await registryInTrouble(seed);
   });

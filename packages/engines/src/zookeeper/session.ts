@@ -237,6 +237,12 @@ export class Session {
       return new EngineError('unavailable', 'ZooKeeper: the hard quota of the prefix is used up: raise it', details);
     if (code === Refused.requestTimeout)
       return new EngineError('unavailable', 'ZooKeeper: not done in time', { cause: error, outcome: 'unknown' });
+    if (code === Refused.localSession)
+      return new EngineError(
+        'refused',
+        'ZooKeeper: a local session can hold nothing: set localSessionsUpgradingEnabled',
+        details,
+      );
     if (code === Refused.noAuth || code === Refused.loginRequired) {
       const advice = 'give the digest (name:password) of who may create and write below the prefix';
       return new EngineError('refused', `ZooKeeper: not allowed: ${advice}`, details);

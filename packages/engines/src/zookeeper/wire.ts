@@ -26,6 +26,7 @@ export const Refused = {
   notEmpty: -111,
   sessionExpired: -112,
   sessionMoved: -118,
+  localSession: -120,
   requestTimeout: -122,
   loginRequired: -124,
   quotaExceeded: -125,

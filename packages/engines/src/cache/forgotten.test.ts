@@ -1,0 +1,19 @@
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test.each(['staleMs', 'staleIfErrorMs'])('what another instance has forgotten does not stand in for %s', (option) =>
+  simulated(async (shared, env, engine) => {
+    await using other = new Coordinator(engine, env);
+    const load = vi.fn().mockResolvedValueOnce('ada').mockRejectedValue(new Error('no such user'));
+    const options = { freshMs: 500, [option]: 3_600_000 };
+    const users = shared.cache('users', load, options);
+    await users.get('7');
+    await other.cache('users', load, options).forget('7');
+    await pause(env, 1000);
+    await users.get('7').catch(() => {});
+    await pause(env, 2000);
+    await expect(users.get('7')).rejects.toThrow('no such user');
+  }),
+);

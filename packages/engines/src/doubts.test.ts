@@ -1,0 +1,27 @@
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from './coordinator.ts';
+import { EngineError } from './engine-error.ts';
+import { simulated } from './simulated.fixture.ts';
+
+test.each([
+  ['Consul: Permission denied', {}, 1],
+  ['MySQL: something new (4999)', { sqlState: 'HY000' }, 1],
+  ['PostgreSQL: something new (XX000)', {}, 1],
+  ['Redis: ERR upstream is changing', {}, 1],
+  ['MySQL: denied (1142)', { sqlState: '42000' }, 0],
+  ['Redis: NOPERM', {}, 0],
+])('"%s" with %o ends an election that has worked after %i minutes', (message, cause, minutes) =>
+  simulated(async (_shared, env, engine) => {
+    using _quiet = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    const elect = () => shared.election('leader').run(() => 'led');
+    const refusal = new EngineError('refused', message, { cause });
+    const take = vi.spyOn(engine.leases, 'take').mockRejectedValueOnce(refusal);
+    await expect(elect()).rejects.toBe(refusal);
+    await elect();
+    take.mockRejectedValue(refusal);
+    const since = env.clock.monotonic();
+    await expect(elect()).rejects.toBe(refusal);
+    expect(Math.floor((env.clock.monotonic() - since) / 60_000)).toBe(minutes);
+  }),
+);

@@ -1,0 +1,44 @@
+/**
+ * No list has all the errors with which servers and their proxies get over a restart or a change of leader, and a refusal ends leaders and relays for good. So where a call has
+ * worked before, a refusal that says nothing certain counts as `unavailable`, until it has lasted for a minute.
+ */
+import { LruMap } from '@quorate/patterns/resilience';
+import { EngineError } from './engine-error.ts';
+
+const DOUBT_MS = 60_000;
+const QUESTIONS_MAX = 10_000;
+
+const UNCERTAIN: readonly RegExp[] = [
+  // The state of an object, an operator, the system, a defect.
+  /^PostgreSQL: .*\((?:55|57|58|XX)\w{3}\)$/s,
+  /^Redis: ERR (?!.*(?:script|unknown command|ACL|permission|size|length|too (?:big|large)))/is,
+  /^ZooKeeper: refused with code/,
+  // While it reads its log it goes by earlier texts of a policy.
+  /^Consul: .*permission denied/is,
+];
+/** MySQL's state for whatever has none. */
+const GENERAL = 'HY000';
+
+export class Doubts {
+  /** Methods that were answered. */
+  readonly #working = new Set<PropertyKey>();
+  /** By question: since when it has been refused so. */
+  readonly #since = new LruMap<number>(QUESTIONS_MAX);
+
+  answered(method: PropertyKey, question: () => string): void {
+    this.#working.add(method);
+    if (this.#since.size > 0) this.#since.delete(question());
+  }
+
+  /** The error for the caller. */
+  judge(method: PropertyKey, question: string, error: unknown, now: number): unknown {
+    // What is done under a lease may be the first of its kind.
+    const hasWorked = this.#working.has(method) || this.#working.has('take');
+    if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
+    const { message, cause } = error;
+    if (Object(cause).sqlState !== GENERAL && !UNCERTAIN.some((words) => words.test(message))) return error;
+    const since = this.#since.get(question) ?? now;
+    this.#since.set(question, since);
+    return now - since < DOUBT_MS ? new EngineError('unavailable', message, { cause }) : error;
+  }
+}
