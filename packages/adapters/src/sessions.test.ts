@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { ExpiringValues } from './expiring-values.ts';
 import { SessionStore } from './fastify-session/session-store.ts';
 import { Sessions } from './sessions.ts';
@@ -229,4 +229,12 @@ test('the notice of a logout is kept under an id that was destroyed, until its e
     expect(await read()).toEqual(notice);
     expect(Math.round(held.get('a')!.ttlMs! / 86_400_000)).toBe(days);
   }
+});
+
+test.each([Number.NaN, 0])('a ttlMs of %d is a warning, and logouts work', async (ttlMs) => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const { calls, values } = asked();
+  await done((callback) => new Sessions(values, { ttlMs }).destroy('a', callback));
+  expect(calls).toContainEqual(['set', 'destroyed:a', true, { ttlMs: 25 * 3_600_000 }]);
+  expect(warn).toHaveBeenCalledOnce();
 });

@@ -65,6 +65,15 @@ function unlessFull(error: unknown): void {
   if (!isFull(error)) throw error;
 }
 
+/** No refusal: an application whose cookies all have an end runs without it. */
+function usable(ttlMs: number): number {
+  if (ttlMs > 0) return Math.min(ttlMs, 365_000 * DAY_MS);
+  process.emitWarning(`ttlMs of a SessionStore must be above 0, not ${ttlMs}: a day is taken`, {
+    code: 'QUORATE_SESSION_TTL',
+  });
+  return DAY_MS;
+}
+
 export class Sessions {
   readonly #values: ExpiringValues;
   readonly #ttlMs: number;
@@ -75,7 +84,7 @@ export class Sessions {
 
   constructor(values: ExpiringValues, { ttlMs = DAY_MS }: SessionOptions = {}) {
     this.#values = values;
-    this.#ttlMs = ttlMs;
+    this.#ttlMs = usable(ttlMs);
   }
 
   get<T>(id: string, callback: (error: unknown, session?: T) => void): void {

@@ -16,8 +16,9 @@ const UNCERTAIN: readonly RegExp[] = [
   // While it reads its log it goes by earlier texts of a policy.
   /^Consul: .*permission denied/is,
 ];
-/** MySQL's state for whatever has none. */
-const GENERAL = 'HY000';
+/** MySQL's states: for whatever has none, before a handshake, and of a connection. A packet that is too large stays so, as does an expired password. */
+const isGeneral = ({ sqlState, errno }: Readonly<Record<string, unknown>>): boolean =>
+  /^(?:HY000||08...)$/.test(String(sqlState)) && errno !== 1153 && errno !== 1820;
 
 export class Doubts {
   /** Methods that were answered. */
@@ -34,9 +35,10 @@ export class Doubts {
   judge(method: PropertyKey, question: string, error: unknown, now: number): unknown {
     // What is done under a lease may be the first of its kind.
     const hasWorked = this.#working.has(method) || this.#working.has('take');
+    if (Object(error).code === 'unavailable') this.#since.delete(question);
     if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
     const { message, cause } = error;
-    if (Object(cause).sqlState !== GENERAL && !UNCERTAIN.some((words) => words.test(message))) return error;
+    if (!isGeneral(Object(cause)) && !UNCERTAIN.some((words) => words.test(message))) return error;
     const since = this.#since.get(question) ?? now;
     this.#since.set(question, since);
     return now - since < DOUBT_MS ? new EngineError('unavailable', message, { cause }) : error;

@@ -191,13 +191,14 @@ export class Endpoints {
     const connection =
       signal === undefined
         ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] }
-        : { signal, agent: unboundedFor(url), lookup, ...this.#tls };
+        : { signal, agent: unboundedFor(url), lookup };
     const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
       const answersBefore = queue.answers;
       let isSent = false;
       const fail = (error: Error): void => reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
-      const options = { method, headers: { ...headers }, timeout, ...connection };
+      // With each request: global-agent puts its own agent in the place of ours.
+      const options = { method, headers: { ...headers }, timeout, ...connection, ...this.#tls };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
         const chunks: Buffer[] = [];

@@ -88,6 +88,8 @@ test.each([
   'PostgreSQL: FATAL of a pooler (08P01)',
   'PostgreSQL: permesso negato, in postinit.c (42501)',
   'Consul: ACL not found',
+  'MySQL: Host is not allowed to connect (1130)',
+  'MySQL: init_connect command failed (1184)',
   'MySQL: Account is blocked due to 5 consecutive failed logins (3955)',
   'PostgreSQL: no such user in the directory (28000)',
   "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",

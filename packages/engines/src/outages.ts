@@ -79,7 +79,7 @@ function hasWritten(method: PropertyKey, answer: unknown): boolean {
  */
 const LOGIN_REFUSALS: readonly RegExp[] = [
   /^PostgreSQL: .*(\(28(000|P01)\)|password must be a)/s,
-  /^MySQL: .*(\((1044|1045|1698|1862|3118|3955|4150|4151)\)|public key)/is,
+  /^MySQL: .*(\((1044|1045|1129|1130|1184|1698|1862|3118|3955|4150|4151)\)|public key)/is,
   /^Redis: (WRONGPASS|NOAUTH) /,
   /invalid user ID or password|ACL not found/,
 ];

@@ -94,6 +94,8 @@ export interface Stored {
 }
 
 export interface Records {
+  /** In common settings they are evicted, or lost at a restart. */
+  readonly isVolatile?: boolean;
   /** `after`: a lease that the caller has. A server that may answer from an earlier state must know of that one. */
   get(key: string, after?: Fence): Promise<Stored | undefined>;
   /**

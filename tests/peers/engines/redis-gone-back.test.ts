@@ -27,3 +27,19 @@ test.skipIf(program === undefined)('who is present gets back what he said last',
   expect(JSON.stringify(said)).toContain('here');
   await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual(said);
 });
+
+test.skipIf(program === undefined)(
+  'a room is not called empty by a server on which nobody could have stayed',
+  async () => {
+    const server = await RedisServer.start(program!);
+    const client = new Redis(server.port);
+    onTestFinished(async () => {
+      client.disconnect();
+      await server.stop();
+    });
+    await using shared = redis(client);
+    expect(await shared.presence('room').list()).toEqual([]);
+    await client.config('SET', 'min-replicas-to-write', 1);
+    await expect(shared.presence('room').list()).rejects.toMatchObject({ code: 'unavailable' });
+  },
+);

@@ -18,6 +18,7 @@ import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { prolong } from '../prolong.ts';
 import { drawId, limited, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
+import { Forgotten } from './forgotten.ts';
 import { decode, encode, type Failure, failureOf, type Kept, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
 import { tellingErrors } from './unseen-errors.ts';
@@ -85,6 +86,7 @@ export class Cache<V> {
   readonly #options: Required<Omit<CacheOptions, 'entriesMax' | 'onError'>>;
   readonly #onError: (key: string, error: unknown) => void;
   readonly #own: StaleWhileRevalidate<Known<V>>;
+  readonly #forgotten: Forgotten;
   readonly #time: EngineClock;
   readonly #looks = new Pace();
   readonly #keeps = new Pace();
@@ -104,6 +106,7 @@ export class Cache<V> {
     this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
     this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
     this.#fetchers = new FetchLeases(place.env, place.engine, loadMs, Math.min(freshMs, RETRY_MS));
+    this.#forgotten = new Forgotten(this.#records, staleMs + staleIfErrorMs > 0);
     this.#time = new EngineClock(place.env, place.engine);
     this.#load = load;
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
@@ -145,6 +148,7 @@ export class Cache<V> {
     this.#own.forget(text);
     try {
       while (!(await this.#remove(this.#record(text)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
+      await this.#forgotten.note(this.#record(text), this.#keptMs).catch((error) => this.#onError(key, error));
     } finally {
       // Somebody may have asked meanwhile, and got the old one.
       this.#own.forget(text);
@@ -189,10 +193,10 @@ export class Cache<V> {
     const { closing } = this.#place.lines;
     const wasClosed = closing.aborted;
     const found: Found = {};
-    return this.#fetch(key, () => closing.aborted === wasClosed || isWaiting(), found).catch((cause: unknown) => {
-      // What another instance has forgotten must not stand in.
+    return this.#fetch(key, () => closing.aborted === wasClosed || isWaiting(), found).catch(async (cause: unknown) => {
       const text = textOfKey(this.name, key);
-      if (found.gone && found.gone === this.#own.peek(text)?.revision) this.#own.forget(text);
+      const isForgotten = found.gone && (await this.#forgotten.has(this.#record(text)));
+      if (isForgotten && found.gone === this.#own.peek(text)?.revision) this.#own.forget(text);
       throw closing.aborted === wasClosed ? new ForAll(key, { cause }) : cause;
     });
   }

@@ -17,3 +17,21 @@ test.each(['staleMs', 'staleIfErrorMs'])('what another instance has forgotten do
     await expect(users.get('7')).rejects.toThrow('no such user');
   }),
 );
+
+test('where the engine may lose a value, the copy stands in until it is forgotten', () =>
+  simulated(async (_shared, env, engine) => {
+    Object.assign(engine.records, { isVolatile: true });
+    await using one = new Coordinator(engine, env);
+    await using other = new Coordinator(engine, env);
+    const load = vi.fn().mockResolvedValueOnce('ada').mockRejectedValue(new Error('down'));
+    const options = { freshMs: 500, staleIfErrorMs: 3_600_000, onError: () => {} };
+    const users = one.cache('users', load, options);
+    await users.get('7');
+    const { revision } = (await engine.records.get('cache/users/7'))!;
+    await engine.records.put('cache/users/7', undefined, revision);
+    await pause(env, 1000);
+    expect(await users.get('7')).toBe('ada');
+    await other.cache('users', load, options).forget('7');
+    await pause(env, 5000);
+    await expect(users.get('7')).rejects.toThrow('down');
+  }));

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -44,3 +45,10 @@ test('a time at which the engine was silent is missed', () =>
     expect(await job.history()).toMatchObject([{ outcome: 'missed' }]);
     expect(work).not.toHaveBeenCalled();
   }));
+
+test('a job whose times are all over is a warning', async () => {
+  await using shared = memory();
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await shared.job('x', { cron: '0 0 3 * * * 1999', timeZone: 'UTC' }, () => {});
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('1999'), { code: 'QUORATE_JOB_OVER' }]]);
+});

@@ -78,6 +78,12 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   return calendar;
 }
 
+/** No refusal: a program whose date has passed must still start. */
+export function warnIfOver(job: string, calendar: Calendar, now: number): void {
+  if (calendar.next(now) !== undefined) return;
+  globalThis.process?.emitWarning?.(`job ${job}: all times of ${calendar.text} are over`, { code: 'QUORATE_JOB_OVER' });
+}
+
 /** A job asks for the same few times again and again, most often when it is due, and the library takes long for each. */
 function remembering(times: Times): Times {
   let gaps: readonly { readonly after: number; readonly next: number }[] = [];

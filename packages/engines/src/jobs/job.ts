@@ -10,7 +10,7 @@ import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { orAborted, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
-import { type Calendar, calendarOf, type ScheduleOptions } from './calendar.ts';
+import { type Calendar, calendarOf, type ScheduleOptions, warnIfOver } from './calendar.ts';
 import { historyOf, JOBS, type JobRun, runOf } from './history.ts';
 import { JobBook, type Page } from './job-book.ts';
 import {
@@ -147,6 +147,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const makeKnown = async (): Promise<void> => {
       const now = await job.#book.now();
       await job.#book.change((record) => register(record, job.#rules, now));
+      warnIfOver(name, job.#rules.calendar, now);
     };
     const { closing, closed } = place.lines;
     const known = job.#insist(() => place.running.pace.run(makeKnown), closing);

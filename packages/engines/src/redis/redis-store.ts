@@ -129,6 +129,7 @@ const tokenOf = (under: Fence | undefined): string => (under === undefined ? '' 
 type DrawId = () => string;
 
 export class RedisRecords implements Records {
+  readonly isVolatile = true;
   readonly #run: Run;
   readonly #keys: Keys;
   readonly #drawId: DrawId;

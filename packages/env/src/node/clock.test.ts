@@ -71,3 +71,10 @@ test('a turn ends, and a listener closes, while all timers are faked', async () 
   await listener.close();
   env[Symbol.dispose]();
 });
+
+test('it does not go back either when `now` is faked in its place, as by Sinon', () => {
+  const clock = new NodeClock();
+  const before = clock.monotonic();
+  using _faked = vi.spyOn(performance, 'now').mockReturnValue(0);
+  expect(clock.monotonic()).toBeGreaterThanOrEqual(before);
+});

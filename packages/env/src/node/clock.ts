@@ -66,7 +66,7 @@ function fakedNow(now: () => number): number {
     return platform.now() + aheadMs;
   }
   if (faked?.now !== now) {
-    const lastMs = faked?.lastMs ?? platform.now() + aheadMs;
+    const lastMs = faked?.lastMs ?? platformNow.call(platform) + aheadMs;
     // Those of Vitest, Jest and Sinon have a `clock`, and began at zero: they may have been advanced since.
     const beganMs = 'clock' in performance ? 0 : performance.now();
     faked = { now, aheadMs: lastMs - beganMs, lastMs };

@@ -27,3 +27,19 @@ test('a room that cannot be read for ten seconds is one warning, and another onl
     expect(warnings).toEqual([0, 0, 1, 2]);
     expect(warn.mock.calls[0]![0]).toMatch(/"lobby" has not been read .*: NOPERM$/);
   }));
+
+test.each(['silent', 'refusing'])('after a %s server, only who does not come back has left', (how) =>
+  simulated(async (_shared, env) => {
+    const roomOf = (ids: string) => new Map([...ids].map((id) => [id, null]));
+    const read = vi.fn(async () => roomOf('ab'));
+    const seen = new Set<string>();
+    using _following = new FollowedRooms(env, new Ears(undefined), 'rooms', read).follow('lobby', (view) => {
+      if (!(view instanceof EngineError)) seen.add([...view.keys()].join(''));
+    });
+    if (how === 'silent') read.mockImplementationOnce(() => pause(env, 11_000).then(() => roomOf('')));
+    else read.mockRejectedValueOnce(new EngineError('unavailable', 'MISCONF'));
+    read.mockResolvedValueOnce(roomOf('')).mockResolvedValue(roomOf('a'));
+    await pause(env, 25_000);
+    expect([...seen]).toEqual(['ab', 'a']);
+  }),
+);

@@ -1,9 +1,9 @@
 /** Reads the rooms that this process follows. A reading is of the whole room, so there is one at a time, for all its loops and all that has changed meanwhile. */
 import { Instant } from '@quorate/patterns/base';
-import type { Json } from '@quorate/patterns/crdt';
 import { EngineError } from '../../engine-error.ts';
 import type { EngineEnv } from '../../world.ts';
 import type { Ears } from './ears.ts';
+import { Spared, type View } from './spared.ts';
 
 /** Nobody tells of an end that comes by itself, so who follows a room looks that often. */
 const LOOK_MS = 1000;
@@ -12,8 +12,6 @@ const REST_FACTOR = 2;
 /** Loops outlast readings that fail. After so long, what they have told may all be wrong, and that is said once. */
 const FAILING_MS = 10_000;
 
-/** Data by id. */
-export type View = ReadonlyMap<string, Json>;
 type See = (view: View | EngineError) => void;
 
 export class FollowedRooms {
@@ -69,6 +67,7 @@ class FollowedRoom {
   readonly #env: EngineEnv;
   readonly #name: string;
   readonly #read: () => Promise<View>;
+  readonly #spared = new Spared();
   /** Infinity: it has been said. */
   #failingSince: number | undefined;
   #timer: Disposable | undefined;
@@ -96,7 +95,10 @@ class FollowedRoom {
     this.stop();
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
     // One that fails is made again a moment later.
-    const view = await this.#read().catch((error: unknown) => (error instanceof EngineError ? error : undefined));
+    const view = await this.#read().then(
+      (read) => this.#spared.around(read, this.#env.clock.monotonic()),
+      (error: unknown) => (error instanceof EngineError ? error : undefined),
+    );
     for (const see of followers) if (view !== undefined && this.followers.has(see)) see(view);
     if (this.followers.size === 0) return;
     if (view instanceof EngineError) this.#failed(view, began);
@@ -110,6 +112,7 @@ class FollowedRoom {
   }
 
   #failed({ message }: EngineError, began: number): void {
+    this.#spared.failed();
     this.#failingSince ??= began;
     if (this.#env.clock.monotonic() - this.#failingSince < FAILING_MS) return;
     this.#failingSince = Number.POSITIVE_INFINITY;

@@ -6,9 +6,10 @@ import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../
 import type { EngineEnv } from '../../world.ts';
 import { orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Ears } from './ears.ts';
-import { FollowedRooms, type View } from './followed-rooms.ts';
+import { FollowedRooms } from './followed-rooms.ts';
 import { KeyOrder } from './key-order.ts';
 import type { Places } from './places.ts';
+import type { View } from './spared.ts';
 import type { StoreParts } from './stores.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
@@ -63,6 +64,12 @@ local found = {}
 for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf')) do
   found[#found + 1] = entry
   found[#found + 1] = redis.call('hget', KEYS[1], entry)
+end
+-- Nobody can stay on a server that takes no writes. No entry has an empty name.
+if #found == 0 or #found < 2 * redis.call('zcard', KEYS[2]) then
+  local tried = redis.pcall('zrem', KEYS[2], '')
+  local why = type(tried) == 'table' and (string.match(tried.err, 'MISCONF.*') or string.match(tried.err, 'NOREPLICAS.*'))
+  if why then return redis.error_reply(why) end
 end
 return found`);
 

@@ -8,8 +8,10 @@ import { changeOf, GET, RedisStore } from './stores.ts';
 
 /** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */
 const REPLACE = changeOf(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
+-- First: a server that is full refuses nothing after it.
+if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) end
 redis.call('set', KEYS[1], ARGV[4])
-if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) else kept() end`);
+if ARGV[5] ~= '1' then kept() end`);
 
 export class RedisTexts extends RedisStore<string> implements SharedTexts {
   override async get(key: string, options?: SessionOption): Promise<string> {
