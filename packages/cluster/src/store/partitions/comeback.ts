@@ -56,7 +56,7 @@ export class Comeback {
     this.#isBack = this.#lastRun === undefined;
     const kept = this.#lastRun && ring.heldBy(this.#lastRun.name).map(keyOf);
     this.#past = { keepers: new Set(ring.keepers.map(({ name }) => name)), kept: new Set(kept) };
-    this.#heir = this.#was === undefined ? undefined : new Heir(options);
+    this.#heir = this.#lastRun && new Heir(options, this.#was !== undefined);
   }
 
   /** Whether there is something on the disk that others may need, and that does not count yet. */
@@ -82,7 +82,7 @@ export class Comeback {
     const { self } = line;
     if (!ring.keepers.some(({ name }) => name === self)) ring.join({ name: self, zone, was: this.#was });
     if (!this.#isBack) await this.#comeBack(awaited);
-    void this.#heir?.look(awaited);
+    void this.#heir?.look(awaited, others.giveUpMs);
     this.#vouch();
     if (!this.#isBack || !shares.isKept) return;
     this.#renaming?.look(others);

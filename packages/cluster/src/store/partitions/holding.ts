@@ -48,6 +48,11 @@ export class Holding {
     return this.#level;
   }
 
+  /** By its disk. */
+  get wasWhole(): boolean {
+    return this.#keptLevel === WHOLE;
+  }
+
   /** The name under which a key is written here. Records of `expiring` values are shared by many keys, and stay. */
   writerOf<K extends KindName>(kind: K, state: States[K]): string {
     return kind === 'cells' ? this.#actor : this.#writers.of(kind, state);

@@ -2,15 +2,15 @@ import { expect, test } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
 
-const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
+const orders = (node: DataNode, replicas: number = 3) => node.store('orders', { replicas });
 const KEYS = Array.from({ length: 100 }, (_, i) => String(i));
 
 /** Each has the disk of the one at its position in `formerly`. */
-async function comeBack(formerly: string, names: string): Promise<SimApps> {
+async function comeBack(formerly: string, names: string, replicas?: number): Promise<SimApps> {
   const before = new SimApps(formerly, 1n, { onDisk: true });
   await before.untilAllMet();
-  for (const name of before.names) await before.within(name, async (node) => void orders(node));
-  await before.within('a', (node) => Promise.all(KEYS.map((key) => orders(node).set(key, 'paid'))));
+  for (const name of before.names) await before.within(name, async (node) => void orders(node, replicas));
+  await before.within('a', (node) => Promise.all(KEYS.map((key) => orders(node, replicas).set(key, 'paid'))));
   await before.world.run({ forMs: 6000 });
 
   const apps = new SimApps(names, 2n, { onDisk: true });
@@ -21,7 +21,7 @@ async function comeBack(formerly: string, names: string): Promise<SimApps> {
     machine.restart();
   }
   await apps.untilAllMet();
-  for (const name of apps.names) apps.begin(name, async (node) => void orders(node));
+  for (const name of apps.names) apps.begin(name, async (node) => void orders(node, replicas));
   await apps.world.run({ forMs: 15_000 });
   return apps;
 }
@@ -48,8 +48,28 @@ test.each([
   expect(await readAll(await comeBack(formerly, names))).toEqual(KEYS.map(() => 'paid'));
 });
 
-test('owners that have only got the addresses of those who have a key do not say that there is none', async () => {
-  const apps = await comeBack('abcdef', 'def');
-  const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node).get(key)));
-  expect(await apps.within('d', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
+test.each([
+  ['abcdef', 'def'],
+  ['abcdefg', 'defg'],
+])(
+  'of %s, owners that have only got the addresses %s do not say that there is no such key, also after a restart',
+  async (formerly, names) => {
+    const apps = await comeBack(formerly, names);
+    const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node).get(key)));
+    expect(await apps.within('d', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
+    for (const name of apps.names) {
+      apps.world.node(name).kill();
+      apps.world.node(name).restart();
+    }
+    await apps.untilAllMet();
+    for (const name of apps.names) apps.begin(name, async (node) => void orders(node));
+    await apps.world.run({ forMs: 15_000 });
+    expect(await apps.within('d', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
+  },
+);
+
+test('one that is missing is missed, though another has its address', async () => {
+  const apps = await comeBack('abc', 'bc', 1);
+  const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node, 1).get(key)));
+  expect(await apps.within('b', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
 });

@@ -163,7 +163,11 @@ export class Planner implements Disposable {
     // What an earlier run of this process has said may arrive only now.
     if (this.#isLeaving && this.#isKeeper) this.#sayLeaving();
     if (!this.#isLeaving || this.#isKeeper)
-      await comeback.look(this.#awaited(present), { present, isWhole: (name) => this.isWhole(name) });
+      await comeback.look(this.#awaited(present), {
+        present,
+        giveUpMs: GIVE_UP * this.#replaceMs,
+        isWhole: (name) => this.isWhole(name),
+      });
     if (this.#isClosed) return;
     for (const name of this.#passedOver.keys()) present.delete(name);
     if (this.#isInformed && this.#isCalm(present)) {

@@ -23,6 +23,8 @@ interface RenamingOptions {
 
 export interface Others {
   readonly present: ReadonlySet<string>;
+  /** For how long one is waited for that others cannot do without. */
+  readonly giveUpMs: number;
   /** It is there, and has what it is to keep. */
   isWhole(name: string): boolean;
 }
