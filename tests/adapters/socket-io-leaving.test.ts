@@ -41,6 +41,15 @@ test('a namespace that is closed learns who is still there, and does not count a
   await expect(leaving.fetchSockets()).rejects.toMatchObject({ code: 'stopped' });
 });
 
+test('so does one that is being closed', async () => {
+  const { leaving } = await twoServers();
+  const first = leaving.of('/').adapter.fetchSockets({ rooms: new Set(), except: new Set(), flags: {} });
+  const closing = leaving.of('/').adapter.close();
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(await leaving.fetchSockets()).toHaveLength(1);
+  await Promise.all([first, closing]);
+});
+
 test('an adapter that is replaced counts no more', async () => {
   const { node, staying, leaving } = await twoServers();
   leaving.adapter(socketIoAdapter(node) as never);

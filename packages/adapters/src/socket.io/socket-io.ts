@@ -86,6 +86,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #deputy: SharedAdapter | undefined;
   readonly #order: AnswerOrder = new AnswerOrder();
   #sent = 0;
+  #isClosing = false;
   #isClosed = false;
   /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
   #hasAskedHere = false;
@@ -200,7 +201,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   override fetchSockets(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
-    if (this.#isClosed && options.flags?.local !== true) return this.#fetchByDeputy(options);
+    if (this.#isClosing && options.flags?.local !== true) return this.#fetchByDeputy(options);
     const fetched = super.fetchSockets(options);
     this.#fetching.add(fetched);
     return fetched.finally(() => this.#fetching.delete(fetched));
@@ -225,6 +226,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   override async close(): Promise<void> {
+    this.#isClosing = true;
     // Handlers of `disconnect` have just asked.
     if (this.#fetching.size > 0) await Promise.allSettled(this.#fetching);
     // Over several connections its goodbye would overtake them.
