@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
+import { Doubts } from './doubts.ts';
 import { EngineError } from './engine-error.ts';
 import { simulated } from './simulated.fixture.ts';
 
@@ -27,3 +28,12 @@ test.each([
     expect(Math.floor((env.clock.monotonic() - since) / 60_000)).toBe(minutes);
   }),
 );
+
+test('the minute begins anew after an outage, and after a time without questions', () => {
+  const doubts = new Doubts();
+  const [refused, away] = [new EngineError('refused', 'Redis: ERR odd'), new EngineError('unavailable', 'away')];
+  const codeAt = (seconds: number, error = refused) => Object(doubts.judge('take', 'x', error, seconds * 1000)).code;
+  doubts.answered('take', () => 'x');
+  expect([codeAt(0), codeAt(40), codeAt(50, away), codeAt(80), codeAt(900), codeAt(940)]).not.toContain('refused');
+  expect(codeAt(980)).toBe('refused');
+});

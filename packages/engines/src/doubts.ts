@@ -23,8 +23,8 @@ const isGeneral = ({ sqlState, errno }: Readonly<Record<string, unknown>>): bool
 export class Doubts {
   /** Methods that were answered. */
   readonly #working = new Set<PropertyKey>();
-  /** By question: since when it has been refused so. */
-  readonly #since = new LruMap<number>(QUESTIONS_MAX);
+  /** By question: since when it has been refused so, without a break. */
+  readonly #since = new LruMap<{ readonly since: number; readonly last: number }>(QUESTIONS_MAX);
 
   answered(method: PropertyKey, question: () => string): void {
     this.#working.add(method);
@@ -39,8 +39,9 @@ export class Doubts {
     if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
     const { message, cause } = error;
     if (!isGeneral(Object(cause)) && !UNCERTAIN.some((words) => words.test(message))) return error;
-    const since = this.#since.get(question) ?? now;
-    this.#since.set(question, since);
+    const before = this.#since.get(question);
+    const since = before !== undefined && now - before.last < DOUBT_MS ? before.since : now;
+    this.#since.set(question, { since, last: now });
     return now - since < DOUBT_MS ? new EngineError('unavailable', message, { cause }) : error;
   }
 }

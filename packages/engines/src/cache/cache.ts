@@ -50,6 +50,9 @@ export interface CacheGetOptions {
 
 export type Load<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;
 
+/** In place of a revision: the key was forgotten while this value was fetched. */
+const OVERTAKEN = -1n;
+
 interface Known<V> {
   readonly value: V;
   readonly ageMs: number;
@@ -265,7 +268,7 @@ export class Cache<V> {
       // It is forgotten, or grows old, faster than it can be fetched and seen: each would wait for all before him.
       const isMissed = present?.isForgotten === true || (stored !== undefined && stored.revision !== firstRevision);
       if (isMissed && present?.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
-        return { value: await this.#ask(key), ageMs: freshMs, revision: 0n };
+        return { value: await this.#ask(key), ageMs: freshMs, revision: OVERTAKEN };
       // Its record was deleted, and its lease is longer than that of who fetches.
       const isDeleted = stored === undefined && !goesByAge && taken.retryAfterMs > this.#fetchers.ttlMs + RETRY_MS;
       if (isDeleted && env.clock.monotonic() - startedAt > loadMs)
@@ -275,7 +278,9 @@ export class Cache<V> {
       if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
         if (ageMs <= freshMs + staleIfErrorMs) return old!;
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
-        throw new EngineError('timed-out', message, { outcome: 'not-applied' });
+        // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.
+        this.#onError(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
+        return { value: await this.#ask(key), ageMs: 0, revision: 0n };
       }
       await rest(
         env,
@@ -362,7 +367,7 @@ export class Cache<V> {
       const fetchedAt = env.clock.monotonic();
       const answer = await this.#keep(key, filler, kept, revision, freshMs);
       const ageMs = answer === undefined ? freshMs : Math.min(freshMs, env.clock.monotonic() - fetchedAt);
-      return { value, ageMs, revision: answer ?? 0n };
+      return { value, ageMs, revision: answer ?? OVERTAKEN };
     } catch (error) {
       if (isClosed) throw error;
       const failedAt = this.#time.now();
@@ -382,7 +387,7 @@ export class Cache<V> {
       }
       this.#onError(key, error);
       const kept = { value: old.value, at: now - old.ageMs, ...by, isFailing: true, failedAt };
-      return { ...old, ageMs, revision: (await this.#keep(key, filler, kept, revision, RETRY_MS)) ?? 0n };
+      return { ...old, ageMs, revision: (await this.#keep(key, filler, kept, revision, RETRY_MS)) ?? OVERTAKEN };
     }
   }
 

@@ -35,3 +35,20 @@ test('where the engine may lose a value, the copy stands in until it is forgotte
     await pause(env, 5000);
     await expect(users.get('7')).rejects.toThrow('down');
   }));
+
+test('nor does one stand in that was forgotten while it was fetched', () =>
+  simulated(async (shared, env, engine) => {
+    await using other = new Coordinator(engine, env);
+    const options = { freshMs: 500, staleIfErrorMs: 3_600_000 };
+    const load = vi.fn().mockRejectedValue(new Error('no such user'));
+    load.mockImplementationOnce(() =>
+      other
+        .cache('users', load, options)
+        .forget('7')
+        .then(() => 'ada'),
+    );
+    const users = shared.cache('users', load, options);
+    await users.get('7');
+    await pause(env, 1000);
+    await expect(users.get('7')).rejects.toThrow('no such user');
+  }));

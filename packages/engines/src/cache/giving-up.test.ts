@@ -61,3 +61,11 @@ test('a refresh that nobody waits for does not begin after close', () =>
     await pause(env, 5000);
     expect(load).toHaveBeenCalledTimes(1);
   }));
+
+test('who has waited in vain for others fetches for himself', () =>
+  simulated(async (shared, _env, engine) => {
+    vi.spyOn(engine.leases, 'take').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
+    const onError = vi.fn();
+    expect(await shared.cache('users', async () => 'ada', { freshMs: 500, onError }).get('7')).toBe('ada');
+    expect(onError).toHaveBeenCalledOnce();
+  }));

@@ -228,8 +228,9 @@ export class Registration<V> implements AsyncDisposable {
         await rest(env, AGAIN_MS, ...ends());
       }
     }
-    // When the lease is lost, whoever has it next writes there, or others remove it. An id that was drawn has no next.
-    const under = this.#isIdGiven ? term : undefined;
+    // When the lease is lost, whoever has it next writes there, or others remove it. An id that was drawn has no next but this instance.
+    const isEnding = this.#ending.signal.aborted || lines.closing.aborted;
+    const under = isEnding && !this.#isIdGiven ? undefined : term;
     for (const each of [value!, sign!]) await each.remove(records, under).catch(() => {});
   }
 }

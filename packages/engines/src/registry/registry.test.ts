@@ -35,6 +35,20 @@ async function simulated(
   await world.settle(called, 3_600_000);
 }
 
+test('an instance that has lost its lease, and lives, does not remove itself', () =>
+  simulated(async (env, first, _second, engine) => {
+    await first.shared.register('web', 1);
+    const put = vi.spyOn(engine.records, 'put').mockImplementationOnce(async () => {
+      await pause(env, 4000);
+      throw new EngineError('lease-lost', 'it is over');
+    });
+    using _lost = vi.spyOn(engine.leases, 'renew').mockResolvedValue(false);
+    await pause(env, 20_000);
+    const removals = put.mock.calls.filter(([, value]) => value === undefined);
+    expect(removals.length).toBeGreaterThan(0);
+    for (const [, , , under] of removals) expect(under).toBeDefined();
+  }));
+
 test('who waits for an id that a living instance has says so, and goes on when that has ended', () =>
   simulated(async (env, first, second) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
