@@ -29,7 +29,7 @@ export class Heir {
   constructor(options: HeirOptions, isRenamed: boolean) {
     this.#options = options;
     const { env, ring, line, holdings } = options;
-    this.#disks = ring.keepers.length;
+    this.#disks = ring.keepers.filter(({ name }) => ring.named('owners').has(name)).length;
     this.#since = env.clock.monotonic();
     for (const place of ring.heldBy(line.self)) if (isRenamed || !holdings.at(place)?.wasWhole) holdings.inherit(place);
   }

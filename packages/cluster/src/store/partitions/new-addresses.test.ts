@@ -68,8 +68,8 @@ test.each([
   },
 );
 
-test('one that is missing is missed, though another has its address', async () => {
-  const apps = await comeBack('abc', 'bc', 1);
+test.each(['bc', 'cb'])('one that is missing is missed, though one of %s has its address', async (names) => {
+  const apps = await comeBack('abc', names, 1);
   const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node, 1).get(key)));
   expect(await apps.within('b', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
 });
