@@ -23,7 +23,8 @@ test('a server says goodbye only when its answers are out', async () => {
   const done = async (): Promise<void> => {};
   const named = (name: string) => ({
     ...{ join: done, leave: done },
-    async publish() {
+    async publish(text: string) {
+      if (text === '') return;
       if (name.includes('#')) await new Promise((resolve) => setTimeout(resolve, 20));
       sent.push(name);
     },
@@ -35,4 +36,23 @@ test('a server says goodbye only when its answers are out', async () => {
   void Object(adapter).doPublishResponse('a', {});
   await adapter.close();
   expect(sent).toEqual(['socket.io/#a', 'socket.io/']);
+});
+
+test('a server does not show itself before it hears', async () => {
+  const join = vi.fn(async () => {});
+  let hear = (_echo: string): void => {};
+  const named = (name: string) => ({
+    ...{ join, async leave() {}, async publish() {} },
+    async *[Symbol.asyncIterator]() {
+      yield await new Promise<never>((resolve) => {
+        if (name.includes('#')) hear = (echo) => resolve(echo as never);
+      });
+    },
+  });
+  const adapter = socketIoAdapter({ channel: named, presence: named })({ name: '/', server: {} } as never);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(join).not.toHaveBeenCalled();
+  hear('');
+  await vi.waitFor(() => expect(join).toHaveBeenCalled());
+  await adapter.close();
 });

@@ -94,6 +94,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   /** Until it is known which others there are: a question to all would get the answer of this server alone. */
   #meeting: Promise<void> | undefined;
   #met: () => void = () => {};
+  /** Until this server hears: others who counted it would wait for its answers. */
+  #deaf: Promise<void> | undefined;
+  #hears: () => void = () => {};
   /** A question to clients has had to wait until answers are heard; nothing overtakes it. */
   #held: Promise<void> | undefined;
   /** The same of a question to servers. */
@@ -110,10 +113,17 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
     this.#looking = looking;
+    this.#deaf = new Promise((resolve) => {
+      this.#hears = () => {
+        this.#deaf = undefined;
+        resolve();
+      };
+    });
     this.#meeting = new Promise((resolve) => {
       const timer = setTimeout(() => this.#met(), MEETING_MS);
       this.#met = () => {
         clearTimeout(timer);
+        this.#hears();
         this.#meeting = undefined;
         resolve();
         void this.#asked?.then(() => {
@@ -127,8 +137,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       this.#order.message(message, () => this.#unlessTooDeep(() => this.#told(message)));
     });
     const answers = this.#follow(this.#answersTo(this.uid), (text) =>
-      text === ECHO ? this.#met() : this.#answered(fromText(text) as ClusterResponse),
+      text === ECHO ? this.#hears() : this.#answered(fromText(text) as ClusterResponse),
     );
+    void this.#untilAnswersAreHeard();
     let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
     const servers = this.#follow(
@@ -139,11 +150,12 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         isFirst = false;
         for (const { id } of joined) if (!this.#closed.has(id)) this.#meet(id);
         for (const { id } of left) this.#miss(id);
-        void this.#untilAnswersAreHeard();
+        if (this.#meeting !== undefined) this.#met();
       },
-      () => {
+      async () => {
         isFirst = true;
-        return this.#present.join(this.uid);
+        await this.#deaf;
+        if (!this.#isClosed) await this.#present.join(this.uid);
       },
     );
     // With what is shared it ends too: its timers would keep a script that has no `io.close()` from ending.
@@ -151,6 +163,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {
+    if (message.type === MessageType.INITIAL_HEARTBEAT) await this.#deaf;
     const isLate = this.#isClosed && message.type !== MessageType.ADAPTER_CLOSE;
     const text = textOf({ ...message, ...(isLate && { uid: NO_SERVER }), sent: ++this.#sent });
     if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) {
@@ -309,7 +322,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   /** On Redis, listening begins a moment after the loop does: the answers to a first question would be lost. */
   async #untilAnswersAreHeard(): Promise<void> {
-    while (this.#meeting !== undefined) {
+    while (this.#deaf !== undefined) {
       await this.#answersTo(this.uid).publish(ECHO).catch(unlessItEnds);
       await new Promise((resolve) => setTimeout(resolve, ECHO_MS));
     }
