@@ -50,5 +50,5 @@ test('a job whose times are all over is a warning', async () => {
   await using shared = memory();
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await shared.job('x', { cron: '0 0 3 * * * 1999', timeZone: 'UTC' }, () => {});
-  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('1999'), { code: 'QUORATE_JOB_OVER' }]]);
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('1999'), { code: 'QUORATE_JOB' }]]);
 });

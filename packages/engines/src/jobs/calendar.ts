@@ -24,6 +24,8 @@ interface Times {
 export interface Calendar extends Times {
   /** The same for the same schedule. */
   readonly text: string;
+  /** Of a schedule of fixed times of day. Each release of Node.js has its own rules for it. */
+  readonly zone?: Pick<Zone, 'localOf'>;
 }
 
 export async function calendarOf({ cron, timeZone, everyMs }: ScheduleOptions): Promise<Calendar> {
@@ -46,6 +48,8 @@ function everyCalendar(everyMs: number): Calendar {
   };
 }
 
+const ISO_DATE = /^\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-][\d:]+)?$/;
+
 /** Nobody else loads the library. */
 async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   if (typeof cron !== 'string') throw invalid(`cron must be text as '0 3 * * *', not ${shown(cron)}`);
@@ -62,13 +66,18 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
     return isWrittenOut ? withSkipped(times, timesIn(read(pattern, 'UTC')), new Zone(timeZone)) : times;
   };
   try {
-    read(cron, timeZone);
+    read(cron, timeZone).nextRun(new Date(0));
   } catch (error) {
     throw invalid(`cron must be as '0 3 * * *', not ${shown(cron)}: ${(error as Error).message}`);
   }
-  const all = patternsOf(cron).map(timesOf);
+  if (cron.includes(':') && !ISO_DATE.test(cron.trim()))
+    process.emitWarning(`the date '${cron}' may be misread: write it as 2027-05-01T03:00`, { code: 'QUORATE_JOB' });
+  const patterns = patternsOf(cron);
+  const all = patterns.map(timesOf);
+  const hasFixedTimes = patterns.every(({ isWrittenOut }) => isWrittenOut) || /@(?!hourly)/i.test(cron);
   const calendar: Calendar = {
     text: `${cron} ${timeZone}`,
+    ...(hasFixedTimes && timeZone !== 'UTC' && { zone: new Zone(timeZone) }),
     ...remembering({
       next: (after) => least(all.map((times) => times.next(after))),
       last: (until) => greatest(all.map((times) => times.last(until))),
@@ -81,7 +90,7 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
 /** No refusal: a program whose date has passed must still start. */
 export function warnIfOver(job: string, calendar: Calendar, now: number): void {
   if (calendar.next(now) !== undefined) return;
-  globalThis.process?.emitWarning?.(`job ${job}: all times of ${calendar.text} are over`, { code: 'QUORATE_JOB_OVER' });
+  globalThis.process?.emitWarning?.(`job ${job}: all times of ${calendar.text} are over`, { code: 'QUORATE_JOB' });
 }
 
 /** A job asks for the same few times again and again, most often when it is due, and the library takes long for each. */

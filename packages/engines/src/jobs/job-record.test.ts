@@ -53,3 +53,20 @@ test('who finds his own claim has the same to write again', () => {
   expect(again).toEqual(first);
   expect(again.record).not.toBe(first.record);
 });
+
+test('instances that have other rules of a zone run a time of day once', async () => {
+  const rulesAs = async (timeZone: string): Promise<JobRules> => ({
+    ...hourly,
+    calendar: { ...(await calendarOf({ cron: '0 3 * * *', timeZone })), text: 'the same' },
+  });
+  const [early, late] = [await rulesAs('Etc/GMT+7'), await rulesAs('Etc/GMT+8')];
+  const now = 10 * HOUR_MS;
+  const record = finish(
+    claim(register(undefined, early, 1), early, now, '1').record,
+    '1',
+    { kind: 'done' },
+    now,
+    early,
+  );
+  expect([dueAt(record, early, now), dueAt(record, late, now)]).toEqual([34 * HOUR_MS, 35 * HOUR_MS]);
+});

@@ -28,6 +28,8 @@ export interface KeptRun {
 export interface JobRecord {
   readonly schedule: string;
   readonly doneUntil: number;
+  /** Which local time that was for who wrote it. Earlier versions leave it as it is, hence `at`. */
+  readonly doneLocally?: { readonly at: number; readonly local: number } | undefined;
   /** The oldest first. */
   readonly runs: readonly KeptRun[];
   readonly isPaused?: true | undefined;
@@ -58,7 +60,12 @@ export function register(record: JobRecord | undefined, { calendar }: JobRules, 
   if (record === undefined) return { schedule: calendar.text, doneUntil: now, runs: [] };
   if (isSame(record.schedule, calendar.text)) return record;
   // While instances of both versions run, none may skip what is just due.
-  return { ...record, schedule: calendar.text, doneUntil: Math.max(record.doneUntil, now - LATE_MS) };
+  return {
+    ...record,
+    schedule: calendar.text,
+    doneLocally: undefined,
+    doneUntil: Math.max(record.doneUntil, now - LATE_MS),
+  };
 }
 
 /** When there is something to do next; not after `now` when there is already. Undefined: never. */
@@ -103,7 +110,12 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
     ? { scheduledAt, missedSince, attempts: 0, outcome: 'missed' }
     : { scheduledAt, missedSince, startedAt: now, attempts: 1, outcome: 'running', token };
   const runs = [...record.runs, run].slice(-rules.historyMax);
-  return { record: { ...record, doneUntil: scheduledAt, runs }, ...(!isMissed && { run }) };
+  const { zone } = rules.calendar;
+  const doneLocally =
+    zone && isSame(record.schedule, rules.calendar.text)
+      ? { at: scheduledAt, local: zone.localOf(scheduledAt) }
+      : undefined;
+  return { record: { ...record, doneUntil: scheduledAt, doneLocally, runs }, ...(!isMissed && { run }) };
 }
 
 /** With what is due as a run that is still to begin: so that another instance, which comes late, does not take it for missed. */
@@ -202,8 +214,11 @@ function openRun({ runs }: JobRecord): KeptRun | undefined {
 }
 
 /** An instance of another version follows its own schedule, but does not make up for what that would have had. */
-function handledUntil({ schedule, doneUntil }: JobRecord, calendar: Calendar, now: number): number {
-  return isSame(schedule, calendar.text) ? doneUntil : Math.max(doneUntil, now - LATE_MS);
+function handledUntil({ schedule, doneUntil, doneLocally }: JobRecord, calendar: Calendar, now: number): number {
+  if (!isSame(schedule, calendar.text)) return Math.max(doneUntil, now - LATE_MS);
+  if (doneLocally?.at !== doneUntil || calendar.zone === undefined) return doneUntil;
+  // By other rules of the zone, the same time of day may be still to come.
+  return doneUntil + Math.max(0, doneLocally.local - calendar.zone.localOf(doneUntil));
 }
 
 const wordsOf = (schedule: string): string => schedule.trim().replace(/\s+/g, ' ').toLowerCase();

@@ -319,7 +319,9 @@ export class Job<Tx = never> implements AsyncDisposable {
   /** Should whoever runs it vanish, its lease ends within `ttlMs`. Should he have done it and stopped, the next time is for somebody else. */
   #othersTurnMs(now: number): number {
     const next = this.#rules.calendar.next(now) ?? Number.POSITIVE_INFINITY;
-    return Math.min(this.#ttlMs, Math.max(OTHERS_TURN_MS, next - now));
+    // What he has left half done is to be over by then, or that time is missed.
+    const parts = this.#rules.missed === 'none' ? 2 : 1;
+    return Math.min(this.#ttlMs, Math.max(OTHERS_TURN_MS, (next - now) / parts));
   }
 
   /** To run again what was run for times to come would break the promise, and to say nothing would hide why it does not run. */
