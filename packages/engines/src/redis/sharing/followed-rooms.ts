@@ -47,6 +47,11 @@ export class FollowedRooms {
     };
   }
 
+  /** Who is missing there now need not have left. */
+  doubt(name: string): void {
+    this.#rooms.get(name)?.spared.failed();
+  }
+
   #listen(): Disposable {
     const lookAtAll = (): void => {
       for (const room of this.#rooms.values()) room.look();
@@ -67,7 +72,7 @@ class FollowedRoom {
   readonly #env: EngineEnv;
   readonly #name: string;
   readonly #read: () => Promise<View>;
-  readonly #spared = new Spared();
+  readonly spared: Spared = new Spared();
   /** Infinity: it has been said. */
   #failingSince: number | undefined;
   #timer: Disposable | undefined;
@@ -96,7 +101,7 @@ class FollowedRoom {
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
     // One that fails is made again a moment later.
     const view = await this.#read().then(
-      (read) => this.#spared.around(read, this.#env.clock.monotonic()),
+      (read) => this.spared.around(read, this.#env.clock.monotonic()),
       (error: unknown) => (error instanceof EngineError ? error : undefined),
     );
     for (const see of followers) if (view !== undefined && this.followers.has(see)) see(view);
@@ -112,7 +117,7 @@ class FollowedRoom {
   }
 
   #failed({ message }: EngineError, began: number): void {
-    this.#spared.failed();
+    this.spared.failed();
     this.#failingSince ??= began;
     if (this.#env.clock.monotonic() - this.#failingSince < FAILING_MS) return;
     this.#failingSince = Number.POSITIVE_INFINITY;

@@ -77,8 +77,12 @@ interface Said {
   readonly data: string;
   /** By the server's clock. An entry that was lost comes back with it, and so replaces nothing that was said later. */
   at?: string;
+  /** What counts if this is refused. */
+  before?: Said | undefined;
   isRefused?: boolean;
   isRenewing?: boolean;
+  /** Of the last renewal. */
+  failure?: unknown;
 }
 
 export class RedisPresences {
@@ -110,7 +114,7 @@ export class RedisPresences {
   async join(room: string, id: string, data: string): Promise<void> {
     if (this.#isClosed) throw new EngineError('closed', 'everything that is shared is being closed');
     const own = this.#own.get(room) ?? new Map<string, Said>();
-    const [before, said]: [Said | undefined, Said] = [own.get(id), { data }];
+    const said: Said = { data, before: own.get(id) };
     this.#own.set(room, own.set(id, said));
     this.#timer ??= this.#renewLater();
     try {
@@ -119,10 +123,14 @@ export class RedisPresences {
       // Else the next renewal would make it true, and nobody would take it back.
       said.isRefused = error instanceof EngineError && error.outcome === 'not-applied';
       if (said.isRefused && own.get(id) === said) {
-        if (before === undefined || before.isRefused === true) this.#forget(room, id);
+        let { before } = said;
+        while (before?.isRefused === true) before = before.before;
+        if (before === undefined) this.#forget(room, id);
         else own.set(id, before);
       }
       throw error;
+    } finally {
+      if (said.isRefused !== true) said.before = undefined;
     }
   }
 
@@ -133,6 +141,7 @@ export class RedisPresences {
 
   /** By id; where several processes have the same one, what came last. */
   async view(room: string): Promise<Map<string, Json>> {
+    const joined = [...(this.#own.get(room) ?? [])].filter(([, { at }]) => at !== undefined);
     const found = (await this.#run(LIST, this.#keysOf(room))) as unknown[];
     const seen = new Map<string, { readonly at: number; readonly data: Json }>();
     for (let i = 0; i < found.length; i += 2) {
@@ -141,6 +150,10 @@ export class RedisPresences {
       const at = Number(text.slice(0, text.indexOf(' ')));
       if (at >= (seen.get(id)?.at ?? 0)) seen.set(id, { at, data: JSON.parse(text.slice(text.indexOf(' ') + 1)) });
     }
+    const [, lost] = joined.find(([id, said]) => !seen.has(id) && this.#own.get(room)?.get(id) === said) ?? [];
+    // What has kept this process's own from staying has kept those of others too.
+    if (lost?.failure !== undefined) throw lost.failure;
+    if (lost !== undefined) this.followed.doubt(room);
     return new Map([...seen].map(([id, { data }]) => [id, data]));
   }
 
@@ -174,7 +187,11 @@ export class RedisPresences {
   async #renew(room: string, id: string, said: Said): Promise<void> {
     if (said.isRenewing === true) return;
     said.isRenewing = true;
-    await this.#say(room, id, said, '1').catch(() => {});
+    said.failure = await this.#say(room, id, said, '1').then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (said.failure !== undefined) this.followed.doubt(room);
     said.isRenewing = false;
   }
 
