@@ -136,3 +136,21 @@ test('one address that is refused for good, among two that are away, is an outag
   await expect(ask(a!, b!, `https://${c}`)).rejects.toMatchObject({ code: 'unavailable' });
   for (const server of servers) server.close();
 });
+
+test.each([
+  ['forgotten', 1],
+  ['reset', 0],
+])('idle connections that a proxy has %s cost %i questions', async (how, cost) => {
+  const used = new Set<unknown>();
+  await using server = createServer(({ socket }, response) => {
+    if (!used.has(socket)) response.end('here');
+    else if (how === 'reset') socket.resetAndDestroy();
+    used.add(socket);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
+  const ask = (patienceMs?: number) => endpoints.ask({ method: 'GET', path: '/', isRepeatable: true, patienceMs });
+  await Promise.all([ask(), ask(), ask(), ask()]);
+  for (let i = 0; i < cost; i++) await expect(ask(50)).rejects.toThrow('no answer');
+  expect((await ask()).text).toBe('here');
+});

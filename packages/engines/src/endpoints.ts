@@ -150,10 +150,10 @@ export class Endpoints {
       method,
       headers: { ...headers },
       signal,
-      timeout: quietMs,
       agent: unboundedFor(url),
       lookup,
       ...this.#tls,
+      timeout: quietMs,
     };
     const request = (url.protocol === 'https:' ? secureRequest : plainRequest)(new URL(path, url), options);
     request.on('timeout', () => request.destroy());
@@ -184,7 +184,8 @@ export class Endpoints {
     return fault ?? new EngineError('unavailable', message, { outcome, cause });
   }
 
-  #send(url: URL, { method, path, body, headers, patienceMs, signal }: Question, usual: number): Promise<Timed> {
+  #send(url: URL, question: Question, usual: number): Promise<Timed> {
+    const { method, path, body, headers, patienceMs, signal, isRepeatable } = question;
     const sentAt = performance.now();
     const isSecure = url.protocol === 'https:';
     const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
@@ -198,7 +199,7 @@ export class Endpoints {
       let isSent = false;
       const fail = (error: Error): void => reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
       // With each request: global-agent puts its own agent in the place of ours.
-      const options = { method, headers: { ...headers }, timeout, ...connection, ...this.#tls };
+      const options = { method, headers: { ...headers }, ...connection, ...this.#tls, timeout };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
         const chunks: Buffer[] = [];
@@ -230,9 +231,16 @@ export class Endpoints {
         // Nor to any other: those behind it would each wait as long, some at a time.
         if (timeout === usual && queue.answers === answersBefore)
           queue.giveUp(this.#failure(url, silence, 'not-applied'));
+        // A proxy that has forgotten this connection has forgotten those beside it.
+        if (request.reusedSocket && queue.answers === answersBefore) this.disconnect();
         request.destroy(silence);
       });
-      request.on('error', fail);
+      request.on('error', (error) => {
+        const wasClosed = request.reusedSocket && ['ECONNRESET', 'EPIPE'].includes(Object(error).code);
+        if (wasClosed) this.disconnect();
+        if (wasClosed && isRepeatable === true) resolve(this.#send(url, { ...question, isRepeatable: false }, usual));
+        else fail(error);
+      });
       request.end(body);
     });
   }

@@ -1,3 +1,4 @@
+import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, test, vi } from 'vitest';
 import { memory } from './memory/index.ts';
 import { simulated } from './simulated.fixture.ts';
@@ -60,3 +61,11 @@ test('a list of promises from a lock and a Response from a load are warnings, an
   expect(warn.mock.calls.join()).toMatch(/Promise.all.*its json/);
   await expect(cache.get(Buffer.of(200) as never)).rejects.toThrow('not bytes');
 });
+
+test('a step that gives a saga which was undone is a warning', () =>
+  simulated(async (shared) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const payments = shared.sagas('payments', [{ name: 'charge', run: () => Promise.reject(new SagaRefusal('no')) }]);
+    await shared.sagas('orders', [{ name: 'pay', run: () => payments.run('1', {}) }]).run('1', {});
+    expect(warn.mock.calls.join()).toContain('a saga that was undone');
+  }));

@@ -31,16 +31,16 @@ export function handedOut<T>(result: T): T {
   return result;
 }
 
-/** Once for each `what`, of which there are few. */
+/** Once for each `what` and doubt, of which there are few. */
 export function warnOfUndone(what: string, result: unknown): void {
-  if (typeof result !== 'object' || result === null || warned.has(what)) return;
-  const doubt = doubtAbout(result);
-  if (doubt === undefined) return;
-  warned.add(what);
+  if (typeof result !== 'object' || result === null) return;
+  const doubt = doubtAbout(what, result);
+  if (doubt === undefined || warned.has(what + doubt)) return;
+  warned.add(what + doubt);
   globalThis.process?.emitWarning?.(`${what} counts as done, but has given ${doubt}`, { code: 'QUORATE_UNDONE' });
 }
 
-function doubtAbout(result: object): string | undefined {
+function doubtAbout(what: string, result: object): string | undefined {
   const [subscribe, pipe, ok, status, json] = ['subscribe', 'pipe', 'ok', 'status', 'json'].map((name) =>
     partOf(result, name),
   );
@@ -50,6 +50,8 @@ function doubtAbout(result: object): string | undefined {
     return 'a generator, which nobody runs: write an async function';
   if (partOf(result, 'exitCode') === null && typeof partOf(result, 'kill') === 'function')
     return 'a process that still runs: await its end';
+  if (what.includes('saga') && ['compensated', 'stuck'].includes(partOf(result, 'kind') as string))
+    return 'a saga that was undone or is stuck: throw a SagaRefusal unless it has completed';
   if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
   return undefined;
 }

@@ -439,6 +439,18 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await Promise.all([own.end(), pool.end()]);
   });
 
+  test('a name of whose two rows a failover has lost the first is taken', async () => {
+    await prepare('halved');
+    const pool = createPromisePool(settings(server.port));
+    await pool.query(`insert into halved.quorate_lease values ('x', null, 0, 0)`);
+    expect(
+      await mysql(pool, { database: 'halved' })
+        .lock('x')
+        .run(() => 'taken', { waitMaxMs: 10_000 }),
+    ).toBe('taken');
+    await pool.end();
+  });
+
   test('rows of limits that nobody has used for an hour go when others are added', async () => {
     await prepare('limits');
     const pool = createPromisePool(settings(server.port));

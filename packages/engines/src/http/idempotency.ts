@@ -35,7 +35,8 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
       );
     if (typeof third === 'function')
       return answerExpress(shared, options, first as ExpressRequest, second as ServerResponse, third as Next);
-    if (typeof second === 'function')
+    // Koa's have two parameters, too.
+    if (typeof second === 'function' && typeof Object(first).req?.header === 'function')
       return answerHono(shared, options, first as HonoContext, second as () => Promise<void>);
     throw invalid('idempotency(shared) is for use() of Express and Hono, and for register() of Fastify');
   };

@@ -177,6 +177,12 @@ function translated(error: unknown, values: readonly unknown[]): EngineError {
       `${message}: call prepare() once, or run the text of migration; where connections change their database, say { database }`,
       details,
     );
+  if (errno === 1046)
+    return new EngineError(
+      'refused',
+      `MySQL: ${message} (1046): name one in the address, or say { database }`,
+      details,
+    );
   if (ONLY_READS.has(errno))
     return new EngineError('unavailable', `MySQL: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   if (PASSING.has(errno) || (errno === UNKNOWN && INTERRUPTED.test(message)))

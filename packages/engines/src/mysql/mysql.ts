@@ -120,14 +120,14 @@ class MysqlLeases implements Leases {
   where f.name = ? and (l.until < ${NOW} or l.owner = ?) limit 1 for update skip locked
 ) s join ${fence} f on f.name = s.name join ${lease} l on l.name = s.name
 set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${NOW} + ?`;
+    // Both rows: a failover between their inserts leaves the second alone.
+    const look = `select l.token, l.until - ${NOW} as time_left from ${lease} l join ${fence} f on f.name = l.name where l.name = ?`;
     const owner = bytes(attempt);
     const values = [key, owner, owner, owner, owner, microseconds(ttlMs)];
     for (let isKnown = false; ; isKnown = true) {
       const { count, id } = await this.#query(take, values);
       if (count > 0) return { kind: 'taken', token: broughtBack(id, `${lease} and ${fence}`) };
-      const { rows } = await this.#query(`select token, until - ${NOW} as time_left from ${lease} where name = ?`, [
-        key,
-      ]);
+      const { rows } = await this.#query(look, [key]);
       if (rows.length > 0 || isKnown) {
         const { token: holder = 0, time_left: left = 0 } = rows[0] ?? {};
         return { kind: 'busy', retryAfterMs: Math.max(0, Number(left) / 1000), holder: BigInt(holder as number) };

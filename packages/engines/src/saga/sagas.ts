@@ -296,7 +296,12 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async #begin(id: string, input: I): Promise<Ended<R> | undefined> {
     try {
       return await this.#places.working(async (worker) => {
-        if (!(await worker.begin(id, input))) return undefined;
+        const { closed } = this.#place.lines;
+        // It waits for one of that id that runs here.
+        const isNew = await orAborted(worker.begin(id, input), closed).catch((error: unknown) =>
+          Promise.reject(closed.aborted ? mayGoOn(id, error) : error),
+        );
+        if (!isNew) return undefined;
         return this.#endAt(worker, id).catch((error: unknown) => Promise.reject(mayGoOn(id, error)));
       });
     } catch (error) {

@@ -3,6 +3,7 @@
  * that made them, and leases of one length share a session; one that nobody renews while others of its session live on is removed by these.
  */
 import type { Clock } from '@quorate/env';
+import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../engine-error.ts';
 import { nameOf, pathPart } from '../path-part.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
@@ -33,6 +34,7 @@ const PATHS_BYTES_MAX = 1_000_000;
 const LOOKS_AT_ONCE = 200;
 /** The count of a queue that is never empty ends at 2³¹: from there on numbers come twice, or with a minus. */
 const NUMBERS_MAX = 2_000_000_000;
+const HEADS_MAX = 10_000;
 const LENGTH_BYTES = 4;
 /** Of a node, beside the path of its queue: the attempt and its number. */
 const NODE_BYTES = LENGTH_BYTES + 36;
@@ -53,6 +55,8 @@ export class ZooKeeperLeases implements Leases {
   readonly #unanswered = new Map<string, number>();
   readonly #takes = new UnderWay();
   readonly #releases = new UnderWay();
+  /** By name: the node that was found first, and when to ask whose it is. */
+  readonly #heads = new LruMap<{ readonly node: string; readonly askAt: number }>(HEADS_MAX);
   #sweepAt = 0;
   /** Of the paths of nodes that are being made. */
   #comingBytes = 0;
@@ -93,6 +97,7 @@ export class ZooKeeperLeases implements Leases {
     // A follower may not have heard yet that it was given back.
     if (!waits) await session.sync();
     let queue = (await session.children(line)) ?? [];
+    if (queue.length > 0) await this.#findOrphan(session, request, queue);
     const node = queue.find((each) => each.startsWith(attempt));
     if (node === undefined && queue.length > 0 && !waits) return busy;
     const place = await (node === undefined
@@ -110,6 +115,19 @@ export class ZooKeeperLeases implements Leases {
     }
     if (!waits) await this.release(name, attempt);
     return busy;
+  }
+
+  /** Servers that have lost their last writes have a node again that was removed, and its session keeps it alive. */
+  async #findOrphan(session: Session, { name, ttlMs }: TakeRequest, queue: readonly string[]): Promise<void> {
+    const node = (await firstOf(session, this.#line(name), queue))!;
+    const [head, now] = [this.#heads.get(name), this.#clock.monotonic()];
+    if (head?.node === node && now < head.askAt) return;
+    this.#heads.set(name, { node, askAt: now + ttlMs });
+    if (head?.node !== node) return;
+    const stat = await session.stat(`${this.#line(name)}/${node}`);
+    const attempt = node.split('-')[0]!;
+    const isWanted = this.#takes.has(attempt) || [...this.#places.values()].some((place) => place.attempt === attempt);
+    if (stat?.owner === session.id && !isWanted) this.#owed.set(attempt, name);
   }
 
   async #enqueueIfRoom(session: Session, request: TakeRequest): Promise<Place> {
