@@ -1,5 +1,5 @@
 /** One node in this process: the core over the real outside world, with its faces. */
-import { resolve } from 'node:path';
+
 import { type Client, type CoreStatus, findAddress, formatAddress } from '@quorate/cluster/client';
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
 import type { DataNode } from '@quorate/cluster/store';
@@ -16,6 +16,7 @@ import { livePages } from './live-pages.ts';
 import { loginFrom } from './login.ts';
 import { passwords } from './passwords.ts';
 import { reachableHost, warnOfNoAddress } from './reachable.ts';
+import { realDirectory } from './real-directory.ts';
 import { type NodeSettings, settingsOf } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Sharing, sharingOf } from './sharing.ts';
@@ -117,7 +118,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     node = await startCoreNode(env, {
       name: settings.name,
       version,
-      dataDirectory: resolve(settings.dataDir),
+      dataDirectory: realDirectory(settings.dataDir),
       listen: { host, port },
       advertise,
       clientUrls,

@@ -6,6 +6,7 @@ import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveData } from '@quorate/gateways/http';
 import { givenKeys, openKeys } from './data-keys.ts';
+import { realDirectory } from './real-directory.ts';
 import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { tlsOptionsOf } from './tls-settings.ts';
@@ -41,7 +42,7 @@ export async function startSharing(
   const env = keys === undefined ? plainEnv : plainEnv.secured(keys);
   let disk: StoreDisk | undefined;
   try {
-    disk = await StoreDisk.open(env, { cluster, directories: [resolve(settings.dataDir, SHARED)] });
+    disk = await StoreDisk.open(env, { cluster, directories: [resolve(realDirectory(settings.dataDir), SHARED)] });
     const advertise = { host: reachable, port };
     const addresses = { listen: { host, port }, advertise, seeds };
     const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, replaceMs });

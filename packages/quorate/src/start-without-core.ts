@@ -11,6 +11,7 @@ import { LeftPlaces } from './left-places.ts';
 import { enter, holdersOf, noteHolder, STARTING } from './place-holders.ts';
 import { awaitFellows, hasMissedPlace, noteUse, placesIn } from './places.ts';
 import { isWildcard, reachableHost, warnOfNoAddress } from './reachable.ts';
+import { realDirectory } from './real-directory.ts';
 import type { NodeSettings } from './settings.ts';
 import { SettingsError } from './settings-error.ts';
 import { type Sharing, sharingOf } from './sharing.ts';
@@ -141,7 +142,7 @@ async function placesOf(env: Env, dataDir: string | undefined, cluster: string):
     throw new SettingsError(
       `dataDir: expected the name of a directory, got ${(dataDir as unknown) instanceof URL ? 'a URL: take fileURLToPath()' : JSON.stringify(dataDir)}`,
     );
-  return placesIn(env.disk, dataDir, cluster);
+  return placesIn(env.disk, realDirectory(dataDir), cluster);
 }
 
 /** Under the port that it had, a process has its partitions at once. */

@@ -46,28 +46,29 @@ export function anchored<S extends PemSources>(sources: S): S {
 /** `anyClient`: a server need not know whom to trust. */
 export async function readMaterial(
   sources: PemSources & { readonly anyClient?: boolean | undefined },
+  flag?: number,
 ): Promise<Material> {
   const read = async (what: keyof typeof FILES): Promise<Found | undefined> => {
     const { directory, [what]: given } = sources;
     if (given !== undefined) {
       const text = typeof given === 'string' ? given : Buffer.from(given).toString('latin1');
-      return text.includes('-----BEGIN') ? { text, place: `tls.${what}` } : await contentOf(text);
+      return text.includes('-----BEGIN') ? { text, place: `tls.${what}` } : await contentOf(text, flag);
     }
     if (directory === undefined) return undefined;
     // A client may have nothing to show.
     const hasNothing = sources.cert === undefined && sources.key === undefined;
     const mayLack = what === 'ca' ? sources.anyClient === true : hasNothing;
-    return await contentOf(join(directory, FILES[what]), mayLack);
+    return await contentOf(join(directory, FILES[what]), flag, mayLack);
   };
   const [cert, key, ca] = await Promise.all([read('cert'), read('key'), read('ca')]);
   return { cert, key, ca };
 }
 
-async function contentOf(path: string): Promise<Found>;
-async function contentOf(path: string, mayLack: boolean): Promise<Found | undefined>;
-async function contentOf(path: string, mayLack = false): Promise<Found | undefined> {
+async function contentOf(path: string, flag: number | undefined): Promise<Found>;
+async function contentOf(path: string, flag: number | undefined, mayLack: boolean): Promise<Found | undefined>;
+async function contentOf(path: string, flag: number | undefined, mayLack = false): Promise<Found | undefined> {
   try {
-    return { text: await readFile(path, 'latin1'), place: path };
+    return { text: await readFile(path, { encoding: 'latin1', flag }), place: path };
   } catch (cause) {
     if (mayLack && (cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     const { message, code } = cause as NodeJS.ErrnoException;

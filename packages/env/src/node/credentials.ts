@@ -12,6 +12,7 @@ import {
   readMaterial,
 } from './credentials-files.ts';
 import { native } from './native-timers.ts';
+import { rereadEvery, WITHOUT_WAITING } from './rereading.ts';
 import { asTrustAnchors } from './trust-anchors.ts';
 
 export type TlsVersion = '1.2' | '1.3';
@@ -83,8 +84,7 @@ export class Credentials implements Disposable {
     this.#use(material, own);
     const objection = this.#objectionOfOthers(material);
     if (objection !== undefined) this.#log?.warn('other nodes may refuse this one', { reason: objection });
-    this.#timer = native.setInterval(() => void this.refresh(), LOOK_MS);
-    this.#timer.unref();
+    this.#timer = rereadEvery(LOOK_MS, () => this.refresh());
   }
 
   /** What this process shows; undefined for a client that shows nothing. */
@@ -120,7 +120,7 @@ export class Credentials implements Disposable {
   /** Looks at the files now. Never rejects. */
   async refresh(): Promise<void> {
     try {
-      const material = await readMaterial(this.#sources);
+      const material = await readMaterial(this.#sources, WITHOUT_WAITING);
       if (!isSame(material, this.#material)) {
         const own = checkMaterial(material, Date.now(), { ...this.options, ...this.#owner });
         const objection = this.#objectionOfOthers(material);

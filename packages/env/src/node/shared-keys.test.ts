@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
@@ -136,4 +138,15 @@ test.each(['has called', 'was called'])('who %s ends the connection when its key
   await changing.refresh();
   await vi.waitFor(() => expect(closed).toHaveBeenCalledTimes(2), 30_000);
   await listener.close();
+});
+
+test.skipIf(process.platform === 'win32')('a key may come through a named pipe, once, and in UTF-16', async () => {
+  const [file, warn] = [join(directory, 'pipe'), vi.fn()];
+  execFileSync('mkfifo', [file]);
+  void writeFile(file, `\ufeff${one}\r\n`, 'utf16le');
+  using keys = await SharedKeys.open({ file, log: { warn } as never });
+  await keys.refresh();
+  await keys.refresh();
+  expect(warn).toHaveBeenCalledOnce();
+  expect((await keysOf(one)).open(keys.seal(text))).toBeDefined();
 });

@@ -9,6 +9,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Log } from '../log.ts';
 import { native } from './native-timers.ts';
+import { rereadEvery, WITHOUT_WAITING } from './rereading.ts';
 
 export interface SharedKeyOptions {
   /** Each as `makeSharedKey` gives it. The first one encrypts; what another has encrypted is read too. */
@@ -78,18 +79,17 @@ export class SharedKeys implements Disposable {
     this.#text = text;
     this.#keys = keys;
     if (options.file === undefined) return;
-    this.#timer = native.setInterval(() => void this.refresh(), LOOK_MS);
-    this.#timer.unref();
+    this.#timer = rereadEvery(LOOK_MS, () => this.refresh());
   }
 
   /** Looks at the file now. What cannot be used leaves the former keys in use. Never rejects. */
   async refresh(): Promise<void> {
     const { log } = this.#options;
     try {
-      const text = await textOf(this.#options);
+      const text = await textOf(this.#options, WITHOUT_WAITING);
+      if (text !== this.#text) this.#keys = keysIn(text, this.#options);
       this.#complaint = '';
       if (text === this.#text) return;
-      this.#keys = keysIn(text, this.#options);
       this.#text = text;
       for (const [socket, identity] of this.#connections)
         if (!this.#keys.some(({ name }) => name === identity)) socket.destroy();
@@ -199,10 +199,12 @@ function nonceOf(head: Buffer): Uint8Array {
 const derived = (secret: Uint8Array, salt: Uint8Array | string, use: string): Uint8Array =>
   new Uint8Array(hkdfSync('sha256', secret, salt, `quorate ${use}`, KEY_BYTES));
 
-async function textOf({ keys = [], file }: SharedKeyOptions): Promise<string> {
+async function textOf({ keys = [], file }: SharedKeyOptions, flag?: number): Promise<string> {
   if (file === undefined) return keys.join('\n');
   try {
-    return await readFile(file, 'utf8');
+    const bytes = await readFile(file, { flag });
+    // As `>` of PowerShell writes it.
+    return bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8');
   } catch (cause) {
     throw new SharedKeyError(`the file of keys cannot be read: ${(cause as Error).message}`, { cause });
   }
