@@ -1,4 +1,5 @@
 import { HAVE_NO_BODY } from './answer.ts';
+import { lastingClone } from './lasting-clone.ts';
 import { type Answer, BROKEN_OFF } from './requests.ts';
 
 export interface Client {
@@ -53,7 +54,7 @@ export class FollowedResponse {
     const head = { status: response.status, headers: [...response.headers] };
     // Hono's server lets these have one, and throws when it is looked at.
     if (HAVE_NO_BODY.includes(head.status)) return { ...head, body: new Uint8Array(0) };
-    const copy = response.clone();
+    const copy = lastingClone(response);
     this.isUsedUp = copy === response;
     const reader = copy.body?.getReader();
     if (reader === undefined) return { ...head, body: new Uint8Array(0) };

@@ -2,8 +2,9 @@ import type { Coordinator } from '../coordinator.ts';
 import { TTL_MS } from '../lock/lock.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Client, FollowedResponse } from './followed-response.ts';
+import { lastingClone } from './lasting-clone.ts';
 import { noteReads } from './leaving.ts';
-import { type Answer, BROKEN_OFF, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
+import { type Answer, BROKEN_OFF, type IdempotencyOptions, isConcerned, judge, keepAnswer } from './requests.ts';
 import { withoutBoundary } from './uploads.ts';
 
 /** So many times `ttlMs` an answer may go on without its client, who may come again for it. */
@@ -37,7 +38,7 @@ export async function answerHono<Tx>(
   const { req } = context;
   const key = req.header('idempotency-key');
   const { pathname, search } = new URL(req.url);
-  const body = key === undefined ? '' : await bodyOf(req);
+  const body = key === undefined || !isConcerned(req.method) ? '' : await bodyOf(req);
   const accepted = req.header('accept-encoding');
   const asked = {
     method: req.method,
@@ -87,7 +88,7 @@ async function bodyOf(req: HonoContext['req']): Promise<Uint8Array | string> {
   // Of a form that was read as one, Hono makes bytes anew, with another boundary each time.
   if (Object.keys(req.bodyCache ?? {})[0] === 'formData') return fingerprintOfForm(await req.formData());
   // Whoever read it before has left it with the context.
-  const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : req.raw.clone().arrayBuffer()));
+  const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : lastingClone(req.raw).arrayBuffer()));
   return withoutBoundary(bytes, req.header('content-type'));
 }
 
