@@ -8,3 +8,9 @@ export interface ExpiringValues {
   delete(key: string): Promise<boolean>;
   keys(prefix?: string): Promise<string[]>;
 }
+
+/** No refusal: some programs get along with a register. */
+export function warnUnlessExpiring(values: ExpiringValues): void {
+  if (typeof values?.touch === 'function') return;
+  process.emitWarning("nothing in this store ends: open it with { type: 'expiring' }", { code: 'QUORATE_STORE_TYPE' });
+}

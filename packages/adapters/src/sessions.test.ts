@@ -238,3 +238,9 @@ test.each([Number.NaN, 0])('a ttlMs of %d is a warning, and logouts work', async
   expect(calls).toContainEqual(['set', 'destroyed:a', true, { ttlMs: 25 * 3_600_000 }]);
   expect(warn).toHaveBeenCalledOnce();
 });
+
+test('a store of another type is a warning', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  new Sessions({ ...asked().values, touch: undefined } as never);
+  expect(warn.mock.calls.join()).toContain("type: 'expiring'");
+});

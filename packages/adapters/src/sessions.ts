@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deleteMany, getMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import type { ExpiringValues } from './expiring-values.ts';
+import { type ExpiringValues, warnUnlessExpiring } from './expiring-values.ts';
 
 export interface SessionOptions {
   /** For sessions whose cookie has no end, because it lasts as long as the browser. Default: a day after they were last used. */
@@ -83,6 +83,7 @@ export class Sessions {
   readonly #saved = new WeakMap<WithCookie, number>();
 
   constructor(values: ExpiringValues, { ttlMs = DAY_MS }: SessionOptions = {}) {
+    warnUnlessExpiring(values);
     this.#values = values;
     this.#ttlMs = usable(ttlMs);
   }

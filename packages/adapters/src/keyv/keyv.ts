@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deleteMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
-import type { ExpiringValues } from '../expiring-values.ts';
+import { type ExpiringValues, warnUnlessExpiring } from '../expiring-values.ts';
 
 /** That are read before the process does something else. */
 const KEYS_AT_ONCE = 256;
@@ -23,6 +23,7 @@ export class KeyvStore extends EventEmitter {
 
   constructor(values: ExpiringValues) {
     super();
+    warnUnlessExpiring(values);
     this.#values = values;
   }
 

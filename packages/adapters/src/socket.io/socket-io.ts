@@ -38,6 +38,7 @@ interface Namespace {
 
 /** So long a new server waits to hear which others there are. */
 const MEETING_MS = 2000;
+const MEETING_STEPS = 10;
 /** What it says to itself meanwhile, and how often. */
 const ECHO = '';
 const ECHO_MS = 20;
@@ -120,9 +121,11 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       };
     });
     this.#meeting = new Promise((resolve) => {
-      const timer = setTimeout(() => this.#met(), MEETING_MS);
+      // In steps: a process that stands still, as while it loads modules, hears nobody.
+      let steps = MEETING_STEPS;
+      const timer = setInterval(() => --steps === 0 && this.#met(), MEETING_MS / MEETING_STEPS);
       this.#met = () => {
-        clearTimeout(timer);
+        clearInterval(timer);
         this.#hears();
         this.#meeting = undefined;
         resolve();
@@ -140,6 +143,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       text === ECHO ? this.#hears() : this.#answered(fromText(text) as ClusterResponse),
     );
     void this.#untilAnswersAreHeard();
+    const shown = this.#show();
     let isFirst = true;
     // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
     const servers = this.#follow(
@@ -150,12 +154,10 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         isFirst = false;
         for (const { id } of joined) if (!this.#closed.has(id)) this.#meet(id);
         for (const { id } of left) this.#miss(id);
-        if (this.#meeting !== undefined) this.#met();
+        void shown.then(() => this.#meeting && this.#met());
       },
-      async () => {
+      () => {
         isFirst = true;
-        await this.#deaf;
-        if (!this.#isClosed) await this.#present.join(this.uid);
       },
     );
     // With what is shared it ends too: its timers would keep a script that has no `io.close()` from ending.
@@ -320,6 +322,19 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     if (afterMs !== undefined) setTimeout(forget, afterMs).unref();
   }
 
+  async #show(): Promise<void> {
+    await this.#deaf;
+    while (!this.#isClosed) {
+      try {
+        return await this.#present.join(this.uid);
+      } catch (error) {
+        if (hasEnded(error)) return;
+        this.#warn('this server of Socket.IO cannot show itself to the others, and goes on trying', error);
+      }
+      await aWhile();
+    }
+  }
+
   /** On Redis, listening begins a moment after the loop does: the answers to a first question would be lost. */
   async #untilAnswersAreHeard(): Promise<void> {
     while (this.#deaf !== undefined) {
@@ -346,7 +361,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   async #follow<T>(
     source: { [Symbol.asyncIterator](): AsyncIterableIterator<T> },
     hear: (item: T) => void,
-    begin?: () => Promise<void>,
+    begin?: () => void,
   ): Promise<void> {
     while (!this.#isClosed) {
       let hasHeard = false;
@@ -354,7 +369,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       try {
         items = source[Symbol.asyncIterator]();
         this.#listening.add(items);
-        if (begin !== undefined) await begin();
+        begin?.();
         for await (const item of items) {
           hasHeard = true;
           // What a listener of the application throws ends no other's message.
