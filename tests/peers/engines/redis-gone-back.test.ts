@@ -1,4 +1,5 @@
 /** A server that has crashed, or a replica that has taken over, has an earlier state. */
+import { once } from 'node:events';
 import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
@@ -26,6 +27,13 @@ test.skipIf(program === undefined)('who is present gets back what he said last',
   await Promise.all(keys.map((key, i) => client.restore(key, 0, earlier[i]!, 'REPLACE')));
   expect(JSON.stringify(said)).toContain('here');
   await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual(said);
+
+  // And what never arrived.
+  client.disconnect();
+  await once(client, 'end');
+  await expect(room.join('ann', 'busy')).rejects.toMatchObject({ outcome: 'unknown' });
+  await client.connect();
+  await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual([{ id: 'ann', data: 'busy' }]);
 });
 
 test.skipIf(program === undefined)(

@@ -8,7 +8,8 @@ import { EngineError } from '../engine-error.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import type { ConsulClient, ConsulKey } from './client.ts';
 
-const RENEW_PART = 3;
+/** Of a lease's time. Just less than until the next renewal, which would else take another connection that is dead. */
+const PATIENCE = 0.32;
 /** Each takes a connection of its own. Further waiters ask now and then. */
 const LISTENING_MAX = 4;
 
@@ -47,7 +48,7 @@ export class ConsulLeases implements Leases {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const present = await this.#client.read(this.keyOf(name), ttlMs / RENEW_PART);
+    const present = await this.#client.read(this.keyOf(name), ttlMs * PATIENCE);
     if (present?.Session === undefined || BigInt(present.ModifyIndex) !== token) return false;
     return this.#renew(present.Session, ttlMs);
   }
@@ -98,7 +99,7 @@ export class ConsulLeases implements Leases {
   }
 
   async #renew(session: string, ttlMs: number): Promise<boolean> {
-    const grantedMs = await this.#client.renewSession(session, ttlMs / RENEW_PART);
+    const grantedMs = await this.#client.renewSession(session, ttlMs * PATIENCE);
     if (grantedMs === undefined || grantedMs >= ttlMs) return grantedMs !== undefined;
     throw new EngineError(
       'unsupported',

@@ -74,7 +74,7 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
     process.emitWarning(`the date '${cron}' may be misread: write it as 2027-05-01T03:00`, { code: 'QUORATE_JOB' });
   const patterns = patternsOf(cron);
   const all = patterns.map(timesOf);
-  const hasFixedTimes = patterns.every(({ isWrittenOut }) => isWrittenOut) || /@(?!hourly)/i.test(cron);
+  const hasFixedTimes = patterns.every(({ isWrittenOut }) => isWrittenOut) || /:|@(?!hourly)/i.test(cron);
   const calendar: Calendar = {
     text: `${cron} ${timeZone}`,
     ...(hasFixedTimes && timeZone !== 'UTC' && { zone: new Zone(timeZone) }),

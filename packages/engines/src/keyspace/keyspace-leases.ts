@@ -10,6 +10,8 @@ import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspa
 
 /** A place is renewed as often as a lease. */
 const RENEW_PART = 3;
+/** Of a lease's time. Just less than until the next renewal, which would else take another connection that is dead. */
+const PATIENCE = 0.32;
 const ASKED_MAX = 10_000;
 
 interface Line {
@@ -63,7 +65,7 @@ export class KeyspaceLeases implements Leases {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const held = await this.#first(name, ttlMs / RENEW_PART);
+    const held = await this.#first(name, ttlMs * PATIENCE);
     return held?.createRevision === token && this.#keepAlive(held.lease, ttlMs);
   }
 
@@ -115,7 +117,7 @@ export class KeyspaceLeases implements Leases {
   }
 
   async #keepAlive(lease: bigint, ttlMs: number): Promise<boolean> {
-    const seconds = await this.#keyspace.keepAlive(lease, ttlMs / RENEW_PART);
+    const seconds = await this.#keyspace.keepAlive(lease, ttlMs * PATIENCE);
     if (seconds === 0 || seconds * 1000 >= ttlMs) return seconds > 0;
     throw new EngineError(
       'unsupported',

@@ -89,7 +89,8 @@ export class Callers {
   #open(priority: number): Lane {
     const lane: Lane = { priority, callers: new Set(), backlog: 0 };
     this.#byPriority.set(priority, lane);
-    this.#lanes.splice(this.#lanes.findLastIndex((other) => other.priority > priority) + 1, 0, lane);
+    if (priority > (this.#lanes[0]?.priority ?? priority)) this.#lanes.unshift(lane);
+    else this.#lanes.splice(this.#lanes.findLastIndex((other) => other.priority > priority) + 1, 0, lane);
     return lane;
   }
 }

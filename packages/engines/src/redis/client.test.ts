@@ -230,3 +230,8 @@ test.each([
 test('close may be told not to wait', async () => {
   await expect(redis(clientOf(MEMORY)).close({ timeoutMs: 0 })).resolves.toBeUndefined();
 });
+
+test('a subscriber with callbacks is refused', () => {
+  const subscriber = { async subscribe() {}, options: { legacyMode: true } };
+  expect(() => redis(clientOf(MEMORY), { subscriber })).toThrow('subscriber answers by callbacks');
+});

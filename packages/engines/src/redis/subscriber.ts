@@ -95,6 +95,8 @@ export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subsc
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be what duplicate() of the client gives, not ${shown(subscriber)}`);
+  if (Object(subscriber).options?.legacyMode === true)
+    throw invalid('subscriber answers by callbacks: give its v4, or one without legacyMode');
   if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
   const client = subscriber as IoredisSubscriber;
   let isHeard = false;

@@ -16,6 +16,8 @@ import { onceOnly, type Writer } from './writer.ts';
 /** Without a sign of its process an entry ends. */
 const TTL_MS = 10_000;
 const RENEW_MS = 3000;
+/** In place of the time of a join that may not have arrived. */
+const UNKNOWN = '?';
 
 const NOW = `
 local time = redis.call('time')
@@ -23,7 +25,7 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)`;
 
 /**
  * KEYS data by entry, ends of entries, the writer's numbers; ARGV channel, room, ttl, entry, data, '1' when only its end is put off, and then when it was said, if that is
- * known. Gives when it was said, in milliseconds with three decimals: two joins may follow each other within one.
+ * known. Gives when it was said, in milliseconds with three decimals: two joins may follow each other within one. After it `new`, if there was no such entry.
  */
 const JOIN = orderedScriptOf(`${NOW}
 local function join()${onceOnly(`
@@ -35,8 +37,8 @@ end
 if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
 redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
 -- A server that has gone back to an earlier state has none, or an earlier one.
-local had = tonumber(string.match(redis.call('hget', KEYS[1], ARGV[4]) or '-1', '^%S*'))
-if ARGV[6] ~= '1' or had < (tonumber(ARGV[7]) or 0) then
+local had, data = string.match(redis.call('hget', KEYS[1], ARGV[4]) or '-1 ', '^(%S*) (.*)')
+if ARGV[6] ~= '1' or tonumber(had) < (tonumber(ARGV[7]) or 0) or (ARGV[7] == '${UNKNOWN}' and data ~= ARGV[5]) then
   -- The clock may have been set back. No entry is named 'last'.
   local last = tonumber(redis.call('hget', KEYS[1], 'last') or 0)
   local at = tonumber(ARGV[7]) or math.max(now + time[2] % 1000 / 1000, last + 0.002)
@@ -46,8 +48,9 @@ if ARGV[6] ~= '1' or had < (tonumber(ARGV[7]) or 0) then
 end
 for key = 1, 2 do redis.call('pexpire', KEYS[key], ARGV[3]) end`)}
 end
+local was = redis.call('hget', KEYS[1], ARGV[4]) and '' or ' new'
 join()
-return string.match(redis.call('hget', KEYS[1], ARGV[4]) or '', '^%S*')`);
+return string.match(redis.call('hget', KEYS[1], ARGV[4]) or '', '^%S*') .. was`);
 
 /** KEYS as above; ARGV channel, room, entry. */
 const LEAVE = orderedScriptOf(
@@ -122,6 +125,7 @@ export class RedisPresences {
     } catch (error) {
       // Else the next renewal would make it true, and nobody would take it back.
       said.isRefused = error instanceof EngineError && error.outcome === 'not-applied';
+      if (!said.isRefused) said.at = UNKNOWN;
       if (said.isRefused && own.get(id) === said) {
         let { before } = said;
         while (before?.isRefused === true) before = before.before;
@@ -141,7 +145,7 @@ export class RedisPresences {
 
   /** By id; where several processes have the same one, what came last. */
   async view(room: string): Promise<Map<string, Json>> {
-    const joined = [...(this.#own.get(room) ?? [])].filter(([, { at }]) => at !== undefined);
+    const joined = [...(this.#own.get(room) ?? [])].filter(([, { at }]) => at !== undefined && at !== UNKNOWN);
     const found = (await this.#run(LIST, this.#keysOf(room))) as unknown[];
     const seen = new Map<string, { readonly at: number; readonly data: Json }>();
     for (let i = 0; i < found.length; i += 2) {
@@ -187,8 +191,11 @@ export class RedisPresences {
   async #renew(room: string, id: string, said: Said): Promise<void> {
     if (said.isRenewing === true) return;
     said.isRenewing = true;
+    const wasUnknown = said.at === UNKNOWN;
     said.failure = await this.#say(room, id, said, '1').then(
-      () => undefined,
+      (at) => {
+        if (wasUnknown) said.at = at;
+      },
       (error: unknown) => error,
     );
     if (said.failure !== undefined) this.followed.doubt(room);
@@ -196,7 +203,10 @@ export class RedisPresences {
   }
 
   async #say(room: string, id: string, { data, at = '' }: Said, isRenewal: '' | '1'): Promise<string> {
-    return String(await this.#change(JOIN, room, id, [String(TTL_MS), this.#entryOf(id), data, isRenewal, at]));
+    const answer = await this.#change(JOIN, room, id, [String(TTL_MS), this.#entryOf(id), data, isRenewal, at]);
+    const [saidAt = '', isNew] = String(answer).split(' ');
+    if (isNew && isRenewal) this.followed.doubt(room);
+    return saidAt;
   }
 
   #change(script: Script, room: string, id: string, args: readonly string[]): Promise<unknown> {

@@ -5,6 +5,8 @@ import type { Json } from '@quorate/patterns/crdt';
 const GAP_MS = 5000;
 /** To connect again, and for a renewal. */
 const SPARED_MS = 10_000;
+/** Of a further outage: so that this time ends, however many there are. */
+const COUNTED_MS = 1000;
 
 /** Data by id. */
 export type View = ReadonlyMap<string, Json>;
@@ -14,15 +16,21 @@ export class Spared {
   readonly #until = new Map<string, number>();
   #read: View = new Map();
   #told: View = new Map();
-  #readAt = Number.NEGATIVE_INFINITY;
+  #readAt = 0;
+  #hasFailed = false;
 
   failed(): void {
-    this.#readAt = Number.NEGATIVE_INFINITY;
+    this.#hasFailed = true;
   }
 
   /** What loops are to see. */
   around(read: View, now: number): View {
-    if (now - this.#readAt > GAP_MS) for (const id of this.#read.keys()) this.#until.set(id, now + SPARED_MS);
+    const gapMs = now - this.#readAt;
+    if (this.#hasFailed || gapMs > GAP_MS) {
+      for (const [id, until] of this.#until) this.#until.set(id, until + Math.max(0, gapMs - COUNTED_MS));
+      for (const id of this.#read.keys()) this.#until.set(id, now + SPARED_MS);
+    }
+    this.#hasFailed = false;
     for (const [id, until] of this.#until) if (until <= now) this.#until.delete(id);
     this.#told =
       this.#until.size === 0 ? read : new Map([...[...this.#told].filter(([id]) => this.#until.has(id)), ...read]);
