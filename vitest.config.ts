@@ -15,9 +15,6 @@ export const FROM_SOURCE = {
 const AS_BUILT = { server: { deps: { external: [/\/(packages\/[^/]+|tests)\/dist\//] } } };
 /** `npm test` builds first. `npx vitest` does not, and so reads the sources of the packages. */
 const IS_BUILT = process.env['npm_lifecycle_event'] === 'test';
-const EXCLUDED = ['**/*.long.test.ts', '**/node_modules/**', '**/dist/**'];
-/** Whole clusters that only compute. */
-const SIMULATED = ['tests/system/mutants/*.test.ts', 'tests/system/store.sim.test.ts'];
 
 export default defineConfig({
   test: {
@@ -37,13 +34,8 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: {
-          ...suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts'),
-          exclude: [...EXCLUDED, ...SIMULATED],
-          ...AS_BUILT,
-        },
+        test: { ...suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts'), ...AS_BUILT },
       },
-      { extends: true, test: { ...suite('simulated', ...SIMULATED), ...AS_BUILT } },
       {
         extends: true,
         plugins: IS_BUILT ? [asBuilt] : [],
@@ -61,7 +53,7 @@ function suite(
   return {
     name,
     include,
-    exclude: EXCLUDED,
+    exclude: ['**/*.long.test.ts', '**/node_modules/**', '**/dist/**'],
     testTimeout: 120_000,
     hookTimeout: 120_000,
   };
