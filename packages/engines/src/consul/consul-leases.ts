@@ -6,10 +6,9 @@
  */
 import { EngineError } from '../engine-error.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
 import type { ConsulClient, ConsulKey } from './client.ts';
 
-/** Of a lease's time. Just less than until the next renewal, which would else take another connection that is dead. */
-const PATIENCE = 0.32;
 /** Each takes a connection of its own. Further waiters ask now and then. */
 const LISTENING_MAX = 4;
 
@@ -48,7 +47,7 @@ export class ConsulLeases implements Leases {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const present = await this.#client.read(this.keyOf(name), ttlMs * PATIENCE);
+    const present = await this.#client.read(this.keyOf(name), ttlMs * RENEWAL_PATIENCE);
     if (present?.Session === undefined || BigInt(present.ModifyIndex) !== token) return false;
     return this.#renew(present.Session, ttlMs);
   }
@@ -99,7 +98,7 @@ export class ConsulLeases implements Leases {
   }
 
   async #renew(session: string, ttlMs: number): Promise<boolean> {
-    const grantedMs = await this.#client.renewSession(session, ttlMs * PATIENCE);
+    const grantedMs = await this.#client.renewSession(session, ttlMs * RENEWAL_PATIENCE);
     if (grantedMs === undefined || grantedMs >= ttlMs) return grantedMs !== undefined;
     throw new EngineError(
       'unsupported',

@@ -6,12 +6,11 @@ import { createHash } from 'node:crypto';
 import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../engine-error.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
 import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspace.ts';
 
 /** A place is renewed as often as a lease. */
 const RENEW_PART = 3;
-/** Of a lease's time. Just less than until the next renewal, which would else take another connection that is dead. */
-const PATIENCE = 0.32;
 const ASKED_MAX = 10_000;
 
 interface Line {
@@ -65,7 +64,7 @@ export class KeyspaceLeases implements Leases {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const held = await this.#first(name, ttlMs * PATIENCE);
+    const held = await this.#first(name, ttlMs * RENEWAL_PATIENCE);
     return held?.createRevision === token && this.#keepAlive(held.lease, ttlMs);
   }
 
@@ -117,7 +116,7 @@ export class KeyspaceLeases implements Leases {
   }
 
   async #keepAlive(lease: bigint, ttlMs: number): Promise<boolean> {
-    const seconds = await this.#keyspace.keepAlive(lease, ttlMs * PATIENCE);
+    const seconds = await this.#keyspace.keepAlive(lease, ttlMs * RENEWAL_PATIENCE);
     if (seconds === 0 || seconds * 1000 >= ttlMs) return seconds > 0;
     throw new EngineError(
       'unsupported',

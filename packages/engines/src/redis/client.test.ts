@@ -231,7 +231,10 @@ test('close may be told not to wait', async () => {
   await expect(redis(clientOf(MEMORY)).close({ timeoutMs: 0 })).resolves.toBeUndefined();
 });
 
-test('a subscriber with callbacks is refused', () => {
+test('a subscriber with callbacks is refused to who listens', async () => {
   const subscriber = { async subscribe() {}, options: { legacyMode: true } };
-  expect(() => redis(clientOf(MEMORY), { subscriber })).toThrow('subscriber answers by callbacks');
+  await using shared = redis(clientOf(MEMORY), { subscriber });
+  await expect(shared.channel('news')[Symbol.asyncIterator]().next()).rejects.toThrow(
+    'subscriber answers by callbacks',
+  );
 });

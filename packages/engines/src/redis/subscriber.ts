@@ -28,6 +28,9 @@ export function listenBy(
   channel: string,
   hear: (message: string) => void,
 ): Promise<unknown> {
+  // Only here: a program that never listens runs with it.
+  if (Object(subscriber).options?.legacyMode === true)
+    return Promise.reject(invalid('subscriber answers by callbacks: give its v4, or one without legacyMode'));
   if ((subscriber as { isOpen?: unknown }).isOpen === false && !warnedOf.has(subscriber)) {
     warnedOf.add(subscriber);
     process.emitWarning('the subscriber hears nothing until it is connected: give await client.duplicate().connect()', {
@@ -95,8 +98,6 @@ export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subsc
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be what duplicate() of the client gives, not ${shown(subscriber)}`);
-  if (Object(subscriber).options?.legacyMode === true)
-    throw invalid('subscriber answers by callbacks: give its v4, or one without legacyMode');
   if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
   const client = subscriber as IoredisSubscriber;
   let isHeard = false;
