@@ -57,6 +57,7 @@ export class Comeback {
     const kept = this.#lastRun && ring.heldBy(this.#lastRun.name).map(keyOf);
     this.#past = { keepers: new Set(ring.keepers.map(({ name }) => name)), kept: new Set(kept) };
     this.#heir = this.#lastRun && new Heir(options, this.#was !== undefined);
+    if (this.#was !== undefined) ring.noteRenamed(options.line.self, this.#was);
   }
 
   /** Whether there is something on the disk that others may need, and that does not count yet. */

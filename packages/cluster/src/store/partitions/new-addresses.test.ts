@@ -73,3 +73,22 @@ test.each(['bc', 'cb'])('one that is missing is missed, though one of %s has its
   const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node, 1).get(key)));
   expect(await apps.within('b', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
 });
+
+test('empty processes at the old addresses do not make those with the disks miss their keys', async () => {
+  const apps = new SimApps('abc', 2n, { onDisk: true, seeds: [...'defabc'].map((name) => `${name}:7500`) });
+  await apps.untilAllMet();
+  for (const name of 'abc') await apps.within(name, async (node) => void orders(node));
+  await apps.within('a', (node) => Promise.all(KEYS.map((key) => orders(node).set(key, 'paid'))));
+  await apps.world.run({ forMs: 6000 });
+  for (const [at, name] of [...'abc'].entries()) {
+    const machine = apps.world.node(name);
+    machine.kill();
+    apps.world.node('def'[at]!).putBackDisk(machine.disk.copy());
+    machine.putBackDisk(apps.world.node('z').disk.copy());
+  }
+  for (const name of 'abc') apps.world.node(name).restart();
+  for (const name of 'def') await apps.add(name);
+  const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node).get(key)));
+  for (const name of 'defabc')
+    expect(await apps.within(name, read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
+});

@@ -83,6 +83,8 @@ export class Ring {
     this.#keepers = new Notes(host, KEEPERS);
     this.#placements.onChange((key) => this.#read(key));
     for (const key of this.#placements.names) this.#read(key);
+    this.#keepers.onChange((name) => this.#readKeeper(name));
+    for (const name of this.#keepers.names) this.#readKeeper(name);
   }
 
   at({ replicas, partition }: Place): Placement | undefined {
@@ -168,6 +170,11 @@ export class Ring {
     return [...this.#earlier.keys()].map(placeOf);
   }
 
+  /** It has the disk of `was`. Those who go by that name now may have nothing, and take themselves for whole once they have heard each other. */
+  noteRenamed(name: string, was: string): void {
+    for (const place of this.heldBy(was)) this.#noteEarlier(place, [name]);
+  }
+
   forgetEarlier(place: Place, member: string): void {
     const earlier = this.#earlier.get(keyOf(place));
     earlier?.delete(member);
@@ -221,6 +228,11 @@ export class Ring {
     if (members.length === 0) return;
     this.#earlier.set(keyOf(place), new Set([...this.earlier(place), ...members]));
     for (const listener of this.#earlierListeners) listener();
+  }
+
+  #readKeeper(name: string): void {
+    const { was, whole } = this.runOf(name);
+    if (was !== undefined && whole === undefined) this.noteRenamed(name, was);
   }
 
   #read(key: string): void {
