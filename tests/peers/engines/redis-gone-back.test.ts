@@ -51,3 +51,21 @@ test.skipIf(program === undefined)(
     await expect(shared.presence('room').list()).rejects.toMatchObject({ code: 'unavailable' });
   },
 );
+
+test.skipIf(program === undefined)('who only watches is not told that all have left when Redis restarts', async () => {
+  const server = await RedisServer.start(program!);
+  const client = new Redis(server.port, { retryStrategy: () => 20 }).on('error', () => {});
+  onTestFinished(async () => {
+    client.disconnect();
+    await server.stop();
+  });
+  await using staying = redis(client);
+  await using watching = redis(client);
+  await staying.presence('room').join('ann');
+  const changes = watching.presence('room')[Symbol.asyncIterator]();
+  expect((await changes.next()).value).toMatchObject({ joined: [{ id: 'ann' }] });
+  // As one without persistence, between two readings.
+  await client.multi().flushall().replicaof('127.0.0.1', server.port).replicaof('NO', 'ONE').exec();
+  await staying.presence('room').join('ben');
+  expect((await changes.next()).value).toMatchObject({ joined: [{ id: 'ben' }], left: [] });
+});

@@ -110,6 +110,17 @@ export function connectionsOf(client: RedisClient): 'one' | 'several' {
   return isSeveral ? 'several' : 'one';
 }
 
+/** Commands keep their order that are sent while this gives the same. Undefined: none do. */
+export type Stretch = () => string | undefined;
+
+/** ioredis keeps what was not answered apart from what was not sent, and mixes the two up when the next connection breaks at once. */
+export function stretchOf(client: RedisClient): Stretch {
+  if (connectionsOf(client) === 'several') return () => undefined;
+  const faults = Faults.of(client);
+  const ioredis = client as { readonly status?: string; readonly stream?: { readonly writable?: boolean } };
+  return () => `${faults.breaks} ${ioredis.status === 'ready' && ioredis.stream?.writable}`;
+}
+
 type Send = (command: 'eval' | 'evalsha', script: string, keys: string[], args: string[]) => Promise<unknown>;
 
 function senderOf(client: RedisClient): Send {

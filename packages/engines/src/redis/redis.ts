@@ -8,7 +8,7 @@ import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing
 import { Turns } from '../turns.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
-import { connectionsOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
+import { type RedisClient, type Run, runOf, scriptOf, stretchOf } from './client.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { RedisLeases } from './redis-leases.ts';
@@ -83,7 +83,7 @@ export class RedisEngine implements Engine {
     this.records = new RedisRecords(write, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.meters = new RedisMeters(write, keys);
-    this.sharing = new RedisSharing(env, run, prefix, subscriber, connectionsOf(client));
+    this.sharing = new RedisSharing(env, run, prefix, subscriber, stretchOf(client));
   }
 
   async now(): Promise<number> {

@@ -52,6 +52,14 @@ export class FollowedRooms {
     this.#rooms.get(name)?.spared.failed();
   }
 
+  /** `history`: another one after each restart and each failover, however quick. */
+  readFrom(name: string, history: string): void {
+    const room = this.#rooms.get(name);
+    if (room === undefined || room.history === history) return;
+    room.history = history;
+    room.spared.failed();
+  }
+
   #listen(): Disposable {
     const lookAtAll = (): void => {
       for (const room of this.#rooms.values()) room.look();
@@ -73,6 +81,7 @@ class FollowedRoom {
   readonly #name: string;
   readonly #read: () => Promise<View>;
   readonly spared: Spared = new Spared();
+  history: string | undefined;
   /** Infinity: it has been said. */
   #failingSince: number | undefined;
   #timer: Disposable | undefined;

@@ -56,3 +56,14 @@ test('and for calls about a text', async () => {
   await closed;
   expect(ended).toEqual([1, 2, 3, 'closed']);
 });
+
+test('a change that is made once the connection has broken waits for those that it has not answered', async () => {
+  const stream = { writable: true };
+  const { shared, sent } = opened({ status: 'ready', stream });
+  const store = shared.store('states');
+  const first = store.set('a', 1);
+  stream.writable = false;
+  const later = [store.set('a', 2), store.set('a', 3)];
+  expect([await sent(), await sent()]).toEqual([1, 2]);
+  await Promise.all([first, ...later]);
+});

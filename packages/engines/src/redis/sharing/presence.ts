@@ -4,7 +4,7 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { EngineError } from '../../engine-error.ts';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../sharing.ts';
 import type { EngineEnv } from '../../world.ts';
-import { orderedScriptOf, type Run, type Script } from '../client.ts';
+import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
 import type { Ears } from './ears.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 import { KeyOrder } from './key-order.ts';
@@ -61,7 +61,7 @@ if redis.call('hdel', KEYS[1], ARGV[3]) == 1 then redis.pcall('publish', ARGV[1]
   ),
 );
 
-/** KEYS data by entry, ends of entries. Gives entry, time and data, … */
+/** KEYS data by entry, ends of entries. Gives entry, time and data, …; with any ARGV then the server's replication id, or '' where this user may not ask. */
 const LIST = orderedScriptOf(`${NOW}
 local found = {}
 for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf')) do
@@ -73,6 +73,10 @@ if #found == 0 or #found < 2 * redis.call('zcard', KEYS[2]) then
   local tried = redis.pcall('zrem', KEYS[2], '')
   local why = type(tried) == 'table' and (string.match(tried.err, 'MISCONF.*') or string.match(tried.err, 'NOREPLICAS.*'))
   if why then return redis.error_reply(why) end
+end
+if ARGV[1] then
+  local info = redis.pcall('info', 'replication')
+  found[#found + 1] = type(info) == 'string' and string.match(info, 'master_replid:(%x+)') or ''
 end
 return found`);
 
@@ -98,20 +102,22 @@ export class RedisPresences {
   readonly #writer: Writer;
   /** Of what is said about one id in one room. */
   readonly #order: KeyOrder = new KeyOrder();
-  readonly #hasOneConnection: boolean;
+  readonly #stretch: Stretch;
   /** What it has said, by room and id. */
   readonly #own: Map<string, Map<string, Said>> = new Map();
   #timer: Disposable | undefined;
   #isClosed = false;
+  /** Each refusal would count in the server's log of them. */
+  #mayAskInfo = true;
 
-  constructor({ env, run, ears, writer, hasOneConnection }: StoreParts, places: Places) {
+  constructor({ env, run, ears, writer, stretch }: StoreParts, places: Places) {
     this.ears = ears;
-    this.followed = new FollowedRooms(env, ears, places.channel, (room) => this.view(room));
+    this.followed = new FollowedRooms(env, ears, places.channel, (room) => this.view(room, this.#mayAskInfo));
     this.#env = env;
     this.#run = run;
     this.#places = places;
     this.#writer = writer;
-    this.#hasOneConnection = hasOneConnection;
+    this.#stretch = stretch;
   }
 
   async join(room: string, id: string, data: string): Promise<void> {
@@ -144,9 +150,12 @@ export class RedisPresences {
   }
 
   /** By id; where several processes have the same one, what came last. */
-  async view(room: string): Promise<Map<string, Json>> {
+  async view(room: string, asksHistory: boolean = false): Promise<Map<string, Json>> {
     const joined = [...(this.#own.get(room) ?? [])].filter(([, { at }]) => at !== undefined && at !== UNKNOWN);
-    const found = (await this.#run(LIST, this.#keysOf(room))) as unknown[];
+    const found = (await this.#run(LIST, this.#keysOf(room), asksHistory ? ['1'] : [])) as unknown[];
+    const history = asksHistory ? String(found.pop()) : undefined;
+    if (history === '') this.#mayAskInfo = false;
+    else if (history !== undefined) this.followed.readFrom(room, history);
     const seen = new Map<string, { readonly at: number; readonly data: Json }>();
     for (let i = 0; i < found.length; i += 2) {
       const [entry, text] = [String(found[i]), String(found[i + 1])];
@@ -213,7 +222,7 @@ export class RedisPresences {
     const keys = [...this.#keysOf(room), `${this.#places.of(room).index}/${this.#writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#places.channel, room, ...args, ...numbers]);
-    const group = this.#hasOneConnection ? 'changes' : undefined;
+    const group = this.#stretch();
     return this.#order.run(JSON.stringify([room, id]), group, () => this.#writer.numbered(send));
   }
 

@@ -44,11 +44,11 @@ export class Publisher {
   }
 
   #send(places: Places, name: string, parcel: Parcel): Promise<unknown> {
-    const { run, order, writer, hasOneConnection } = this.#parts;
+    const { run, order, writer, stretch } = this.#parts;
     const { channel } = places;
     const keys = [`${places.of(name).index}/${writer.actor}`];
     this.#open.set(channel, parcel);
-    return order.run(channel, hasOneConnection ? 'messages' : undefined, () => {
+    return order.run(channel, stretch(), () => {
       if (this.#open.get(channel) === parcel) this.#open.delete(channel);
       return writer.numbered((numbers) => run(PUBLISH, keys, [channel, ...parcel.texts, ...numbers]));
     });

@@ -4,7 +4,7 @@ import { checkFrom } from '../../arguments.ts';
 import { EngineError, invalid, shown } from '../../engine-error.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../sharing.ts';
 import { drawId, type EngineEnv, limited } from '../../world.ts';
-import type { Run } from '../client.ts';
+import type { Run, Stretch } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
 import { Ears } from './ears.ts';
@@ -36,13 +36,7 @@ export class RedisSharing implements Sharing {
   readonly #publisher: Publisher;
   readonly #parts: StoreParts;
 
-  constructor(
-    env: EngineEnv,
-    run: Run,
-    prefix: string,
-    subscriber: RedisSubscriber | undefined,
-    connections: 'one' | 'several' = 'one',
-  ) {
+  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined, stretch: Stretch) {
     this.#prefix = prefix;
     this.#ears = new Ears(subscriber);
     this.#parts = {
@@ -51,7 +45,7 @@ export class RedisSharing implements Sharing {
       ears: this.#ears,
       writer: new Writer(drawId(env)),
       order: new KeyOrder(),
-      hasOneConnection: connections === 'one',
+      stretch,
     };
     this.#presences = new RedisPresences(this.#parts, new Places(prefix, 'room', ''));
     this.#publisher = new Publisher(this.#parts);

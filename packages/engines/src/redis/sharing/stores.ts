@@ -7,7 +7,7 @@ import { checkAbove } from '../../arguments.ts';
 import { invalid, shown } from '../../engine-error.ts';
 import type { EndOptions, ListenedStore, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet } from '../../sharing.ts'; // biome-ignore format: one import
 import { type EngineEnv, limited } from '../../world.ts';
-import { orderedScriptOf, type Run, type Script } from '../client.ts';
+import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { KeyOrder } from './key-order.ts';
 import type { Places } from './places.ts';
@@ -90,8 +90,7 @@ export interface StoreParts {
   readonly ears: Ears;
   readonly writer: Writer;
   readonly order: KeyOrder;
-  /** Which keeps the order of changes. */
-  readonly hasOneConnection: boolean;
+  readonly stretch: Stretch;
 }
 
 export abstract class RedisStore<V> implements ListenedStore<V> {
@@ -101,17 +100,17 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
   readonly #places: Places;
   readonly #ears: Ears;
   protected readonly order: KeyOrder;
-  readonly #hasOneConnection: boolean;
+  readonly #stretch: Stretch;
   protected readonly writer: Writer;
 
-  constructor(name: string, places: Places, { env, run, ears, writer, order, hasOneConnection }: StoreParts) {
+  constructor(name: string, places: Places, { env, run, ears, writer, order, stretch }: StoreParts) {
     this.name = name;
     this.#env = env;
     this.#run = run;
     this.#places = places;
     this.#ears = ears;
     this.order = order;
-    this.#hasOneConnection = hasOneConnection;
+    this.#stretch = stretch;
     this.writer = writer;
   }
 
@@ -221,7 +220,7 @@ export abstract class RedisStore<V> implements ListenedStore<V> {
     const keys = [value, index, `${index}/${this.writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
-    const group = this.#hasOneConnection ? 'changes' : script === ADD ? 'additions' : undefined;
+    const group = this.#stretch() ?? (script === ADD ? 'additions' : undefined);
     return Number(await this.inTime(options, () => this.order.run(value, group, () => this.writer.numbered(send))));
   }
 }
