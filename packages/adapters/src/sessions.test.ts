@@ -244,3 +244,18 @@ test('a store of another type is a warning', () => {
   new Sessions({ ...asked().values, touch: undefined } as never);
   expect(warn.mock.calls.join()).toContain("type: 'expiring'");
 });
+
+test.each([
+  [60_000, -5000, []],
+  [60_000, 5000, []],
+  [1, -5000, [['delete', 'a']]],
+])('a stream with a maxAge of %i that ends with %i ms left, after other requests', async (maxAge, leftMs, expected) => {
+  const { calls, values } = asked();
+  const cookie = (originalMaxAge: number, ms: number) => ({
+    originalMaxAge,
+    expires: new Date(Date.now() + ms).toJSON(),
+  });
+  const sessions = new Sessions({ ...values, get: async () => cookie(60_000, 59_000) });
+  await done((callback) => sessions.touch('a', { cookie: cookie(maxAge, leftMs) }, callback));
+  expect(calls).toEqual(expected);
+});

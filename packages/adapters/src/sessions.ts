@@ -24,6 +24,8 @@ export interface WithCookie {
 const DAY_MS = 86_400_000;
 /** No request lasts longer. */
 const REQUEST_MS = 3_600_000;
+/** Of a `maxAge`, which loses a millisecond now and then when it is renewed. */
+const NEARLY = 0.99;
 
 /**
  * Where it stands that a session was destroyed, for as long as another copy of it might live. A request that was under way meanwhile, here or in another process, may
@@ -107,7 +109,13 @@ export class Sessions {
 
   touch(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
     const ttlMs = this.#leftOf(session);
-    const write = async () => (ttlMs > 0 ? this.#putOff(id, asWritten(session), ttlMs) : this.#expire(id));
+    const write = async (): Promise<unknown> => {
+      const value = asWritten(session);
+      const maxAge = session.cookie?.originalMaxAge ?? 0;
+      const isLate = maxAge > 0 && ttlMs < maxAge * NEARLY;
+      if (isLate && (await this.#isOvertaken(id, session))) return undefined;
+      return ttlMs > 0 ? this.#putOff(id, value, ttlMs) : this.#expire(id);
+    };
     tell(write(), (error) => callback?.(error));
   }
 
@@ -180,6 +188,14 @@ export class Sessions {
   async #put(id: string, value: Written, ttlMs: number): Promise<void> {
     if ((await this.inOrder(id, this.#values.get(endOf(id)))) && !isNotice(value)) return;
     await Promise.all([this.#values.set(id, value, { ttlMs }), this.#noteCookie(id, value, ttlMs)]);
+  }
+
+  /** Express renews a cookie when the head of an answer leaves, and tells its store at the end, which for a stream is much later: other requests have renewed it since. */
+  async #isOvertaken(id: string, late: WithCookie): Promise<boolean> {
+    const noted = { cookie: await this.#values.get(cookieOf(id)) } as WithCookie;
+    const isShortened =
+      late.cookie!.originalMaxAge! < (noted.cookie?.originalMaxAge ?? Number.POSITIVE_INFINITY) * NEARLY;
+    return !isShortened && this.#leftOf(noted) > this.#leftOf(late);
   }
 
   async #expire(id: string): Promise<boolean> {

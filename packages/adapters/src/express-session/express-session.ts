@@ -2,9 +2,13 @@ import session, { type SessionData } from 'express-session';
 import type { ExpiringValues } from '../expiring-values.ts';
 import { type SessionOptions, Sessions } from '../sessions.ts';
 
+type Callback = (error?: unknown) => void;
+
 /** Sessions of Express that all processes have: `session({ store: new SessionStore(node.store('sessions', { type: 'expiring' })), … })`. */
 export class SessionStore extends session.Store {
   readonly #sessions: Sessions;
+  /** By id. Express sends the head of an answer before its session is saved, so the request that follows a redirect may be here first. */
+  readonly #changing = new Map<string, Promise<unknown>>();
 
   constructor(values: ExpiringValues, options?: SessionOptions) {
     super();
@@ -12,11 +16,14 @@ export class SessionStore extends session.Store {
   }
 
   get(id: string, callback: (error: unknown, session?: SessionData | null) => void): void {
-    this.#sessions.get(id, callback);
+    const read = (): void => this.#sessions.get(id, callback);
+    const changing = this.#changing.get(id);
+    if (changing === undefined) read();
+    else void changing.then(read);
   }
 
   set(id: string, data: SessionData, callback?: (error?: unknown) => void): void {
-    this.#sessions.set(id, data, callback);
+    this.#change(id, (done) => this.#sessions.set(id, data, done), callback);
   }
 
   override touch(id: string, data: SessionData, callback?: () => void): void {
@@ -24,7 +31,7 @@ export class SessionStore extends session.Store {
   }
 
   destroy(id: string, callback?: (error?: unknown) => void): void {
-    this.#sessions.destroy(id, callback);
+    this.#change(id, (done) => this.#sessions.destroy(id, done), callback);
   }
 
   /** Each with its `id`. Reads the whole store, as `length` does. */
@@ -38,5 +45,20 @@ export class SessionStore extends session.Store {
 
   override clear(callback?: (error?: unknown) => void): void {
     this.#sessions.clear(callback);
+  }
+
+  #change(id: string, write: (done: Callback) => void, callback: Callback | undefined): void {
+    let end = (): void => {};
+    write((error) => {
+      end();
+      callback?.(error);
+    });
+    const written = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    const changing = Promise.all([this.#changing.get(id), written]).then(() => {
+      if (this.#changing.get(id) === changing) this.#changing.delete(id);
+    });
+    this.#changing.set(id, changing);
   }
 }

@@ -56,3 +56,12 @@ test('a server does not show itself before it hears', async () => {
   await vi.waitFor(() => expect(join).toHaveBeenCalled());
   await adapter.close();
 });
+
+test('an interval that is undefined is the default', async () => {
+  const done = async (): Promise<void> => {};
+  const named = () => ({ publish: done, join: done, leave: done, async *[Symbol.asyncIterator]() {} });
+  const options = { heartbeatInterval: undefined as never };
+  const adapter = socketIoAdapter({ channel: named, presence: named }, options)({ name: '/', server: {} } as never);
+  expect(adapter).toMatchObject({ _opts: { heartbeatInterval: 5000 } });
+  await adapter.close();
+});

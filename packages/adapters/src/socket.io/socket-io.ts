@@ -105,7 +105,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
 
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
     const looking = setInterval(() => this.#look(), LOOK_MS).unref();
-    super(namespace, options);
+    // It would put `undefined` in place of a default.
+    super(namespace, Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)));
     // Missed messages are not sent again. With `connectionStateRecovery` this private method would give each event an offset that there is not.
     Object.assign(this, { addOffsetIfNecessary() {} });
     this.#shared = shared;

@@ -53,3 +53,9 @@ test('of items whose size is known it holds many small ones, and few large ones'
   for (let i = 0; i < 100; i++) feed.push(i, 1_000_000);
   await expect(feed.next()).rejects.toThrow('64 wait');
 });
+
+test('an error that is thrown into it ends it', async () => {
+  const { ended, feed } = open();
+  await expect(feed.throw(new Error('gone'))).rejects.toThrow('gone');
+  expect(ended).toHaveBeenCalledOnce();
+});

@@ -96,6 +96,12 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     return { value: undefined, done: true };
   }
 
+  /** Ends it, as it would a generator. */
+  async throw(error?: unknown): Promise<IteratorResult<T, undefined>> {
+    await this.return();
+    throw error;
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

@@ -25,7 +25,7 @@ export function expiryCondition(options: readonly Uint8Array[]): (old: number | 
   const named = options.map((option) => nameOf(option).toUpperCase());
   const unknown = named.find((option) => CONDITIONS[option] === undefined);
   if (unknown !== undefined) throw new Refusal(`ERR Unsupported option ${unknown}`);
-  if (named.includes('NX') && named.length > 1)
+  if (named.includes('NX') && named.some((option) => option !== 'NX'))
     throw new Refusal('ERR NX and XX, GT or LT options at the same time are not compatible');
   if (named.includes('GT') && named.includes('LT'))
     throw new Refusal('ERR GT and LT options at the same time are not compatible');
