@@ -1,13 +1,14 @@
 import session, { type SessionData } from 'express-session';
 import type { ExpiringValues } from '../expiring-values.ts';
 import { type SessionOptions, Sessions } from '../sessions.ts';
+import { holdAnswer } from './hold-answer.ts';
 
 type Callback = (error?: unknown) => void;
 
 /** Sessions of Express that all processes have: `session({ store: new SessionStore(node.store('sessions', { type: 'expiring' })), … })`. */
 export class SessionStore extends session.Store {
   readonly #sessions: Sessions;
-  /** By id. Express sends the head of an answer before its session is saved, so the request that follows a redirect may be here first. */
+  /** By id. Handlers do not always wait for these before they redirect. */
   readonly #changing = new Map<string, Promise<unknown>>();
 
   constructor(values: ExpiringValues, options?: SessionOptions) {
@@ -23,7 +24,10 @@ export class SessionStore extends session.Store {
   }
 
   set(id: string, data: SessionData, callback?: (error?: unknown) => void): void {
-    this.#change(id, (done) => this.#sessions.set(id, data, done), callback);
+    holdAnswer(
+      data,
+      this.#change(id, (done) => this.#sessions.set(id, data, done), callback),
+    );
   }
 
   override touch(id: string, data: SessionData, callback?: () => void): void {
@@ -31,7 +35,7 @@ export class SessionStore extends session.Store {
   }
 
   destroy(id: string, callback?: (error?: unknown) => void): void {
-    this.#change(id, (done) => this.#sessions.destroy(id, done), callback);
+    void this.#change(id, (done) => this.#sessions.destroy(id, done), callback);
   }
 
   /** Each with its `id`. Reads the whole store, as `length` does. */
@@ -47,7 +51,7 @@ export class SessionStore extends session.Store {
     this.#sessions.clear(callback);
   }
 
-  #change(id: string, write: (done: Callback) => void, callback: Callback | undefined): void {
+  #change(id: string, write: (done: Callback) => void, callback: Callback | undefined): Promise<void> {
     let end = (): void => {};
     write((error) => {
       end();
@@ -60,5 +64,6 @@ export class SessionStore extends session.Store {
       if (this.#changing.get(id) === changing) this.#changing.delete(id);
     });
     this.#changing.set(id, changing);
+    return written;
   }
 }
