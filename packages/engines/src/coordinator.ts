@@ -1,5 +1,6 @@
 import { checkFrom, checkKnown, checkName, type Names, warnOfSurplus } from './arguments.ts';
-import { Cache, type CacheOptions, type Load } from './cache/cache.ts';
+import { Cache } from './cache/cache.ts';
+import type { CacheOptions, Load } from './cache/options.ts';
 import { quietWhenClosed } from './closing.ts';
 import { EngineError } from './engine-error.ts';
 import { Holdings } from './holdings.ts';

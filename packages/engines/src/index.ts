@@ -1,4 +1,5 @@
-export type { Cache, CacheOptions, Load } from './cache/cache.ts';
+export type { Cache } from './cache/cache.ts';
+export type { CacheOptions, Load } from './cache/options.ts';
 export { Coordinator } from './coordinator.ts';
 export { EngineError, type EngineErrorCode } from './engine-error.ts';
 export { type IdempotencyMiddleware, idempotency } from './http/idempotency.ts';

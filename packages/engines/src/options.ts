@@ -1,5 +1,5 @@
 import { checkKnown, type Names } from './arguments.ts';
-import type { CacheOptions } from './cache/cache.ts';
+import type { CacheOptions } from './cache/options.ts';
 import type { IdsOptions } from './ids/ids.ts';
 import type { JobOptions } from './jobs/job.ts';
 import type { LimitOptions } from './limit/limit.ts';

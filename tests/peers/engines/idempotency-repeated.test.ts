@@ -7,8 +7,9 @@ import { buffer } from 'node:stream/consumers';
 import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import express from 'express';
-import fastify from 'fastify';
+import fastify, { type FastifyReply } from 'fastify';
 import { Hono } from 'hono';
+import * as undici from 'undici';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 type Ask = () => Promise<Response>;
@@ -223,13 +224,22 @@ test('a value of a form may contain its boundary', async () => {
   expect([await post(10), await post(1000)]).toEqual([200, 422]);
 });
 
-test('in Fastify, a whole Response that comes after its client has left is the answer', async () => {
+const CREATED = { status: 201, headers: { location: '/7' } };
+
+test.each<[string, (reply: FastifyReply) => unknown]>([
+  ['Response', () => new Response('paid', CREATED)],
+  ['Response of undici', () => new undici.Response('paid', CREATED)],
+  [
+    'stream',
+    (reply) => reply.code(201).headers({ location: '/7', 'content-length': 4 }).send(new Response('paid').body),
+  ],
+])('in Fastify, a whole %s that comes after its client has left is the answer', async (_kind, answerOf) => {
   await using app = fastify();
   const leaving = new AbortController();
   await app.register(idempotency(memory()));
   app.post('/', async (_request, reply) => {
     await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
-    return new Response('paid', { status: 201, headers: { location: '/7' } });
+    return answerOf(reply);
   });
   const url = await app.listen({ port: 0, host: '127.0.0.1' });
   await expect(fetch(url, { ...POST, signal: leaving.signal })).rejects.toThrow();
@@ -274,4 +284,13 @@ test('what Fastify says in place of a stream that it has cut off is not given as
   const first = request(url, post).end(post.body);
   await once(first, 'error');
   await expect.poll(async () => (await fetch(url, post)).status, { timeout: 30_000 }).toBe(500);
+});
+
+test('in Hono, an answer that had to be read whole is no longer said to come in chunks', async () => {
+  const app = new Hono().use(idempotency(memory())).post('/', () => {
+    const answer = new Response('paid', { headers: { 'transfer-encoding': 'chunked' } });
+    return Object.assign(answer, { clone: () => answer });
+  });
+  const answer = await app.request('/', POST);
+  expect([answer.headers.get('transfer-encoding'), await answer.text()]).toEqual([null, 'paid']);
 });

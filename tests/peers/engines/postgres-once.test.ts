@@ -198,6 +198,21 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect([String(told), await kept()]).toEqual([expect.stringContaining('within a transaction already'), []]);
   });
 
+  test.each<[string, (tx: postgresJs.TransactionSql) => unknown]>([
+    ['rollback()', (tx) => void tx.rollback()],
+    ['a batch', (tx) => tx.batch([tx`commit`, tx`select 1`])],
+    ['begin()', (tx) => tx.begin((inner) => inner`commit`)],
+  ])('does not end its transaction by %s of postgres.js 4', async (_way, end) => {
+    const sql = postgresJs(settings());
+    onTestFinished(() => sql.end());
+    const paid = postgres(sql).once('pay', async (tx) => {
+      await tx`insert into t values (1)`;
+      await end(tx);
+    });
+    await expect(paid).rejects.toMatchObject({ code: 'invalid-argument' });
+    expect(await kept()).toEqual([]);
+  });
+
   test('may go back to a savepoint, and keeps its connection to the end', async () => {
     await postgres(pool).once('pay', async (tx) => {
       for (const text of ['savepoint s', 'insert into t values (1)', 'rollback to s']) await tx.query(text);

@@ -21,34 +21,14 @@ import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
 import { decode, encode, type Failure, failureOf, type Kept, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
+import { namesakesIn } from './namesakes.ts';
+import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
 import { tellingErrors } from './unseen-errors.ts';
 
 /** `gone`: the revision of this process's copy, when the engine has no value any more. */
 type Found = { gone?: bigint | undefined };
 
 const GET: Names<CacheGetOptions> = { signal: true };
-
-export interface CacheOptions {
-  /** Up to this age a value is given without a question to its source. */
-  readonly freshMs: number;
-  /** For so long after that the old value is given at once, while one instance fetches a new one. Default 0. */
-  readonly staleMs?: number;
-  /** For so long after `freshMs` the old value is given when its source fails. Default 0. */
-  readonly staleIfErrorMs?: number;
-  /** How long `load` may take. Default 10,000. */
-  readonly loadMs?: number;
-  /** Keys that each process keeps by itself. Default 1,000. */
-  readonly entriesMax?: number;
-  /** Told of errors that no caller sees, because the old value was given. Default: one warning when the engine refuses. */
-  readonly onError?: (key: string, error: unknown) => void;
-}
-
-export interface CacheGetOptions {
-  /** Gives up waiting. What is being fetched is kept for others. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-export type Load<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;
 
 /** In place of a revision: the key was forgotten while this value was fetched. */
 const OVERTAKEN = -1n;
@@ -124,6 +104,7 @@ export class Cache<V> {
       ageMs: ({ ageMs }) => ageMs,
       onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
     });
+    namesakesIn(place.lines).add(name, this.#own);
   }
 
   /** The value of `key`. Rejects with what `load` rejects with when there is no old value that may stand in. When the engine is away, each process fetches for itself. */
@@ -136,8 +117,12 @@ export class Cache<V> {
     // Who gives up leaves the fetch under way for the next, and begins none in place of one that was aborted.
     const fetch = (): Promise<Known<V>> =>
       signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetchForAll(given, () => isWaiting);
+    const ask = () => this.#own.get(text, fetch);
+    // It may join a fetch that `close` has aborted.
+    const askLate = () => ask().catch((error) => (error instanceof ForAll ? Promise.reject(error) : ask()));
+    const isLate = this.#place.lines.closing.aborted;
     try {
-      return (await whileAwaited(() => orAborted(this.#own.get(text, fetch), signal ?? undefined))).value.value;
+      return (await whileAwaited(() => orAborted(isLate ? askLate() : ask(), signal ?? undefined))).value.value;
     } catch (error) {
       throw unwrapped(error);
     } finally {
@@ -148,13 +133,14 @@ export class Cache<V> {
   /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
   async forget(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
-    this.#own.forget(text);
+    const here = namesakesIn(this.#place.lines);
+    here.forget(this.name, text);
     try {
       while (!(await this.#remove(this.#record(text)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
       await this.#forgotten.note(this.#record(text), this.#keptMs).catch((error) => this.#onError(key, error));
     } finally {
       // Somebody may have asked meanwhile, and got the old one.
-      this.#own.forget(text);
+      here.forget(this.name, text);
     }
   }
 
@@ -191,7 +177,7 @@ export class Cache<V> {
     return `cache/${this.name}/${key}`;
   }
 
-  /** All who wait get its error; but what `close` has aborted, they fetch anew. `isWaiting`: who began it. */
+  /** All who wait get its error; but after an `AbortError` at `close` they fetch anew. `isWaiting`: who began it. */
   #fetchForAll(key: string, isWaiting: () => boolean): Promise<Known<V>> {
     const { closing } = this.#place.lines;
     const wasClosed = closing.aborted;

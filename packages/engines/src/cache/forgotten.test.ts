@@ -52,3 +52,15 @@ test('nor does one stand in that was forgotten while it was fetched', () =>
     await pause(env, 1000);
     await expect(users.get('7')).rejects.toThrow('no such user');
   }));
+
+test('what one module forgets, another that has declared the same cache has forgotten too', () =>
+  simulated(async (shared) => {
+    let rate = 1;
+    const [one, same, other] = ['rates', 'rates', 'fees'].map((name) =>
+      shared.cache(name, () => rate, { freshMs: 60_000 }),
+    );
+    await Promise.all([same!.get('eur'), other!.get('eur')]);
+    rate = 2;
+    await one!.forget('eur');
+    expect([await same!.get('eur'), await other!.get('eur')]).toEqual([2, 1]);
+  }));

@@ -69,3 +69,14 @@ test('who has waited in vain for others fetches for himself', () =>
     expect(await shared.cache('users', async () => 'ada', { freshMs: 500, onError }).get('7')).toBe('ada');
     expect(onError).toHaveBeenCalledOnce();
   }));
+
+test('who asks just after close does not get the end of the fetch that this has aborted', () =>
+  simulated(async (shared, env) => {
+    const load = (_key: string, { signal }: { signal: AbortSignal }) =>
+      pause(env, 500).then(() => (signal.aborted ? Promise.reject(signal.reason) : 'ada'));
+    const cache = shared.cache('c', load, { freshMs: 60_000 });
+    const early = cache.get('k').catch(({ code }) => code);
+    await pause(env, 100);
+    await shared.close();
+    expect([await cache.get('k'), await early]).toEqual(['ada', 'closed']);
+  }));

@@ -50,7 +50,8 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
   // Fastify cancels such a stream when its client leaves, and then ends the response as if that had been all.
   instance.addHook('onSend', (_request, reply, payload, done) => {
     const mayBeCancelled = isWebStream(payload) ? followed.get(reply) : undefined;
-    if (mayBeCancelled === undefined || !(payload instanceof Response) || !hasLeft(reply.raw)) {
+    const mayBeWhole = (): boolean => isResponse(payload) || 'content-length' in reply.getHeaders();
+    if (mayBeCancelled === undefined || !hasLeft(reply.raw) || !mayBeWhole()) {
       mayBeCancelled?.();
       return done(null);
     }
@@ -144,13 +145,18 @@ async function bodyOf({
 const hasLeft = (raw: Reply['raw'] & { readonly stream?: Readable }): boolean => (raw.stream ?? raw).destroyed;
 
 /** For a client that has left: the body, if all of it is there at once. Status and headers are the reply's then. */
-async function unwrapped(response: Response, reply: Reply): Promise<Buffer | undefined> {
+async function unwrapped(payload: unknown, reply: Reply): Promise<Buffer | undefined> {
+  const response = isResponse(payload) ? payload : new Response(payload as ReadableStream);
   const answer = await new FollowedResponse(response, { left: AbortSignal.abort(), isWatched: true }, 1).answer;
   if (answer === BROKEN_OFF) return undefined;
-  reply.raw.statusCode = answer.status;
+  if (response === payload) reply.raw.statusCode = answer.status;
   for (const [name, value] of answer.headers) reply.header(name, value);
   return Buffer.from(answer.body);
 }
+
+/** As Fastify tells: also one of a package. */
+const isResponse = (payload: unknown): payload is Response =>
+  Object.prototype.toString.call(payload) === '[object Response]';
 
 /** By itself, or as the body of a `Response`. */
 function isWebStream(payload: unknown): boolean {

@@ -102,9 +102,11 @@ async function fingerprintOfForm(form: FormData): Promise<string> {
   return fingerprintOf(parts);
 }
 
-/** With some statuses even an empty body is refused. */
+/** With some statuses even an empty body is refused. The server says its length, so it is not in chunks. */
 const responseOf = ({ status, headers, body }: Answer): Response =>
   new Response(body.length === 0 ? null : (body as Uint8Array<ArrayBuffer>), {
     status,
-    headers: headers.map(([name, value]): [string, string] => [name, value]),
+    headers: headers.flatMap(([name, value]): [string, string][] =>
+      name.toLowerCase() === 'transfer-encoding' ? [] : [[name, value]],
+    ),
   });

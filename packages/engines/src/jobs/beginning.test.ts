@@ -1,4 +1,6 @@
 import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
@@ -52,3 +54,32 @@ test('a job whose times are all over is a warning', async () => {
   await shared.job('x', { cron: '0 0 3 * * * 1999', timeZone: 'UTC' }, () => {});
   expect(warn.mock.calls).toMatchObject([[expect.stringContaining('1999'), { code: 'QUORATE_JOB' }]]);
 });
+
+test('a run that fails is told, as itself, though its end cannot be stored', () =>
+  simulated(async (shared, env, engine) => {
+    const [onError, error] = [vi.fn(), new Error('mine')];
+    const job = await shared.job('x', { everyMs: 1e10, attemptsMax: 1, onError }, () => {
+      vi.spyOn(engine.records, 'put').mockRejectedValue(new EngineError('unavailable', 'away'));
+      throw error;
+    });
+    await job.runNow();
+    await pause(env, 1000);
+    await job.stop();
+    expect(onError.mock.calls).toMatchObject([[error, { outcome: 'failed', error: expect.stringContaining('mine') }]]);
+  }));
+
+test('a run that is handed over at close does not make the next one missed', () =>
+  simulated(async (shared, env, engine) => {
+    let closed: Promise<void> | undefined;
+    for (const each of [new Coordinator(engine, env), new Coordinator(engine, env)])
+      await each.job('x', { everyMs: 5000, missed: 'none' }, async ({ signal }) => {
+        await pause(env, 200);
+        closed ??= each.close();
+        await pause(env, 100);
+        signal.throwIfAborted();
+      });
+    await pause(env, 17_000);
+    await closed;
+    const [job] = await shared.jobs();
+    expect(job!.runs.slice(-3).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
+  }));

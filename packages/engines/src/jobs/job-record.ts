@@ -171,7 +171,7 @@ export function finish(record: JobRecord, token: string, end: End, now: number, 
   return replace(record, run, ended(run, end, now, attemptsMax));
 }
 
-function ended(run: KeptRun, end: End, now: number, attemptsMax: number): KeptRun {
+export function ended(run: KeptRun, end: End, now: number, attemptsMax: number): KeptRun {
   const { token: _, ...rest } = run;
   switch (end.kind) {
     case 'done':

@@ -19,6 +19,7 @@ import {
   claim,
   dueAt,
   type End,
+  ended,
   finish,
   type JobRecord,
   type JobRules,
@@ -370,16 +371,14 @@ export class Job<Tx = never> implements AsyncDisposable {
     const end = await this.#end(run, held);
     if (end === undefined) return;
     const endedAt = now + clock.monotonic() - since;
-    // Needs no lease: whoever takes over changes the record, and only that counts.
-    let ended: KeptRun | undefined;
-    await this.#insist(() =>
-      this.#book.change((record) => {
-        const finished = record && finish(record, token, end, endedAt, this.#rules);
-        ended = finished?.runs.at(-1);
-        return finished;
-      }),
-    );
-    if (end.kind === 'failed') this.#report(end.error, ended);
+    try {
+      // Needs no lease: whoever takes over changes the record, and only that counts.
+      await this.#insist(() =>
+        this.#book.change((record) => record && finish(record, token, end, endedAt, this.#rules)),
+      );
+    } finally {
+      if (end.kind === 'failed') this.#report(end.error, ended(run, end, endedAt, this.#rules.attemptsMax));
+    }
   }
 
   /** Its process has vanished, and could not count the failure. */

@@ -11,6 +11,8 @@ export interface PostgresJs extends PostgresJsClient {
 /** Goes to its `handler` when it is first awaited. */
 interface LazyQuery {
   readonly strings?: readonly string[];
+  /** Of a batch. */
+  readonly parts?: readonly LazyQuery[];
   handler(query: LazyQuery): unknown;
   reject(error: unknown): void;
 }
@@ -97,14 +99,14 @@ async function commit(tx: PostgresJsClient): Promise<void> {
   expectCommitted(await tx.unsafe('commit'));
 }
 
-function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => unknown): Sql {
+function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => unknown, isNested: boolean = false): Sql {
   const savepoint = async (own: Ask, parameters: readonly unknown[]): Promise<unknown> => {
     const refusal = loan.refusal('savepoint');
     if (refusal !== undefined) throw refusal;
     return new Promise((resolve, reject) => {
       const within = (scope: Scope) => async (inner: object) => {
         try {
-          const result = scope(lend(loan, inner, unheardIfEnded));
+          const result = scope(lend(loan, inner, unheardIfEnded, true));
           return await (Array.isArray(result) ? Promise.all(result) : result);
         } catch (error) {
           const unheard = unheardIfEnded();
@@ -121,11 +123,21 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
     apply: (target, _, parameters) => guarded(loan, (target as Ask)(...parameters)),
     get(target, property) {
       const own = Reflect.get(target, property) as Ask;
-      if (property === 'savepoint') return (...parameters: unknown[]) => savepoint(own, parameters);
-      if (property !== 'unsafe' && property !== 'file') return own;
+      if (own === undefined) return own;
+      if (property === 'rollback' && !isNested) return () => refusedRollback(loan);
+      if (property === 'savepoint' || property === 'begin')
+        return (...parameters: unknown[]) => savepoint(own, parameters);
+      if (property !== 'unsafe' && property !== 'file' && property !== 'batch') return own;
       return (...parameters: unknown[]) => guarded(loan, own.apply(target, parameters));
     },
   });
+}
+
+/** The client's own need not be awaited; `once` rejects in any case. */
+function refusedRollback(loan: Loan): Promise<never> {
+  const refused = Promise.reject(loan.refusal('rollback'));
+  refused.catch(() => {});
+  return refused;
 }
 
 /** `made`: a query, or a name or values for one. */
@@ -135,7 +147,7 @@ function guarded(loan: Loan, made: unknown): unknown {
   if (typeof handler !== 'function') return made;
   query.handler = new Proxy(handler, {
     apply(send, _, parameters) {
-      const refusal = loan.refusal(query.strings?.[0]);
+      const refusal = (query.parts ?? [query]).map(({ strings }) => loan.refusal(strings?.[0])).at(-1);
       return refusal === undefined ? Reflect.apply(send, query, parameters) : query.reject(refusal);
     },
   });

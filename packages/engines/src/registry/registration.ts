@@ -29,6 +29,8 @@ export const signsOf = (service: string): string => `instances/${service}/sign/`
 /** A part of the lease: three signs may be lost. */
 const SIGN = 0.25;
 const AGAIN_MS = 200;
+/** The engine may still be away. */
+const TIDY_MS = 1000;
 /** After an error that takes somebody to mend it. */
 const REFUSED_MS = 1000;
 /** So many signs later the records of who has vanished may be removed by the engine, should nobody have done it. */
@@ -62,6 +64,11 @@ class Shown {
     return false;
   }
 
+  /** Needs no lease. */
+  async removeUnlessChanged(records: Records): Promise<boolean> {
+    return this.#revision !== 0n && (await records.put(this.key, undefined, this.#revision)).stored;
+  }
+
   async remove(records: Records, term: Held<unknown> | undefined): Promise<void> {
     const { stored, revision } = await records.put(this.key, undefined, this.#revision, term);
     // On etcd a record gets another revision when it is told to expire.
@@ -83,6 +90,8 @@ export class Registration<V> implements AsyncDisposable {
   /** The last one that the engine took. */
   #taken: string | undefined;
   #warning: string | undefined;
+  /** Its sign and its value, which stay when a lease is lost. */
+  #left: readonly Shown[] = [];
   /** Aborts when the value has changed. */
   #change = new AbortController();
   #running: Promise<void> = Promise.resolve();
@@ -98,7 +107,7 @@ export class Registration<V> implements AsyncDisposable {
     const warning = registration.#warnIfTaken();
     await new Promise<void>((resolve, reject) => {
       // `close` waits for what is held; this goes on under a lease that counts as lost, too.
-      registration.#running = place.lines.leaves(registration.#run(resolve));
+      registration.#running = place.lines.leaves(registration.#run(resolve).then(() => registration.#tidy()));
       registration.#running.then(resolve, reject);
     }).finally(() => warning[Symbol.dispose]());
     return registration;
@@ -152,6 +161,12 @@ export class Registration<V> implements AsyncDisposable {
         await rest(env, REFUSED_MS, signal, this.#place.lines.closing);
       }
     }
+  }
+
+  /** Unless another has its id by now. */
+  async #tidy(): Promise<void> {
+    const records = inTime(this.#place.env, this.#place.engine.records, TIDY_MS);
+    for (const each of this.#left) if (!(await each.removeUnlessChanged(records).catch(() => false))) return;
   }
 
   get #name(): string {
@@ -218,6 +233,7 @@ export class Registration<V> implements AsyncDisposable {
         if (count % (SIGNS_KEPT / 2) === 0)
           for (const each of [value!, sign!]) await records.expire?.(each.key, SIGNS_KEPT * signMs);
         count += 1;
+        this.#left = [sign!, value!];
         seen();
         await rest(env, written === undefined ? 0 : signMs, ...ends(), this.#change.signal);
       } catch (error) {
@@ -231,6 +247,8 @@ export class Registration<V> implements AsyncDisposable {
     // When the lease is lost, whoever has it next writes there, or others remove it. An id that was drawn has no next but this instance.
     const isEnding = this.#ending.signal.aborted || lines.closing.aborted;
     const under = isEnding && !this.#isIdGiven ? undefined : term;
-    for (const each of [value!, sign!]) await each.remove(records, under).catch(() => {});
+    let isRefused = false;
+    for (const each of [value!, sign!]) isRefused = (await each.remove(records, under).catch(isLost)) === true;
+    if (isEnding && !isRefused) this.#left = [];
   }
 }

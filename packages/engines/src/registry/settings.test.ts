@@ -18,3 +18,10 @@ test('a setting may be called as a part of every object is', () =>
     await settings.set({ other: 1 } as never);
     expect(settings.values.constructor).toBeNull();
   }));
+
+test.each([Promise.resolve({ on: true }), new Map([['on', true]])])('changes in %o are refused', (changes) =>
+  simulated(async (shared) => {
+    const settings = await shared.settings('flags', { on: false });
+    await expect(settings.set(changes as never)).rejects.toThrow(changes.constructor.name);
+  }),
+);

@@ -2,7 +2,7 @@ import { hintFor } from '@quorate/patterns/base';
 import { checkAbove, checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
-import { partOf } from '../json.ts';
+import { lossIn, partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
@@ -188,6 +188,8 @@ function copyOf<V>(value: V): V {
 function checkObject(what: string, value: unknown): void {
   if (kindOf(value) !== 'an object')
     throw invalid(`${what} must be an object with a value for each setting, not ${shown(value)}`);
+  const loss = Object.keys(value as object).length === 0 ? lossIn(`what is given as ${what}`, value, '{}') : undefined;
+  if (loss !== undefined) throw invalid(loss);
 }
 
 /** A default of null says nothing of what may take its place. */

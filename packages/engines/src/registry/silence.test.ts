@@ -1,5 +1,5 @@
 import { World } from '@quorate/sim/world';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
@@ -177,4 +177,15 @@ test('close takes an instance out whose lease the engine has kept through an out
     await pause(env, 12_000);
     await shared.close();
     expect(await engine.records.list('instances/')).toEqual([]);
+  }));
+
+test('an instance that ends before it has its id again is not left behind', () =>
+  simulated(async (shared, env, engine) => {
+    const me = await shared.register('web', 1, { id: 'a' });
+    for (const call of ['renew', 'take'] as const)
+      vi.spyOn(engine.leases, call).mockRejectedValue(new EngineError('unavailable', 'away'));
+    await pause(env, 15_000);
+    expect((await shared.instances('web')).all).toHaveLength(1);
+    await me.end();
+    expect((await shared.instances('web')).all).toEqual([]);
   }));

@@ -1,0 +1,33 @@
+/** Modules may each declare a cache of one name. Each has copies of its own, and what one forgets, all do. */
+
+interface Copies {
+  forget(key: string): unknown;
+}
+
+/** Holds none of them: some programs declare their cache anew for each request. */
+export class Namesakes {
+  readonly #byName = new Map<string, Set<WeakRef<Copies>>>();
+  readonly #collected = new FinalizationRegistry<[string, WeakRef<Copies>]>(([name, gone]) => {
+    const all = this.#byName.get(name)!;
+    all.delete(gone);
+    if (all.size === 0) this.#byName.delete(name);
+  });
+
+  add(name: string, copies: Copies): void {
+    const weak = new WeakRef(copies);
+    this.#byName.set(name, (this.#byName.get(name) ?? new Set()).add(weak));
+    this.#collected.register(copies, [name, weak]);
+  }
+
+  forget(name: string, key: string): void {
+    for (const weak of this.#byName.get(name) ?? []) weak.deref()?.forget(key);
+  }
+}
+
+const known = new WeakMap<object, Namesakes>();
+
+/** `owner`: what all caches of one coordinator have in common. */
+export function namesakesIn(owner: object): Namesakes {
+  if (!known.has(owner)) known.set(owner, new Namesakes());
+  return known.get(owner)!;
+}
