@@ -134,6 +134,21 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.promise().end();
   });
 
+  test('instances that prepare together, or again, keep no key from each other', async () => {
+    const pool = createPromisePool(settings(server.port));
+    const prepared = async () => {
+      const shared = mysql(pool, { database: 'together' });
+      await shared.prepare();
+      return shared;
+    };
+    const keys = [...'abcd'];
+    expect(await Promise.all(keys.map(async (key) => (await prepared()).once(key, () => key)))).toEqual(keys);
+    const shared = await prepared();
+    await pool.query('drop table together.quorate_quota');
+    expect(await shared.once('long', () => prepared().then(() => 'done'))).toBe('done');
+    await pool.end();
+  });
+
   test('who finds a key in progress is told so at once, also where every read locks', async () => {
     const pool = createPool(settings(server.port));
     pool.on('connection', (each) => void each.query('set session transaction isolation level serializable'));

@@ -213,6 +213,17 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await kept()).toEqual([]);
   });
 
+  test('does not hold up a migration that has nothing to do', async () => {
+    const other = new pg.Pool({ ...settings(), options: '-c lock_timeout=1s' });
+    onTestFinished(() => other.end());
+    const shared = postgres(pool);
+    const migrated = shared.once('pay', async (tx) => {
+      await tx.query('lock quorate_outbox, quorate_expiry in row exclusive mode');
+      return (await other.query(shared.migration)).command;
+    });
+    expect(await migrated).toBe('DO');
+  });
+
   test('may go back to a savepoint, and keeps its connection to the end', async () => {
     await postgres(pool).once('pay', async (tx) => {
       for (const text of ['savepoint s', 'insert into t values (1)', 'rollback to s']) await tx.query(text);

@@ -84,10 +84,12 @@ function statementsOf(database: string | undefined, tables: Tables): string[] {
   name ${name}, pos bigint, entry longblob not null, primary key (name, pos)) engine = InnoDB`,
     ...meterStatements(tables),
     `create table if not exists ${claim} (place int primary key) engine = InnoDB`,
-    `insert ignore into ${claim} select i from ${NUMBERS}`,
     ...outboxStatements(tables),
   ];
 }
+
+const fillingOf = ({ claim }: Tables, insert: string = 'insert ignore'): string =>
+  `${insert} into ${claim} select i from ${NUMBERS}`;
 
 /** Its token is the floor. No text has these bytes. */
 const FLOOR = Buffer.of(0xff);
@@ -346,7 +348,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     const query = queryOf(client, 'client');
     this.#query = query;
     this.#statements = statementsOf(database, tables);
-    this.migration = this.#statements.map((statement) => `${statement};\n`).join('');
+    this.migration = [...this.#statements, fillingOf(tables)].map((statement) => `${statement};\n`).join('');
     this.leases = new MysqlLeases(query, tables, client);
     this.records = new MysqlRecords(query, tables);
     this.logs = new MysqlLogs(query, tables);
@@ -378,14 +380,24 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
       throw invalid('client must leave autocommit on: nothing that is done here would be kept, or seen by others');
     await warnOfSeveralWriters(this.#query);
     const missing = await this.#missing();
-    if (missing.length === 0) return;
     try {
-      for (const statement of this.#statements) await this.#query(statement);
+      if (missing.length > 0) for (const statement of this.#statements) await this.#query(statement);
     } catch (error) {
       // Earlier versions did not create it, and only quotas need it.
       const isNeeded = missing.some((table) => table !== this.#tables.quota);
       if (isNeeded || !(error instanceof EngineError) || error.code !== 'refused') throw error;
     }
+    await this.#fillClaims();
+  }
+
+  /** `insert ignore` locks each row that is there, which `once` takes for a key in progress. So of instances that start together, the later ones stop at the first. */
+  async #fillClaims(): Promise<void> {
+    const count = `select count(*) as claims from ${this.#tables.claim}`;
+    const claims = Number((await this.#query(count)).rows[0]?.['claims']);
+    if (claims === CLAIMS) return;
+    await this.#query(fillingOf(this.#tables, claims === 0 ? 'insert' : 'insert ignore')).catch((error) => {
+      if (error?.cause?.code !== 'ER_DUP_ENTRY') throw error;
+    });
   }
 
   async #missing(): Promise<readonly string[]> {
@@ -395,11 +407,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
 where table_schema = ifnull(?, database()) and table_name in (?) ${ALL}`;
     const { rows } = await this.#query(found, [this.#database ?? null, tables.map(nameOf)]);
     const names = new Set(rows.map(({ name }) => String(name)));
-    const missing = tables.filter((table) => !names.has(nameOf(table)));
-    if (missing.includes(this.#tables.claim)) return missing;
-    // Filled in a step of its own, before which somebody may have been interrupted.
-    const claims = await this.#query(`select count(*) as claims from ${this.#tables.claim}`);
-    return Number(claims.rows[0]?.['claims']) === CLAIMS ? missing : [...missing, this.#tables.claim];
+    return tables.filter((table) => !names.has(nameOf(table)));
   }
 }
 

@@ -94,7 +94,7 @@ export function migrationOf(schema: string | undefined, tables: Tables): string 
     key text collate "C" primary key,
     until timestamptz not null
   );
-  create index if not exists quorate_expiry_until on ${expiry} (until);
+  ${indexOf('quorate_expiry_until', expiry, '(until)')}
   create sequence if not exists ${number};
   create table if not exists ${outbox} (
     seq bigint primary key default nextval('${number.replaceAll("'", "''")}'),
@@ -107,11 +107,19 @@ export function migrationOf(schema: string | undefined, tables: Tables): string 
     why text,
     holds boolean not null default false
   );
-  create index if not exists quorate_outbox_new on ${outbox} (name, seq) where pos is null;
-  create index if not exists quorate_outbox_next on ${outbox} (name, pos) where pos is not null;
-  create index if not exists quorate_outbox_aside on ${outbox} (name, key) where why is not null;
+  ${indexOf('quorate_outbox_new', outbox, '(name, seq) where pos is null')}
+  ${indexOf('quorate_outbox_next', outbox, '(name, pos) where pos is not null')}
+  ${indexOf('quorate_outbox_aside', outbox, '(name, key) where why is not null')}
 end $quorate$;
 `;
+}
+
+/** `if not exists` alone would lock the table first, and hold up all who write there. */
+function indexOf(name: string, table: string, columns: string): string {
+  return `if not exists (select from pg_index join pg_class on pg_class.oid = indexrelid
+      where indrelid = to_regclass('${table.replaceAll("'", "''")}') and relname = '${name}') then
+    create index if not exists ${name} on ${table} ${columns};
+  end if;`;
 }
 
 /** Whatever that text creates, so that one can ask whether it is there. */

@@ -25,7 +25,8 @@ import { unasked } from './unasked.ts';
 
 /** Another owner is asked when one has not answered for so long. */
 export const HEDGE_MS = 200;
-const LARGE = ' in time: they are busy or cut off; or, for a value of many megabytes, say a longer timeoutMs';
+const LARGE =
+  ' in time: they are busy or cut off; or, for many keys at once or a value of many megabytes, say a longer timeoutMs';
 const CONTESTED = 'those who have kept it before have not answered';
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
