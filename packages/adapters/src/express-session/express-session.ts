@@ -1,14 +1,13 @@
 import session, { type SessionData } from 'express-session';
 import type { ExpiringValues } from '../expiring-values.ts';
 import { type SessionOptions, Sessions } from '../sessions.ts';
-import { holdAnswer } from './hold-answer.ts';
 
 type Callback = (error?: unknown) => void;
 
 /** Sessions of Express that all processes have: `session({ store: new SessionStore(node.store('sessions', { type: 'expiring' })), … })`. */
 export class SessionStore extends session.Store {
   readonly #sessions: Sessions;
-  /** By id. Handlers do not always wait for these before they redirect. */
+  /** By id. Express sends the head of an answer before its session is saved, so the request that follows a redirect may be here first. To hold that answer back instead would lose it when its handler then throws. */
   readonly #changing = new Map<string, Promise<unknown>>();
 
   constructor(values: ExpiringValues, options?: SessionOptions) {
@@ -24,10 +23,7 @@ export class SessionStore extends session.Store {
   }
 
   set(id: string, data: SessionData, callback?: (error?: unknown) => void): void {
-    holdAnswer(
-      data,
-      this.#change(id, (done) => this.#sessions.set(id, data, done), callback),
-    );
+    this.#change(id, (done) => this.#sessions.set(id, data, done), callback);
   }
 
   override touch(id: string, data: SessionData, callback?: () => void): void {
@@ -35,7 +31,7 @@ export class SessionStore extends session.Store {
   }
 
   destroy(id: string, callback?: (error?: unknown) => void): void {
-    void this.#change(id, (done) => this.#sessions.destroy(id, done), callback);
+    this.#change(id, (done) => this.#sessions.destroy(id, done), callback);
   }
 
   /** Each with its `id`. Reads the whole store, as `length` does. */
@@ -51,7 +47,7 @@ export class SessionStore extends session.Store {
     this.#sessions.clear(callback);
   }
 
-  #change(id: string, write: (done: Callback) => void, callback: Callback | undefined): Promise<void> {
+  #change(id: string, write: (done: Callback) => void, callback: Callback | undefined): void {
     let end = (): void => {};
     write((error) => {
       end();
@@ -64,6 +60,5 @@ export class SessionStore extends session.Store {
       if (this.#changing.get(id) === changing) this.#changing.delete(id);
     });
     this.#changing.set(id, changing);
-    return written;
   }
 }
