@@ -49,5 +49,5 @@ for (let turn = 0; turn < 5; turn++) {
 // Everybody is needed for a majority until the others are done, too.
 await client.doubleBarrier('app/done', 3).enter();
 say('done');
-process.once('SIGTERM', () => void node.stop().then(() => process.exit(0)));
+process.on('SIGTERM', () => void node.stop().then(() => process.exit(0)));
 process.send?.('done');

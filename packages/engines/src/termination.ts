@@ -85,8 +85,8 @@ function stepAside(event: string | symbol): void {
 function terminate(): void {
   if (state !== 'listening') return;
   state = 'ending';
-  // A second signal ends the process at once.
-  process.off('newListener', stepAside).off('SIGTERM', terminate);
+  // It goes on listening: a signal to a whole group comes twice where npm hands it on.
+  process.off('newListener', stepAside);
   if (holding.size === 0) return end();
   // Work that is stopped rejects, in a program that never had to expect it. That must not end the process before the others have given back.
   process.on('uncaughtException', ignore);
@@ -100,7 +100,7 @@ function ignore(): void {}
 function end(): void {
   if (state === 'ended') return;
   state = 'ended';
-  process.off('uncaughtException', ignore);
+  process.off('uncaughtException', ignore).off('SIGTERM', terminate);
   process.kill(process.pid, 'SIGTERM');
   // The first process of a container is not ended by a signal that it does not handle.
   if (process.pid === 1) process.exit(TERMINATED);

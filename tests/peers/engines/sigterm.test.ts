@@ -64,6 +64,14 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
   });
 
+  test('a signal that comes twice, as under npm, leaves holders their time', async () => {
+    const program = `
+      const slow = await lock('slow').take();
+      slow.signal.onabort = () => [process.kill(process.pid), sleep(100).then(() => slow.release())];
+      await lock().run(work);`;
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+  });
+
   test('the first process of a container ends, though it has never held anything', async () => {
     const program = `
       Object.defineProperties(process, { pid: { value: 1 }, kill: { value() {} } });

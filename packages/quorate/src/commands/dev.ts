@@ -4,6 +4,7 @@ import { certify } from '../certificates/directory.ts';
 import { type DevNode, type DevOptions, expectStopped, prepareDevCluster } from '../dev/layout.ts';
 import { HOPELESS_STATUS } from '../dev/supervised-process.ts';
 import { Supervisor } from '../dev/supervisor.ts';
+import { onStopSignal } from './stop-signals.ts';
 import { isColoured } from './terminal.ts';
 
 const script = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
@@ -50,9 +51,7 @@ export async function runDev(options: DevOptions): Promise<number> {
       if (!stopping) process.stdout.write('\nstopping all nodes (once more to stop at once)\n');
       finish(0);
     };
-    process.on('SIGINT', interrupted);
-    process.on('SIGTERM', interrupted);
-    process.on('SIGHUP', interrupted);
+    onStopSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], interrupted);
     supervisor.start();
   });
 }

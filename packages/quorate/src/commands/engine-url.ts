@@ -150,7 +150,7 @@ export function parseEngineUrl(given: string): URL {
     return isOdd ? Object.defineProperties(url, { host: { value: hosts }, href: { value: text } }) : url;
   } catch {
     throw new SettingsError(
-      '--engine cannot be read as an address: write signs such as @ : / # in a password as %40 %3A %2F %23',
+      '--engine cannot be read as an address: write signs such as @ : / # % in a password as %40 %3A %2F %23 %25',
     );
   }
 }

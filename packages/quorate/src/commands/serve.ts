@@ -3,6 +3,7 @@ import { loadSettings, misspeltVariables, type NodeSettings, type SettingSources
 import { SettingsError } from '../settings-error.ts';
 import { pagesFrom, type RunningNode, startNode } from '../start-node.ts';
 import { withRemedy } from './remedies.ts';
+import { onStopSignal } from './stop-signals.ts';
 import { tellSystemd } from './tell-systemd.ts';
 
 const REMOVED = 'removed';
@@ -98,8 +99,7 @@ function untilToldToStop(): Promise<void> {
       if (told > 1) process.exit(130);
       resolve();
     };
-    process.on('SIGINT', stop);
-    process.on('SIGTERM', stop);
+    onStopSignal(['SIGINT', 'SIGTERM'], stop);
     // Started by `quorate dev`, whose process is gone.
     process.once('disconnect', () => resolve());
   });

@@ -66,7 +66,8 @@ export async function withClients(
   const interrupted = new AbortController();
   const interrupt = (): void => interrupted.abort();
   process.once('SIGINT', interrupt);
-  process.once('SIGTERM', interrupt);
+  // One to a whole group comes twice where npm hands it on.
+  process.on('SIGTERM', interrupt);
   const clients: Client[] = [];
   try {
     for (let i = 0; i < count; i++) {
