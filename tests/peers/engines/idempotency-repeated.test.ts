@@ -294,3 +294,44 @@ test('in Hono, an answer that had to be read whole is no longer said to come in 
   const answer = await app.request('/', POST);
   expect([answer.headers.get('transfer-encoding'), await answer.text()]).toEqual([null, 'paid']);
 });
+
+test.each([{}, { 'idempotency-key': { type: 'integer' } }])(
+  'in Fastify, the key outlasts a schema for the headers %j',
+  async (properties) => {
+    await using app = fastify();
+    let paid = 0;
+    await app.register(idempotency(memory()));
+    app.post(
+      '/',
+      { schema: { headers: { type: 'object', properties, additionalProperties: false } } },
+      async () => ++paid,
+    );
+    const pay = async () => (await app.inject({ method: 'POST', url: '/', headers: { 'idempotency-key': '7' } })).body;
+    expect([await pay(), await pay()]).toEqual(['1', '1']);
+  },
+);
+
+test.each([
+  ['10', 500],
+  ['4', 200],
+])('in Hono, four bytes with a Content-Length of %s are repeated as %i', async (length, status) => {
+  const leaving = new AbortController();
+  const app = new Hono().use(idempotency(memory())).post('/', ({ req }) => {
+    // Its length counts, not that the handler knows of this.
+    if (!req.raw.signal.aborted && status === 200) leaving.abort();
+    const body = Readable.toWeb(Readable.from([Buffer.from('pa'), Buffer.from('id')]));
+    return new Response(body as ReadableStream, { headers: { 'content-length': length } });
+  });
+  await app.request('/', { ...POST, signal: leaving.signal });
+  expect((await app.request('/', POST)).status).toBe(status);
+});
+
+test('in Express, a 503 that is given as text is not kept either', async () => {
+  const statuses = ['503', '200'];
+  const app = express().use(idempotency(memory()));
+  app.post('/', (_request, response) => void response.writeHead(statuses.shift() as never).end());
+  await using server = app.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const post = async () => (await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, POST)).status;
+  expect([await post(), await post()]).toEqual([503, 200]);
+});

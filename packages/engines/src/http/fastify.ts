@@ -18,6 +18,7 @@ interface Request {
   readonly files?: unknown;
   /** Of `@fastify/postgres`, in a route that says `transact`. */
   readonly pg?: unknown;
+  readonly routeOptions?: { readonly schema?: { readonly headers?: unknown } | undefined };
   readonly is404?: boolean;
   /** `use`: of `@fastify/express` and `@fastify/middie`. */
   readonly server?: { readonly use?: unknown };
@@ -30,7 +31,10 @@ interface Reply {
 }
 export interface FastifyLike {
   addHook(name: 'onError', hook: (request: Request, reply: Reply, error: unknown) => Promise<void>): unknown;
-  addHook(name: 'preHandler' | 'onResponse', hook: (request: Request, reply: Reply) => Promise<unknown>): unknown;
+  addHook(
+    name: 'preValidation' | 'preHandler' | 'onResponse',
+    hook: (request: Request, reply: Reply) => Promise<unknown>,
+  ): unknown;
   addHook(
     name: 'onSend',
     hook: (request: Request, reply: Reply, payload: unknown, done: (error: unknown, payload?: unknown) => void) => void,
@@ -41,6 +45,14 @@ const LEFT_OPEN =
   'no onSend hook runs for a repetition, so each leaves the connection of pg: { transact } open: call app.pg.transact() within the handler instead';
 const PASSED_BY =
   'a request with a key was answered before a route of Fastify was reached, and is carried out each time: routes of Express need an idempotency in their own router';
+
+/** A schema for headers may remove those that it does not name, and change the types of others. */
+const unvalidated = new WeakMap<Request, Request['headers']>();
+
+function headerOf(request: Request, name: string): string | undefined {
+  const value = request.headers[name];
+  return (typeof value === 'string' ? value : (unvalidated.get(request)?.[name] ?? value))?.toString();
+}
 
 /** For all routes of the instance: the body is there from `preHandler` on, and what is not valid has been refused. */
 export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions, instance: FastifyLike): void {
@@ -71,10 +83,14 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     const isDone = isConcerned(method) && headers['idempotency-key'] !== undefined && raw.statusCode < 400;
     if (isDone && server?.use !== undefined && !wasJudged(raw)) warnOnce(followed, PASSED_BY);
   });
+  instance.addHook('preValidation', async (request) => {
+    const hasKey = request.headers['idempotency-key'] !== undefined;
+    if (hasKey && request.routeOptions?.schema?.headers) unvalidated.set(request, { ...request.headers });
+  });
   const hook = async (request: Request, reply: Reply): Promise<unknown> => {
-    const { method, url, headers } = request;
-    const key = headers['idempotency-key'] as string | undefined;
-    const accepted = headers['accept-encoding'] as string | undefined;
+    const { method, url } = request;
+    const key = headerOf(request, 'idempotency-key');
+    const accepted = headerOf(request, 'accept-encoding');
     if (key !== undefined && request.pg) warnOnce(instance, LEFT_OPEN);
     const preset = headersOf(reply.getHeaders());
     const asked = {
@@ -106,7 +122,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     const hooks = preHandlersOf(request);
     // Behind all other hooks of the route, one of which may sign the sender in.
     if (!hooks.includes(hook)) hooks.push(hook);
-    if (request.headers['idempotency-key'] === undefined) return undefined;
+    if (headerOf(request, 'idempotency-key') === undefined) return undefined;
     const { body } = await bodyOf(request);
     if (body !== undefined) bodies.set(request, { body });
     return undefined;
@@ -127,15 +143,10 @@ function preHandlersOf(request: Request): unknown[] {
 }
 
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */
-async function bodyOf({
-  body,
-  raw,
-  headers,
-  file,
-  files,
-}: Request): Promise<{ readonly body: unknown; readonly upload?: Upload }> {
+async function bodyOf(request: Request): Promise<{ readonly body: unknown; readonly upload?: Upload }> {
+  const { body, raw, file, files } = request;
   const stream = (body === undefined ? raw : body) as Readable | null;
-  const type = headers['content-type'] as string | undefined;
+  const type = headerOf(request, 'content-type');
   if (typeof stream?.pipe !== 'function') return { body: await withFiles(withoutBoundary(body, type), file ?? files) };
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, type) };

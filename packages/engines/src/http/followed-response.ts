@@ -1,4 +1,4 @@
-import { HAVE_NO_BODY } from './answer.ts';
+import { HAVE_NO_BODY, isShort, lengthOf } from './answer.ts';
 import { lastingClone } from './lasting-clone.ts';
 import { type Answer, BROKEN_OFF } from './requests.ts';
 
@@ -85,9 +85,13 @@ export class FollowedResponse {
       left.removeEventListener('abort', noteLeaving);
       patience?.removeEventListener('abort', giveUp);
     }
+    const answer = { ...head, body: Buffer.concat(chunks) };
+    if (answer.body.length === Number(lengthOf(answer))) return answer;
+    // `fetch` decodes a body, and leaves its headers.
+    if (isShort(answer) && !response.headers.has('content-encoding')) return BROKEN_OFF;
     const isOnePiece = !hasWaited && chunks.length <= 1;
     // Who adds nothing after its client has left has most likely been told by other middleware.
     const mayHaveStopped = left.aborted && !isOnePiece && (client.isWatched || chunks.length === chunksSeen);
-    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : { ...head, body: Buffer.concat(chunks) };
+    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : answer;
   }
 }

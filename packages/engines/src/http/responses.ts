@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { isBytes } from '@quorate/patterns/base';
-import { HAVE_NO_BODY } from './answer.ts';
+import { HAVE_NO_BODY, isShort, lengthOf } from './answer.ts';
 import { holdOpen } from './hold-open.ts';
 import { Leaving } from './leaving.ts';
 import {
@@ -114,7 +114,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     // As the handler means it: others may have wrapped the response, and change what is sent, as to compress it.
     const headers = headersWith(response, rest.find((each) => typeof each === 'object' && each !== null) ?? {});
     const written = writeHead.call(response, status, ...rest);
-    head ??= { status: status as number, headers };
+    head ??= { status: Number(status), headers };
     isAnswered = true;
     return written;
   };
@@ -202,12 +202,6 @@ function writeOwnHead(response: ServerResponse, length: number): void {
 /** As tRPC and Koa end an answer that they do not write, since nobody would read it. */
 const lacksBody = ({ status, headers, body }: Answer): boolean =>
   body.length === 0 && (status === 200 || headers.some(([name]) => name.toLowerCase() === 'content-type'));
-
-const lengthOf = ({ headers }: Head): string | undefined =>
-  headers.find(([name]) => name.toLowerCase() === 'content-length')?.[1];
-
-/** Less than it says, which its client has noticed. Who gets it again would be told the length that it has, and notice nothing. */
-const isShort = (answer: Answer): boolean => answer.body.length < Number(lengthOf(answer) ?? 0);
 
 /** Its side of the connection has ended or failed. Otherwise it was this one that cut it, as Express does when a handler fails within its answer. */
 function hasClientLeft({ httpVersionMajor, socket }: IncomingMessage): boolean {
