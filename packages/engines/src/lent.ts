@@ -8,7 +8,10 @@ const NESTED =
 
 /** Statements that begin or end a transaction. What hides from this is noticed when the answer is stored. */
 const CONTROLS =
-  /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|$)/i;
+  /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|--|\/\*|$)/i;
+
+/** The statement was not sent. */
+export const isRefusedControl = ({ message }: EngineError): boolean => message === NESTED;
 
 export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
 

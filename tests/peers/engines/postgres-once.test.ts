@@ -201,7 +201,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
   test.each<[string, (tx: postgresJs.TransactionSql) => unknown]>([
     ['rollback()', (tx) => void tx.rollback()],
     ['a batch', (tx) => tx.batch([tx`commit`, tx`select 1`])],
-    ['begin()', (tx) => tx.begin((inner) => inner`commit`)],
+    ['begin()', (tx) => tx.begin((inner) => inner`commit--now`)],
   ])('does not end its transaction by %s of postgres.js 4', async (_way, end) => {
     const sql = postgresJs(settings());
     onTestFinished(() => sql.end());
@@ -209,7 +209,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await tx`insert into t values (1)`;
       await end(tx);
     });
-    await expect(paid).rejects.toMatchObject({ code: 'invalid-argument' });
+    await expect(paid).rejects.toMatchObject({ code: 'invalid-argument', outcome: 'not-applied' });
     expect(await kept()).toEqual([]);
   });
 
@@ -222,6 +222,20 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       return (await other.query(shared.migration)).command;
     });
     expect(await migrated).toBe('DO');
+  });
+
+  test('is not done again after prepare() has added a table, where another schema has come first', async () => {
+    await postgres(pool).once('pay', () => 'first');
+    await pool.query('create schema tenant; drop table quorate_quota');
+    const other = new pg.Pool({ ...settings(), options: '-c search_path=tenant,public' });
+    onTestFinished(() => other.end());
+    const notices: unknown[] = [];
+    other.on('connect', (client) => client.on('notice', ({ message }) => notices.push(message)));
+    const shared = postgres(other);
+    await shared.prepare();
+    expect(await shared.once('pay', () => 'second')).toBe('first');
+    await other.query(shared.migration);
+    expect(notices.at(-1)).toContain('in tenant hide those');
   });
 
   test('may go back to a savepoint, and keeps its connection to the end', async () => {

@@ -68,6 +68,31 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(rows[0].sum).toBeLessThan(100);
   });
 
+  test('tables that were empty when they were last analyzed are not read whole', async () => {
+    await open().query('create database emptied');
+    const pool = open({ database: 'emptied' });
+    await postgres(pool).prepare();
+    const fill = (count: number) =>
+      pool.query(`insert into quorate_record select 'once/' || i, '', 1 from generate_series(1, ${count}) i;
+        insert into quorate_expiry select key, now() - interval '1 hour' from quorate_record;
+        insert into quorate_outbox (name, id, key, body) select 'mail', i, i, '1' from generate_series(1, ${count}) i`);
+    await fill(20);
+    await pool.query('delete from quorate_record; delete from quorate_expiry; delete from quorate_outbox');
+    await pool.query('analyze');
+    await fill(10_000);
+    await using held = await postgres(pool).lock('reader').take();
+    const client = await open({ database: 'emptied' }).connect();
+    const { records, outboxes } = new PostgresEngine(client);
+    await client.query('begin');
+    await records.put('once/new', Uint8Array.of(1), 0n);
+    await records.expire!('once/new', 1000);
+    const found = await outboxes.read('mail', 0, 100, held, undefined);
+    const { rows } = await client.query('select sum(seq_tup_read + idx_tup_fetch)::int from pg_stat_xact_user_tables');
+    client.release(true);
+    expect(found.map(({ key }) => key)).toEqual(Array.from({ length: 100 }, (_, i) => String(i + 1)));
+    expect(rows[0].sum).toBeLessThan(1000);
+  });
+
   test('a value that is fresh for ever is fetched once, and its lease is not listed as a lock', async () => {
     const [pool, ever] = [open(), Number.MAX_SAFE_INTEGER];
     let loads = 0;

@@ -83,3 +83,13 @@ test('a run that is handed over at close does not make the next one missed', () 
     const [job] = await shared.jobs();
     expect(job!.runs.slice(-3).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
   }));
+
+test('two schedules of one job in one process are a warning, one after the other none', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  await (await shared.job('x', { everyMs: 1e9 }, () => {})).stop();
+  await shared.job('x', { everyMs: 2e9 }, () => {});
+  expect(warn).not.toHaveBeenCalled();
+  await shared.job('x', { everyMs: 3e9 }, () => {});
+  expect(warn.mock.calls[0]?.[0]).toContain('two schedules');
+});

@@ -55,7 +55,9 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   if (typeof cron !== 'string') throw invalid(`cron must be text as '0 3 * * *', not ${shown(cron)}`);
   // Of Quartz, which counts the days of the week from 1: its numbers would mean other days here.
   if (cron.includes('?'))
-    throw invalid(`cron must not contain ?: write *, and days of the week by name, or Sunday as 0: ${cron}`);
+    throw invalid(
+      `cron must not contain ?: write *, and days of the week by name, or Sunday as 0; of six fields the first is the second, so leave out the year of AWS: ${cron}`,
+    );
   checkZone(timeZone);
   const library = await import('croner');
   const domAndDow = needsBothDays(cron);

@@ -153,6 +153,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const { closing, closed } = place.lines;
     const known = job.#insist(() => place.running.pace.run(makeKnown), closing);
     await orAborted(known, closed);
+    place.running.noteSchedule(name, job.#rules.calendar.text, job.#stop.signal);
     job.#ended = outsideAll(() => job.#follow());
     return job;
   }

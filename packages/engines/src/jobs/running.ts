@@ -53,6 +53,19 @@ export class Running {
   /** That they have taken all connections of the pool. */
   hasWarned = false;
   readonly #rooms = new Map<number, Room>();
+  /** By name, of the job that was started last. */
+  readonly #schedules = new Map<string, { readonly text: string }>();
+
+  /** Until `stopped`. A second schedule is taken for that of another deployment, whose times are not made up for. */
+  noteSchedule(name: string, text: string, stopped: AbortSignal): void {
+    if ((this.#schedules.get(name)?.text ?? text) !== text) {
+      const message = `the job ${name} has two schedules in this process, and may skip times: stop the first, or give each a name of its own`;
+      globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JOB' });
+    }
+    const schedule = { text };
+    this.#schedules.set(name, schedule);
+    onAbort(stopped, { handleEvent: () => this.#schedules.get(name) === schedule && this.#schedules.delete(name) });
+  }
 
   roomFor(runningMax: number): Room {
     if (!this.#rooms.has(runningMax)) this.#rooms.set(runningMax, new Room(runningMax));

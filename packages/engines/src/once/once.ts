@@ -2,6 +2,7 @@ import { isBytes } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { warnOfLoss } from '../json.ts';
+import { isRefusedControl } from '../lent.ts';
 import type { LockOptions, Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfOnly } from '../pool.ts';
@@ -221,7 +222,7 @@ async function onceWithin<Tx>(
 const endedItself =
   (key: string) =>
   (error: unknown): never => {
-    if (!(error instanceof EngineError) || error.code !== 'invalid-argument') throw error;
+    if (!(error instanceof EngineError) || error.code !== 'invalid-argument' || isRefusedControl(error)) throw error;
     const message = `the work for ${key} has ended its transaction, so its answer is not kept: leave out commit and rollback, and throw to undo it; let errors through, such as a deadlock`;
     throw new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
   };

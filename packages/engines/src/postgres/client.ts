@@ -315,5 +315,5 @@ const ADVICE: Readonly<Record<string, string>> = {
   '25P02': ': a statement before this one has failed, so the transaction can only be rolled back',
   '42P05': ': leave out { prepares: true } behind a pooler that does not know of prepared statements',
   '42501':
-    ': let their owner run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*, and usage on the sequence quorate_outbox_number',
+    ': let their owner run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*, and usage on the sequence quorate_outbox_number; work that sets a role must set it back',
 };

@@ -42,12 +42,12 @@ const BUSY_MAX = 10;
 const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
   select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit ${most} for update skip locked
 ), old as materialized (
-  select key from ${record} where key in (select key from due) for update skip locked
+  select key from ${record} where key = any (array(select key from due)) for update skip locked
 ), over as materialized (
-  select name from ${lease} where name in (select key from due) and until < clock_timestamp() for update skip locked
-), removed as (delete from ${record} where key in (select key from old)
-), ended as (delete from ${lease} where name in (select name from over)
-), forgotten as (delete from ${expiry} where key in (select key from due)
+  select name from ${lease} where name = any (array(select key from due)) and until < clock_timestamp() for update skip locked
+), removed as (delete from ${record} where key = any (array(select key from old))
+), ended as (delete from ${lease} where name = any (array(select name from over))
+), forgotten as (delete from ${expiry} where key = any (array(select key from due))
   and (key in (select key from old) or not exists (select from ${record} r where r.key = ${expiry}.key)))`;
 
 export class PostgresRecords implements Records {
@@ -77,7 +77,7 @@ export class PostgresRecords implements Records {
 select exists (select from may) as may, (select rev::text from written) as rev`;
     const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict do nothing`;
     // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
-    const anew = `, ended as (delete from ${expiry} where key in (
+    const anew = `, ended as (delete from ${expiry} where key = (
   select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
     const same = `may as materialized (select 1 where ${BEGUN} = $4)`;
     this.#statements = {
@@ -94,8 +94,8 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
     };
     this.#removeIfOver = `with due as materialized (
   select key from ${expiry} where key = $1 and until < clock_timestamp() for update skip locked
-), ended as (delete from ${expiry} where key in (select key from due)
-), removed as (delete from ${record} where key in (select key from due) returning 1)
+), ended as (delete from ${expiry} where key = any (array(select key from due))
+), removed as (delete from ${record} where key = any (array(select key from due)) returning 1)
 select exists (select from removed) as done, not exists (select from due)
   and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;

@@ -26,7 +26,7 @@ import { PostgresLine } from './postgres-line.ts';
 import { PostgresMeters } from './postgres-meters.ts';
 import { PostgresOutboxes } from './postgres-outboxes.ts';
 import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
-import { createdBy, migrationOf, tablesIn } from './schema.ts';
+import { createdBy, migrationOf, schemaOf, tablesIn } from './schema.ts';
 import { owning, type PostgresSubscriber, subscribeBy } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
 
@@ -110,7 +110,11 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     const found =
       'select bool_and(to_regclass(name) is not null) as done from json_array_elements_text($1::text::json) name';
     const [row] = await this.#query(found, [JSON.stringify(this.#created)]);
-    if (row?.['done'] !== true) await this.#query(this.migration);
+    if (row?.['done'] === true) return;
+    // Beside the others: in the first schema of `search_path`, new tables would hide them.
+    const [used] = await this.#query(schemaOf('$1::text'), [this.#created[0]]);
+    const schema = used?.['nspname'] as string | undefined;
+    await this.#query(schema === undefined ? this.migration : migrationOf(schema, tablesIn(schema)));
   }
 }
 

@@ -51,7 +51,10 @@ export function migrationOf(schema: string | undefined, tables: Tables): string 
   const { lease, waiting, record, log, meter, quota, expiry, outbox, number } = tables;
   const create =
     schema === undefined
-      ? ''
+      ? `if (${schemaOf(`'${lease}'`)}) <> current_schema() then
+    raise warning 'new tables quorate_* in % hide those that search_path has led to so far', current_schema();
+  end if;
+  `
       : `if not exists (select from pg_namespace where nspname = '${schema.replaceAll("'", "''")}') then\n    create schema if not exists ${quoted(schema)};\n  end if;\n  `;
   return `do $quorate$ begin
   perform pg_advisory_xact_lock(hashtextextended('quorate migration', 0));
@@ -113,6 +116,10 @@ export function migrationOf(schema: string | undefined, tables: Tables): string 
 end $quorate$;
 `;
 }
+
+/** `table`: an expression. No row when there is no such table. */
+export const schemaOf = (table: string): string =>
+  `select nspname from pg_class join pg_namespace on pg_namespace.oid = relnamespace where pg_class.oid = to_regclass(${table})`;
 
 /** `if not exists` alone would lock the table first, and hold up all who write there. */
 function indexOf(name: string, table: string, columns: string): string {

@@ -29,6 +29,8 @@ export const signsOf = (service: string): string => `instances/${service}/sign/`
 /** A part of the lease: three signs may be lost. */
 const SIGN = 0.25;
 const AGAIN_MS = 200;
+/** One finds what another has left, which that may remove before the second. */
+const WRITES_MAX = 3;
 /** The engine may still be away. */
 const TIDY_MS = 1000;
 /** After an error that takes somebody to mend it. */
@@ -57,10 +59,11 @@ class Shown {
   async write(records: Records, term: Held<unknown>, value: unknown): Promise<boolean> {
     const bytes = new TextEncoder().encode(JSON.stringify(value));
     const wasThere = this.#revision !== 0n;
-    const answer = await records.put(this.key, bytes, this.#revision, term, 'kept');
-    this.#revision = answer.revision;
-    if (answer.stored) return wasThere;
-    this.#revision = (await records.put(this.key, bytes, answer.revision, term, 'kept')).revision;
+    for (let attempt = 0; attempt < WRITES_MAX; attempt++) {
+      const answer = await records.put(this.key, bytes, this.#revision, term, 'kept');
+      this.#revision = answer.revision;
+      if (answer.stored) return wasThere && attempt === 0;
+    }
     return false;
   }
 

@@ -79,8 +79,10 @@ export class SagaPlan<I, R> {
     assert(this.#insistMax >= 1, `insistMax must be >= 1, not ${this.#insistMax}`);
     const order = steps.map(({ kind }) => kind[0]).join('');
     assert(/^c*p?r*$/.test(order), 'steps come in this order: compensatable ones, at most one pivot, retriable ones');
-    assert(new Set(steps.map(({ name }) => name)).size === steps.length, 'a step has a name of its own');
+    const names = new Set<string>();
     for (const { name, attemptsMax = 1 } of steps) {
+      assert(!names.has(name), `a step has a name of its own, but "${name}" is that of two`);
+      names.add(name);
       // Else a step of one saga could have the idempotency key of a step of another.
       assert(!name.includes('/'), `the name of a step must not contain "/", as "${name}" does`);
       assert(attemptsMax >= 1, `attemptsMax of step "${name}" must be >= 1, not ${attemptsMax}`);

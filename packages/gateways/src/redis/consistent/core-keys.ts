@@ -72,9 +72,9 @@ export async function writeKeys(
   }
 }
 
-/** A lease that may have been granted holds no key, and ends by itself. */
+/** A lease that may have been granted holds no key, and ends by itself. No cause: its text would say that it may have been done. */
 function asNotDone(error: unknown): never {
-  throw error instanceof CoreError && error.outcome === 'unknown' ? coreError('unavailable', { cause: error }) : error;
+  throw error instanceof CoreError && error.outcome === 'unknown' ? coreError('unavailable') : error;
 }
 
 /** A client of Redis has only the text to tell that from a refusal. */
