@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { TcpLink } from '@quorate/engines/conformance';
 import { zookeeper } from '@quorate/engines/zookeeper';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { ZooKeeperServer, zookeeperClasses } from './zookeeper-server.fixture.ts';
 
@@ -98,6 +98,17 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect(await shared.lock('several').run(() => 'taken')).toBe('taken');
     await expect(shared.lock('long', { ttlMs: 200_000 }).take()).rejects.toThrow('its sessions last at most 120000 ms');
     await link.close();
+  });
+
+  test('a list that comes in many pieces is whole, and open sagas are found without revisions', async () => {
+    await using shared = zookeeper({ endpoints: endpoints(), prefix: '/many' });
+    const { records } = shared.engine;
+    const keys = Array.from({ length: 600 }, (_, i) => `saga/orders/ended/${1000 + i}${'ü.'.repeat(60)}`);
+    await records.put('other', value, 0n);
+    await Promise.all(keys.map((key) => records.put(key, value, 0n)));
+    expect((await records.list('saga/')).map(({ key }) => key)).toEqual(keys);
+    const list = vi.spyOn(records, 'list');
+    expect([await shared.openSagas(), list.mock.calls]).toEqual([[], []]);
   });
 
   test('a record that is too large fails alone', async () => {

@@ -19,3 +19,12 @@ test.each([
   const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate');
   expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: false })).toMatchObject({ kind });
 });
+
+test('writes to other keys do not keep waking those who wait for an empty name', async () => {
+  const change = () => new Promise((resolve) => setImmediate(resolve, { isThere: false, index: '1' }));
+  const leases = new ConsulLeases({ change } as unknown as ConsulClient, 'quorate');
+  let woken = 0;
+  for await (const _ of leases.released('x', AbortSignal.timeout(200))) woken += 1;
+  expect(woken).toBeGreaterThan(0);
+  expect(woken).toBeLessThan(7);
+});

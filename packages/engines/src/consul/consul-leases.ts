@@ -4,6 +4,7 @@
  *
  * Consul also ends a session before its time, when its agent leaves. So the name stays empty for as long as the holder could still believe in it (the lock delay), unless that gave it back.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { EngineError } from '../engine-error.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
@@ -11,6 +12,8 @@ import type { ConsulClient, ConsulKey } from './client.ts';
 
 /** Each takes a connection of its own. Further waiters ask now and then. */
 const LISTENING_MAX = 4;
+/** Between two looks at a key that has long been absent. */
+const ABSENT_MS = 1000;
 
 export class ConsulLeases implements Leases {
   readonly isTimeFixed = true;
@@ -65,10 +68,13 @@ export class ConsulLeases implements Leases {
     if (this.#listening >= LISTENING_MAX) return;
     this.#listening += 1;
     try {
-      for (let index = '0'; !signal.aborted; ) {
+      for (let index = '0', absences = 0; !signal.aborted; ) {
         const now = await this.#client.change(this.keyOf(name), index, signal);
         if (!now.isThere) yield;
         index = now.index;
+        // Who waits for a key that is not there is answered at each write to any other, and each attempt in a lock delay is three writes.
+        absences = now.isThere ? 0 : absences + 1;
+        if (absences > 1) await pause(Math.min(4 ** absences, ABSENT_MS), 0, { signal }).catch(() => {});
       }
     } finally {
       this.#listening -= 1;

@@ -23,6 +23,7 @@ export interface SagaStatus {
 
 /** Journals have some entries for each step. */
 const ENTRIES_MAX = 1000;
+const OPEN = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 
 type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
 
@@ -30,10 +31,10 @@ export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: st
   const [records, logs] = [inTime(env, engine.records), inTime(env, engine.logs)];
   const names = only === undefined ? await namesIn(records) : [only];
   const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
-  const keys = (await Promise.all(prefixes.map((prefix) => records.list(prefix)))).flat().map(({ key }) => key);
+  const keys = (await Promise.all(prefixes.map((prefix) => keysIn(records, prefix)))).flat();
   const ids = new Map<string, readonly [name: string, id: string]>();
   for (const key of keys) {
-    const [, name, open, stuck] = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s.exec(key) ?? [];
+    const [, name, open, stuck] = OPEN.exec(key) ?? [];
     const id = open ?? stuck;
     // One that goes on after it was stuck may stand in both places.
     if (name !== undefined && id !== undefined) ids.set(`${name}/${id}`, [name, id]);
@@ -45,6 +46,11 @@ export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: st
     if (journal.length > 0) sagas.push({ name, id, ...progressOf(journal.map((entry) => decode<Entry>(entry))) });
   }
   return sagas;
+}
+
+async function keysIn(records: Records, prefix: string): Promise<readonly string[]> {
+  const keys = await records.keys?.(prefix);
+  return keys?.filter((key) => OPEN.test(key)).sort() ?? (await records.list(prefix)).map(({ key }) => key);
 }
 
 /** Undefined where only a list of all that have ended would tell. Names have no slash, and `0` is the sign after it. */

@@ -91,9 +91,9 @@ from ${table} where owner is not null and until > clock_timestamp()`;
   insert into ${table} as l (name, token) values (${FLOOR}, ${tokenAt}) on conflict (name) do update set token = greatest(l.token, excluded.token)
   returning ${forgetful}
 ), due as (
-  select name from ${table} where name = any (array(select name from looked)) and name <> ${FLOOR} and token < ${tokenAt}
+  select name from ${table} where name in (select name from looked) and name <> ${FLOOR} and token < ${tokenAt}
     and until < ${END('-$3')} for update skip locked
-), gone as (delete from ${table} where name = any (array(select name from due)))
+), gone as (delete from ${table} where name in (select name from due))
 select max(name) as last from looked having count(*) = $2::int`;
     this.#unused = new UnusedNames(async (after) => {
       const [row] = await query(remove, [after, LOOK_AT, UNUSED_MS]);

@@ -55,7 +55,9 @@ export class Connection {
   readonly events: Bells = new Bells();
   readonly #socket: Socket;
   readonly #waiting: Waiting[] = [];
-  #received: Buffer = Buffer.alloc(0);
+  /** Joined only when a frame is whole: a list of names may have many megabytes. */
+  #chunks: Buffer[] = [];
+  #missingBytes = 0;
   #xid = 0;
   #failure: EngineError | undefined;
   readonly #fail: (why: string) => void;
@@ -151,14 +153,18 @@ export class Connection {
 
   #hear(chunk: Buffer): void {
     this.#awaitAnswer();
-    this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
-    while (this.#received.length >= 4) {
-      const end = 4 + this.#received.readInt32BE(0);
-      if (this.#received.length < end) return;
-      const frame = this.#received.subarray(4, end);
-      this.#received = this.#received.subarray(end);
-      this.#take(frame);
+    this.#chunks.push(chunk);
+    this.#missingBytes -= chunk.length;
+    if (this.#missingBytes > 0) return;
+    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    for (;;) {
+      const end = 4 + (rest.length < 4 ? 0 : rest.readInt32BE(0));
+      this.#missingBytes = end - rest.length;
+      if (this.#missingBytes > 0) break;
+      this.#take(rest.subarray(4, end));
+      rest = rest.subarray(end);
     }
+    this.#chunks = rest.length === 0 ? [] : [rest];
   }
 
   #take(frame: Buffer): void {

@@ -130,7 +130,9 @@ export class WireReader {
   }
 
   text(): string {
-    return Buffer.from(this.bytes()).toString('utf8');
+    const length = Math.max(0, this.int());
+    this.#at += length;
+    return this.#bytes.toString('utf8', this.#at - length, this.#at);
   }
 
   texts(): string[] {

@@ -6,7 +6,7 @@ import { leaseLost } from '../engine-error.ts';
 import { nameOf, pathPart } from '../path-part.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import type { Session, Sessions } from './session.ts';
-import { type Change, Refused } from './wire.ts';
+import { type Change, Refused, type Stat } from './wire.ts';
 import type { ZooKeeperLeases } from './zookeeper-leases.ts';
 
 export interface Place {
@@ -21,6 +21,8 @@ export interface Place {
 
 /** As locks have that say nothing else: so a server that gives those has records, too. */
 const SESSION_MS = 10_000;
+/** Renewals wait behind them. */
+const ASKED_AT_ONCE = 500;
 const ID_BYTES = 12;
 const NOTHING = new Uint8Array(0);
 /** Leaves room for paths within the usual `jute.maxbuffer`. */
@@ -120,13 +122,25 @@ export class ZooKeeperRecords implements Records {
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     return this.#place.sessions.on(SESSION_MS, async (session) => {
-      await session.sync();
-      const keys = ((await session.children(this.#parent)) ?? []).map(nameOf).filter((key) => key.startsWith(prefix));
-      const stats = await Promise.all(keys.map((key) => session.stat(this.#pathOf(key))));
+      const keys = await this.#keys(session, prefix);
+      const statOf = (key: string): Promise<Stat | undefined> => session.stat(this.#pathOf(key));
+      const stats: (Stat | undefined)[] = [];
+      for (let at = 0; at < keys.length; at += ASKED_AT_ONCE)
+        stats.push(...(await Promise.all(keys.slice(at, at + ASKED_AT_ONCE).map(statOf))));
       // Some may have been removed meanwhile.
       const found = keys.flatMap((key, i) => (stats[i] === undefined ? [] : [{ key, revision: stats[i].changedBy }]));
       return found.sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
     });
+  }
+
+  keys(prefix: string): Promise<readonly string[]> {
+    return this.#place.sessions.on(SESSION_MS, (session) => this.#keys(session, prefix));
+  }
+
+  async #keys(session: Session, prefix: string): Promise<string[]> {
+    await session.sync();
+    const start = pathPart(prefix);
+    return ((await session.children(this.#parent)) ?? []).filter((part) => part.startsWith(start)).map(nameOf);
   }
 
   #pathOf(key: string): string {
