@@ -259,3 +259,9 @@ test.each([
   await done((callback) => sessions.touch('a', { cookie: cookie(maxAge, leftMs) }, callback));
   expect(calls).toEqual(expected);
 });
+
+test('a session of Express may have a field isModified', async () => {
+  const { calls, values } = asked();
+  await done((callback) => new Sessions(values).set('a', { isModified: true as never }, callback));
+  expect(calls).toContainEqual(['set', 'a', { isModified: true }, expect.anything()]);
+});

@@ -100,7 +100,8 @@ export class Sessions {
       if (ttlMs <= 0) return this.#expire(id);
       const value = asWritten(session);
       const digest = digestOf(value);
-      const isSame = session.isModified?.() === false && (this.#saved.get(session) ?? digest) === digest;
+      const isUnchanged = typeof session.isModified === 'function' && session.isModified() === false;
+      const isSame = isUnchanged && (this.#saved.get(session) ?? digest) === digest;
       if (!(isSame && (await this.#putOff(id, value, ttlMs)))) await this.#put(id, value, ttlMs);
       return this.#saved.set(session, digest);
     };
