@@ -69,3 +69,11 @@ test('a step that gives a saga which was undone is a warning', () =>
     await shared.sagas('orders', [{ name: 'pay', run: () => payments.run('1', {}) }]).run('1', {});
     expect(warn.mock.calls.join()).toContain('a saga that was undone');
   }));
+
+test('a generator would run after its lock was given back', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await memory()
+    .lock('x')
+    .run(async function* () {});
+  expect(warn.mock.calls[0]?.[0]).toMatch(/lock .* a generator/);
+});

@@ -24,6 +24,7 @@ async function allEnded(list: readonly unknown[]): Promise<unknown[]> {
 
 /** What the work of a lock gives. It is not awaited: a list is also how one hands a promise out, which may need the lock. */
 export function handedOut<T>(result: T): T {
+  if (GENERATORS.has(partOf(Object(result), Symbol.toStringTag))) warnOfUndone('the work of a lock', result);
   if (!isPending(result) || warned.has('list')) return result;
   warned.add('list');
   const message = 'a lock is given back, but its work has given a list of promises: return Promise.all() of it';

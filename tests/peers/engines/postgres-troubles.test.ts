@@ -82,13 +82,15 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await fill(10_000);
     await using held = await postgres(pool).lock('reader').take();
     const client = await open({ database: 'emptied' }).connect();
-    const { records, outboxes } = new PostgresEngine(client);
+    const { records, outboxes } = new PostgresEngine(client, { prepares: true });
     await client.query('begin');
     await records.put('once/new', Uint8Array.of(1), 0n);
     await records.expire!('once/new', 1000);
     const found = await outboxes.read('mail', 0, 100, held, undefined);
     const { rows } = await client.query('select sum(seq_tup_read + idx_tup_fetch)::int from pg_stat_xact_user_tables');
+    const kept = await client.query(`select from pg_prepared_statements where statement like '%outbox%'`);
     client.release(true);
+    expect(kept.rowCount).toBe(0);
     expect(found.map(({ key }) => key)).toEqual(Array.from({ length: 100 }, (_, i) => String(i + 1)));
     expect(rows[0].sum).toBeLessThan(1000);
   });

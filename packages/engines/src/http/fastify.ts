@@ -18,7 +18,6 @@ interface Request {
   readonly files?: unknown;
   /** Of `@fastify/postgres`, in a route that says `transact`. */
   readonly pg?: unknown;
-  readonly routeOptions?: { readonly schema?: { readonly headers?: unknown } | undefined };
   readonly is404?: boolean;
   /** `use`: of `@fastify/express` and `@fastify/middie`. */
   readonly server?: { readonly use?: unknown };
@@ -85,7 +84,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
   });
   instance.addHook('preValidation', async (request) => {
     const hasKey = request.headers['idempotency-key'] !== undefined;
-    if (hasKey && request.routeOptions?.schema?.headers) unvalidated.set(request, { ...request.headers });
+    if (hasKey && routeOf(request)?.schema?.headers) unvalidated.set(request, { ...request.headers });
   });
   const hook = async (request: Request, reply: Reply): Promise<unknown> => {
     const { method, url } = request;
@@ -134,12 +133,19 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
  * routes that come later, and later plugins add hooks behind ours.
  */
 function preHandlersOf(request: Request): unknown[] {
-  const symbol = Object.getOwnPropertySymbols(request).find(({ description }) => description === 'fastify.context');
-  const route: { readonly preHandler?: unknown } | undefined = symbol
-    ? Reflect.get(request, symbol)
-    : Reflect.get(request, 'context');
+  const route = routeOf(request);
   if (Array.isArray(route?.preHandler)) return route.preHandler;
   throw invalid('idempotency(shared) does not know this version of Fastify: it works with 3 to 5');
+}
+
+interface Route {
+  readonly preHandler?: unknown;
+  readonly schema?: { readonly headers?: unknown };
+}
+
+function routeOf(request: Request): Route | undefined {
+  const symbol = Object.getOwnPropertySymbols(request).find(({ description }) => description === 'fastify.context');
+  return Reflect.get(request, symbol ?? 'context');
 }
 
 /** A parser may hand the body on as a stream, or leave it to the handler altogether. */

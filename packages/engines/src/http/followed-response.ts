@@ -1,6 +1,6 @@
 import { HAVE_NO_BODY, isShort, lengthOf } from './answer.ts';
 import { lastingClone } from './lasting-clone.ts';
-import { type Answer, BROKEN_OFF } from './requests.ts';
+import { type Answer, BROKEN_OFF, invitesRepeat } from './requests.ts';
 
 export interface Client {
   readonly left: AbortSignal;
@@ -88,7 +88,7 @@ export class FollowedResponse {
     const answer = { ...head, body: Buffer.concat(chunks) };
     if (answer.body.length === Number(lengthOf(answer))) return answer;
     // `fetch` decodes a body, and leaves its headers.
-    if (isShort(answer) && !response.headers.has('content-encoding')) return BROKEN_OFF;
+    if (isShort(answer) && !response.headers.has('content-encoding') && !invitesRepeat(answer)) return BROKEN_OFF;
     const isOnePiece = !hasWaited && chunks.length <= 1;
     // Who adds nothing after its client has left has most likely been told by other middleware.
     const mayHaveStopped = left.aborted && !isOnePiece && (client.isWatched || chunks.length === chunksSeen);

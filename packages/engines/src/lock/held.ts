@@ -1,6 +1,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import type { Engine, Fence } from '../ports.ts';
+import { bindMethods } from './bound.ts';
 
 interface Parts<Tx> {
   readonly name: string;
@@ -40,9 +41,10 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
     this.name = parts.name;
     this.token = parts.token;
     this.#parts = parts;
+    bindMethods(this);
   }
 
-  /** Aborts, with `lease-lost` as reason, when the lock is lost or may be, and when it is released; with `closed` when the process is about to end. */
+  /** Aborts, with `lease-lost` as reason, when the lock is lost or may be, and when it is released; with `closed` when the process is about to end. A copy by `{ ...held }` lacks it. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();

@@ -2,6 +2,7 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
 import { handedOut } from '../undone.ts';
+import { bindMethods } from './bound.ts';
 import type { Held } from './held.ts';
 import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
 import { type LockTakeOptions, patiently, promptly } from './patience.ts';
@@ -17,6 +18,7 @@ export class JointHeld<Tx = never> implements AsyncDisposable {
 
   constructor(each: readonly Held<Tx>[]) {
     this.each = each;
+    bindMethods(this);
     const lose = { handleEvent: (): void => this.#end(lose) };
     for (const { signal } of each) onAbort(signal, lose);
     if (each.some(({ signal }) => signal.aborted)) this.#end(lose);

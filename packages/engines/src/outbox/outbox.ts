@@ -1,4 +1,13 @@
-import { checkAbove, checkFrom, checkFunction, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
+import {
+  checkAbove,
+  checkFrom,
+  checkFunction,
+  checkJson,
+  checkKnown,
+  checkName,
+  type Names,
+  warnOfSurplus,
+} from '../arguments.ts';
 import { Bells } from '../bells.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
@@ -62,6 +71,8 @@ export interface ParkedMessage<M = unknown> extends Message<M> {
 export type TxOf<Tx> = [Tx] extends [never] ? undefined : Tx;
 
 const bells = new WeakMap<Engine<never>, Bells>();
+/** Once for each engine. */
+const warned = new WeakSet<object>();
 
 /** Messages that are written in the application's own transaction and delivered once that has committed: neither without the other. */
 export class Outbox<Tx = never, M = unknown> {
@@ -91,7 +102,11 @@ export class Outbox<Tx = never, M = unknown> {
   /** Writes messages in `tx`, to be called after all else that this writes: so their order is that of the changes. */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = messages.map((message) => {
-      const { key, body } = message ?? {};
+      const { key, body, ...surplus } = message ?? {};
+      if (body !== undefined && Object.keys(surplus).length > 0 && !warned.has(this.#bells)) {
+        warned.add(this.#bells);
+        warnOfSurplus(surplus, 'a message has only key and body');
+      }
       return { id: drawId(this.#place.env), key: checkName(key, 'key'), body: checkJson('body', body) };
     });
     if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);

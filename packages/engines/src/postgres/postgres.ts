@@ -92,7 +92,8 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.logs = new PostgresLogs(query, tables);
     this.meters = new PostgresMeters(query, tables, () => env.random.stream('engine places').float());
     this.transactions = new PostgresTransactions(env, client, tables.record, recordsIn);
-    this.outboxes = new PostgresOutboxes(query, tables);
+    // Planned each time: the table goes from empty to millions between two analyses.
+    this.outboxes = new PostgresOutboxes(queryOf(client, 'client'), tables);
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,

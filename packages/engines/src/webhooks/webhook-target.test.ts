@@ -102,7 +102,7 @@ test.each([
   [`whsec_${btoa('x'.repeat(32))}`, 0],
 ])('the secret %s gives %i warnings', (given, count) => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  webhookTarget({ url: 'https://a.example', secret: given });
+  for (const path of 'ab') webhookTarget({ url: `https://warned-${count}.example/${path}`, secret: given });
   expect(warn).toHaveBeenCalledTimes(count);
   warn.mockRestore();
 });

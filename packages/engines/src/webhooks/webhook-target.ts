@@ -89,7 +89,7 @@ function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetc
   if (!URL.canParse(url) || !/^https?:/i.test(url))
     throw invalid(`url must be an address of http or https, not ${shownAddress(url)}`);
   checkFunction('fetch', fetch);
-  const keys = [secret].flat().map(keyOf);
+  const keys = [secret].flat().map((each) => keyOf(each, url));
   if (keys.length === 0) throw invalid('secret must be one at least');
   return { url, keys, fetch };
 }
@@ -107,15 +107,20 @@ function withoutLogin(given: string): { url: string; login?: { authorization: st
 }
 
 /** It is not repeated in the message, which may be logged. */
-function keyOf(secret: unknown): Buffer {
+function keyOf(secret: unknown, url: string): Buffer {
   if (typeof secret === 'string' && /^wh[sp]k_/.test(secret))
     throw invalid('secret must be one that the receiver has too (whsec_), not one of a pair of keys');
   const key = typeof secret === 'string' ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64') : Buffer.alloc(0);
   if (key.length < 24 || key.length > 64)
     throw invalid('secret must be whsec_ and 24 to 64 bytes in base64: openssl rand -base64 32 makes the second part');
-  if (!/^(whsec_)?[A-Za-z\d+/]+=*\s*$/.test(secret as string))
-    process.emitWarning('the secret of a webhook is no base64, so receivers may make another key of it, or none', {
-      code: 'QUORATE_WEBHOOK',
-    });
+  if (!/^(whsec_)?[A-Za-z\d+/]+=*\s*$/.test(secret as string)) warnOfSecret(new URL(url).host);
   return key;
+}
+
+const warnedOf = new Set<string>();
+
+function warnOfSecret(host: string): void {
+  const message = `the secret of a webhook to ${host} is no base64, so receivers may make another key of it, or none`;
+  if (!warnedOf.has(host)) process.emitWarning(message, { code: 'QUORATE_WEBHOOK' });
+  warnedOf.add(host);
 }
