@@ -81,7 +81,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     env.log.warn(`this process listens on ${host} alone, where ${far} cannot reach it from another machine: say host`);
   if (seal === undefined && given.cluster === undefined && !isLoopback(host))
     env.log.warn(
-      'without a key or a name, this application mixes with any such one that gets an address of its dead: say cluster',
+      'without a key or a name, this application mixes with any such one that gets an address of its dead: say cluster, the same in all, and beside nodes their clusterToken',
     );
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;

@@ -335,3 +335,16 @@ test('in Express, a 503 that is given as text is not kept either', async () => {
   const post = async () => (await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, POST)).status;
   expect([await post(), await post()]).toEqual([503, 200]);
 });
+
+test('in Fastify, a stream that comes after its client has left, and is shorter than it says, has broken off', async () => {
+  await using app = fastify();
+  const leaving = new AbortController();
+  await app.register(idempotency(memory()));
+  app.post('/', async (_request, reply) => {
+    await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
+    return reply.header('content-length', 10).send(new Response('paid').body);
+  });
+  const url = await app.listen({ port: 0, host: '127.0.0.1' });
+  await expect(fetch(url, { ...POST, signal: leaving.signal })).rejects.toThrow();
+  await expect.poll(async () => (await fetch(url, POST)).status, { timeout: 20_000 }).toBe(500);
+});

@@ -44,8 +44,11 @@ export const registryCases: readonly EngineCase[] = [
         await until(subject, 'its return', () => instances.all.length === 1);
         const hasId = async (): Promise<boolean> =>
           (await second!.shared.engine.leases.held?.('instances/registry/'))?.length !== 0;
-        for (let left = 100; left > 0 && !(await hasId()); left--) await pause(subject.env, subject.ttlMs / 10);
-        expectThat(await hasId(), 'it keeps others from its id again');
+        // The engine may still have its old lease, which ends between two looks, a moment before it takes the next.
+        for (let left = 100; !((await hasId()) && (await hasId())); left--) {
+          expectThat(left > 0, 'it keeps others from its id again');
+          await pause(subject.env, subject.ttlMs / 10);
+        }
         await registration.end();
         await until(subject, 'its farewell', () => instances.all.length === 0);
         instances.close();

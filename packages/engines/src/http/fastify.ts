@@ -163,7 +163,8 @@ const hasLeft = (raw: Reply['raw'] & { readonly stream?: Readable }): boolean =>
 
 /** For a client that has left: the body, if all of it is there at once. Status and headers are the reply's then. */
 async function unwrapped(payload: unknown, reply: Reply): Promise<Buffer | undefined> {
-  const response = isResponse(payload) ? payload : new Response(payload as ReadableStream);
+  const headers = { 'content-length': String(reply.getHeaders()['content-length']) };
+  const response = isResponse(payload) ? payload : new Response(payload as ReadableStream, { headers });
   const answer = await new FollowedResponse(response, { left: AbortSignal.abort(), isWatched: true }, 1).answer;
   if (answer === BROKEN_OFF) return undefined;
   if (response === payload) reply.raw.statusCode = answer.status;
