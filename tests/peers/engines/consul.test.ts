@@ -44,6 +44,8 @@ describe.skipIf(path === undefined)('Consul', () => {
     await fetch(`${endpoints()[0]}/v1/session/destroy/${Session}`, { method: 'PUT' });
     const second = await open().take();
     expect(first.signal.aborted).toBe(true);
+    // Tokens count all writes: who waits out the delay makes one session, however often he asks.
+    expect(second.token - first.token).toBeLessThan(10);
     await second.release();
     const third = await open().tryTake();
     expect(third).toBeDefined();

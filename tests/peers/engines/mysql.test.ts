@@ -149,6 +149,19 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
+  test('with read uncommitted, prepare does not count on rows that another is still adding', async () => {
+    const pool = createPool(settings(server.port));
+    pool.on('connection', (each) => void each.query('set session transaction isolation level read uncommitted'));
+    const shared = mysql(pool, { database: 'dirty' });
+    await shared.prepare();
+    const other = await pool.promise().getConnection();
+    for (const sql of ['truncate dirty.quorate_claim', 'begin', shared.migration!.split(';').at(-2)!])
+      await other.query(sql);
+    const done = shared.prepare().then(() => shared.once('x', () => 'done'));
+    await Promise.all([expect(done).resolves.toBe('done'), other.query('do sleep(0.5)').then(() => other.rollback())]);
+    await pool.promise().end();
+  });
+
   test('who finds a key in progress is told so at once, also where every read locks', async () => {
     const pool = createPool(settings(server.port));
     pool.on('connection', (each) => void each.query('set session transaction isolation level serializable'));

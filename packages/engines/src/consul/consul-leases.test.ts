@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { ownEnv } from '../own-env.ts';
 import type { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
 
@@ -16,13 +17,13 @@ test.each([
     renewSession: async () => 10_000,
     transact: async () => ({}),
   };
-  const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate');
+  const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate', ownEnv());
   expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: false })).toMatchObject({ kind });
 });
 
 test('writes to other keys do not keep waking those who wait for an empty name', async () => {
   const change = () => new Promise((resolve) => setImmediate(resolve, { isThere: false, index: '1' }));
-  const leases = new ConsulLeases({ change } as unknown as ConsulClient, 'quorate');
+  const leases = new ConsulLeases({ change } as unknown as ConsulClient, 'quorate', ownEnv());
   let woken = 0;
   for await (const _ of leases.released('x', AbortSignal.timeout(200))) woken += 1;
   expect(woken).toBeGreaterThan(0);

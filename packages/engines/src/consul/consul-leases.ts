@@ -4,10 +4,10 @@
  *
  * Consul also ends a session before its time, when its agent leaves. So the name stays empty for as long as the holder could still believe in it (the lock delay), unless that gave it back.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import { EngineError } from '../engine-error.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
+import { type EngineEnv, rest } from '../world.ts';
 import type { ConsulClient, ConsulKey } from './client.ts';
 
 /** Each takes a connection of its own. Further waiters ask now and then. */
@@ -20,14 +20,18 @@ export class ConsulLeases implements Leases {
   readonly takesMax = 24;
   readonly #client: ConsulClient;
   readonly #prefix: string;
+  readonly #env: EngineEnv;
+  /** By attempt: the session of who has met a lock delay, and asks again. To make and end one are writes; a lock that is refused so is none. */
+  readonly #spare = new Map<string, string>();
   #listening = 0;
 
-  constructor(client: ConsulClient, prefix: string) {
+  constructor(client: ConsulClient, prefix: string, env: EngineEnv) {
+    this.#env = env;
     this.#client = client;
     this.#prefix = prefix;
   }
 
-  async take({ name, attempt, ttlMs, mayOverlap = false }: TakeRequest): Promise<Taken> {
+  async take({ name, attempt, ttlMs, waits, mayOverlap = false }: TakeRequest): Promise<Taken> {
     const key = this.keyOf(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs } as const;
     /** Undefined when nobody has it. */
@@ -40,11 +44,14 @@ export class ConsulLeases implements Leases {
     };
     const found = await look();
     if (found !== undefined) return found;
-    const Session = await this.#client.createSession(Math.ceil(ttlMs), mayOverlap ? 0 : Math.ceil(ttlMs));
+    const Session =
+      (await this.#spareOf(attempt, ttlMs)) ??
+      (await this.#client.createSession(Math.ceil(ttlMs), mayOverlap ? 0 : Math.ceil(ttlMs)));
     const Value = Buffer.from(attempt).toString('base64');
     const outcome = await this.#client.transact({ Verb: 'lock', Key: key, Value, Session });
     if ('keys' in outcome) return { kind: 'taken', token: BigInt(outcome.keys[0]!.ModifyIndex) };
-    await this.#client.destroySession(Session);
+    if (waits && outcome.why.endsWith('due to lock delay')) this.#spare.set(attempt, Session);
+    else await this.#client.destroySession(Session);
     // Who was first may be a request of this attempt whose connection broke.
     return (await look()) ?? busy;
   }
@@ -56,6 +63,7 @@ export class ConsulLeases implements Leases {
   }
 
   async release(name: string, attempt: string): Promise<boolean> {
+    this.#spare.delete(attempt);
     const present = await this.#client.read(this.keyOf(name));
     if (present?.Session === undefined || attemptIn(present) !== attempt) return false;
     // The key first: one that ends with its session has the delay. A session without keys harms nobody, and ends by itself.
@@ -72,9 +80,9 @@ export class ConsulLeases implements Leases {
         const now = await this.#client.change(this.keyOf(name), index, signal);
         if (!now.isThere) yield;
         index = now.index;
-        // Who waits for a key that is not there is answered at each write to any other, and each attempt in a lock delay is three writes.
+        // Who waits for a key that is not there is answered at each write to any other.
         absences = now.isThere ? 0 : absences + 1;
-        if (absences > 1) await pause(Math.min(4 ** absences, ABSENT_MS), 0, { signal }).catch(() => {});
+        if (absences > 1) await rest(this.#env, Math.min(4 ** absences, ABSENT_MS), signal);
       }
     } finally {
       this.#listening -= 1;
@@ -101,6 +109,13 @@ export class ConsulLeases implements Leases {
   /** No dot: a path with `..` in it leads elsewhere. */
   keyOf(name: string): string {
     return `${this.#prefix}/lock/${encodeURIComponent(name).replaceAll('.', '%2E')}`;
+  }
+
+  /** With all of its time, for one request. */
+  async #spareOf(attempt: string, ttlMs: number): Promise<string | undefined> {
+    const session = this.#spare.get(attempt);
+    this.#spare.delete(attempt);
+    return session !== undefined && (await this.#renew(session, ttlMs)) ? session : undefined;
   }
 
   async #renew(session: string, ttlMs: number): Promise<boolean> {

@@ -9,7 +9,7 @@ import { ConsulRecords } from './consul-store.ts';
 test('once begins no work on the word of a server that does not know its lease', async () => {
   const behind = { read: async () => undefined, transact: async () => ({ failed: 0, why: 'no such key' }) };
   const client = behind as unknown as ConsulClient;
-  const records = new ConsulRecords({ client, leases: new ConsulLeases(client, 'q'), prefix: 'q' });
+  const records = new ConsulRecords({ client, leases: new ConsulLeases(client, 'q', ownEnv()), prefix: 'q' });
   const { name, guarantees, leases, logs } = new MemoryEngine(ownEnv());
   const shared = new Coordinator({ name, guarantees, leases, logs, records }, ownEnv());
   const work = vi.fn();

@@ -48,7 +48,7 @@ export class ConsulEngine implements Engine {
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'unfair', watch: 'hint', ttlMinMs };
     const client = new ConsulClient({ endpoints, token, tls });
-    const leases = new ConsulLeases(client, prefix);
+    const leases = new ConsulLeases(client, prefix, options.env ?? ownEnv());
     const place = { client, leases, prefix };
     this.#client = client;
     this.leases = leases;

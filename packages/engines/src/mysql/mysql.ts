@@ -37,7 +37,7 @@ import {
   queryOf,
   type Result,
 } from './client.ts';
-import { ALL, bytes, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
+import { ALL, bytes, either, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
@@ -392,12 +392,21 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
 
   /** `insert ignore` locks each row that is there, which `once` takes for a key in progress. So of instances that start together, the later ones stop at the first. */
   async #fillClaims(): Promise<void> {
-    const count = `select count(*) as claims from ${this.#tables.claim}`;
-    const claims = Number((await this.#query(count)).rows[0]?.['claims']);
+    const claims = await this.#countClaims();
     if (claims === CLAIMS) return;
     await this.#query(fillingOf(this.#tables, claims === 0 ? 'insert' : 'insert ignore')).catch((error) => {
       if (error?.cause?.code !== 'ER_DUP_ENTRY') throw error;
     });
+  }
+
+  /** With `read uncommitted` it sees those that another instance is still adding, and waits for that one at its first. */
+  async #countClaims(): Promise<number> {
+    const { claim } = this.#tables;
+    const count = `select count(*) as claims, ${either('@@tx_isolation', '@@transaction_isolation')} as level from ${claim}`;
+    const { claims, level } = (await this.#query(count)).rows[0] ?? {};
+    if (Number(claims) === 0 || String(level) !== 'READ-UNCOMMITTED') return Number(claims);
+    await this.#query(`select place from ${claim} limit 1 lock in share mode`);
+    return Number((await this.#query(count)).rows[0]?.['claims']);
   }
 
   async #missing(): Promise<readonly string[]> {
