@@ -72,6 +72,8 @@ export interface Leases {
   awaited?(name: string): boolean;
   /** What is held now under names that begin so, by their names. For people who look; changes nothing. */
   held?(prefix: string): Promise<readonly HeldLease[]>;
+  /** The same in parts, where all of it takes many questions: in any order, and some twice. `from`: the `next` of the part before. */
+  heldPart?(prefix: string, from?: string): Promise<{ held: readonly HeldLease[]; next: string | undefined }>;
   /** The token under which that name is held now, where `held` would look at many others. */
   holder?(name: string): Promise<bigint | undefined>;
   /**

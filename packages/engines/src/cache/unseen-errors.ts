@@ -4,6 +4,9 @@ import { EngineError } from '../engine-error.ts';
 
 type Listener = (key: string, error: unknown) => unknown;
 
+/** `invalid-argument`: as of a client whose answers cannot be read. */
+const REFUSALS = ['refused', 'not-prepared', 'invalid-argument'];
+
 const warn = (message: string): void => globalThis.process?.emitWarning?.(message, { code: 'QUORATE_CACHE' });
 
 /** `onError`: the application's own, which may be async. */
@@ -24,7 +27,7 @@ export function tellingErrors(
 function warningOfRefusal(name: string): Listener {
   let hasWarned = false;
   return (_key, error) => {
-    if (hasWarned || !(error instanceof EngineError && ['refused', 'not-prepared'].includes(error.code))) return;
+    if (hasWarned || !(error instanceof EngineError && REFUSALS.includes(error.code))) return;
     hasWarned = true;
     warn(`the cache ${name} was refused by its engine, so each instance fetches for itself: ${error.message}`);
   };

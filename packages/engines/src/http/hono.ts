@@ -1,5 +1,5 @@
 import type { Coordinator } from '../coordinator.ts';
-import { TTL_MS } from '../lock/lock.ts';
+import { TTL_MS } from '../lock/ttl.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Client, FollowedResponse } from './followed-response.ts';
 import { lastingClone } from './lasting-clone.ts';

@@ -83,7 +83,7 @@ export class Upload {
   /** Looks on while the handler reads. What it gives does not keep the request from being collected. */
   follow(): () => UploadRead | undefined {
     const digest = new Digest(this.#boundary);
-    const seen = { isText: false };
+    const seen = { isUnknown: false };
     tap(this.#stream, digest, seen);
     return readOf(digest, seen);
   }
@@ -91,24 +91,31 @@ export class Upload {
   /** Reads it to its end. */
   async isSameAs(first: UploadRead): Promise<boolean> {
     const digest = new Digest(this.#boundary, first.bytes);
-    for await (const chunk of this.#stream) if (Buffer.isBuffer(chunk)) digest.add(chunk);
+    for await (const chunk of this.#stream) digest.add(bytesOf(chunk, this.#stream) ?? Buffer.alloc(0));
     digest.end();
     const own = digest.read();
     return own.digest === first.digest && (!first.isWhole || own.bytes === first.bytes);
   }
 }
 
+/** Undefined for text that does not tell them: some were no UTF-8, or it was cut within a character. */
+function bytesOf(chunk: unknown, { readableEncoding: encoding }: Readable): Buffer | undefined {
+  if (typeof chunk !== 'string') return Buffer.isBuffer(chunk) ? chunk : undefined;
+  const isExact = encoding === 'latin1' || (encoding === 'utf8' && !/[\ufffd\p{Surrogate}]/u.test(chunk));
+  return isExact ? Buffer.from(chunk, encoding) : undefined;
+}
+
 /** A listener would set the stream flowing before its handler is there. */
-function tap(stream: Readable, digest: Digest, seen: { isText: boolean }): void {
+function tap(stream: Readable, digest: Digest, seen: { isUnknown: boolean }): void {
   const emit = stream.emit.bind(stream) as (event: string | symbol, ...rest: unknown[]) => boolean;
   stream.emit = (event: string | symbol, ...rest: unknown[]): boolean => {
-    if (event === 'data' && Buffer.isBuffer(rest[0])) digest.add(rest[0]);
-    else if (event === 'data') seen.isText = true;
+    const bytes = event === 'data' ? bytesOf(rest[0], stream) : undefined;
+    if (bytes !== undefined) digest.add(bytes);
+    else if (event === 'data') seen.isUnknown = true;
     else if (event === 'end') digest.end();
     return emit(event, ...rest);
   };
 }
 
-/** Nothing for a stream that was decoded: its bytes cannot be known from its text. */
-const readOf = (digest: Digest, seen: { readonly isText: boolean }) => (): UploadRead | undefined =>
-  seen.isText ? undefined : digest.read();
+const readOf = (digest: Digest, seen: { readonly isUnknown: boolean }) => (): UploadRead | undefined =>
+  seen.isUnknown ? undefined : digest.read();

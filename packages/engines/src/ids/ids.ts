@@ -6,10 +6,11 @@ import {
   type WorkerIdLeaseEffect,
   type WorkerIdLeaseInput,
 } from '@quorate/patterns/ids';
-import { checkAbove, checkKnown, checkName, type Names } from '../arguments.ts';
+import { checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
 import type { Place } from '../lock/lock.ts';
 import type { TakeOptions } from '../lock/patience.ts';
+import { ttlOn } from '../lock/ttl.ts';
 import { type EngineEnv, rest } from '../world.ts';
 import { Numbers } from './numbers.ts';
 
@@ -67,14 +68,12 @@ export class Ids implements AsyncDisposable {
   private constructor(
     place: Place<unknown>,
     name: string,
-    { processesMax = PROCESSES_MAX, ttlMs = 30_000 }: IdsOptions,
+    { processesMax = PROCESSES_MAX, ttlMs: askedMs }: IdsOptions,
   ) {
     if (!Number.isInteger(processesMax) || processesMax < 1 || processesMax > PROCESSES_MAX)
       throw invalid(`processesMax must be a whole number from 1 to ${PROCESSES_MAX}, not ${shown(processesMax)}`);
     const { env, engine, lines } = place;
-    const { ttlMinMs } = engine.guarantees;
-    if (checkAbove('ttlMs', ttlMs, 0) < ttlMinMs)
-      throw invalid(`ttlMs must be at least ${ttlMinMs} on ${engine.name}, not ${ttlMs}`);
+    const ttlMs = ttlOn(engine, askedMs, 30_000);
     this.name = checkName(name);
     this.#env = env;
     this.#closing = lines.closing;

@@ -6,6 +6,7 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
+import { ttlOn } from '../lock/ttl.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { orAborted, wait } from '../world.ts';
@@ -135,7 +136,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#backoff = new Backoff({ baseMs, capMs: Math.max(baseMs, capMs), jitter: { kind: 'none' } });
     this.#capMs = capMs;
     this.#lock = new Lock(place, JOBS + name, options);
-    this.#ttlMs = options.ttlMs ?? 10_000;
+    this.#ttlMs = ttlOn(place.engine, options.ttlMs);
     this.#book = new JobBook(place, name, options.timeoutMs ?? 5000);
     this.#runMaxMs = options.runMaxMs === undefined ? undefined : checkAbove('runMaxMs', options.runMaxMs, 0);
     this.#onError = options.onError ?? ((error) => warn(name, error));

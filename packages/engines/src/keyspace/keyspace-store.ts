@@ -86,6 +86,12 @@ export class KeyspaceRecords implements Records {
     await keyspace.txn([isSame], [{ kind: 'put', key: own, value, lease }]);
   }
 
+  async firstKey(from: string): Promise<string | undefined> {
+    const range = { kind: 'range', from: this.#prefix + from, within: this.#prefix, keysOnly: true, limit: 1 } as const;
+    const [first] = (await this.#place.keyspace.txn([], [range])).found[0]!;
+    return first && this.#nameOf(first.key);
+  }
+
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     const within = this.#prefix + prefix;
     const records: { key: string; revision: bigint }[] = [];

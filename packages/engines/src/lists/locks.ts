@@ -2,6 +2,7 @@ import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Engine } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
+import { allHeld } from './all-held.ts';
 
 /** Caches know by leases that a value is fresh: nobody holds these. */
 const CACHES = /^cache\/[^/]*\//;
@@ -23,7 +24,8 @@ export async function heldLocks(
   prefix: string,
 ): Promise<readonly HeldLock[]> {
   if (leases.held === undefined) throw new EngineError('unsupported', `${name} does not tell which locks are held`);
-  const held = await inTime(env, leases).held!(prefix);
+  const timed = inTime(env, leases);
+  const held = await (leases.heldPart === undefined ? timed.held!(prefix) : allHeld(timed, prefix));
   return held
     .filter((lease) => !CACHES.test(lease.name))
     .map(({ name, token, since, leftMs, waiting }) => ({

@@ -9,9 +9,7 @@ import type { Place } from './place.ts';
 import { reenter } from './reentry.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 import { Tenure } from './tenure.ts';
-
-/** Of a lease, unless its holder says otherwise. */
-export const TTL_MS = 10_000;
+import { ttlOn } from './ttl.ts';
 
 const TAKE_OPTIONS: Names<LockTakeOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
 const TRY_OPTIONS: Names<TakeOptions & TokenOption> = { signal: true, token: true };
@@ -19,7 +17,7 @@ const TRY_OPTIONS: Names<TakeOptions & TokenOption> = { signal: true, token: tru
 export interface LockOptions {
   /**
    * How long others wait should this process vanish; it is renewed at a third of that. Longer than any pause of the process that you want to survive. Default
-   * 10,000.
+   * 10,000, or the engine's `ttlMinMs` if that is more.
    */
   readonly ttlMs?: number;
   /** How long the engine may be silent before the first answer. Who has been told to wait waits on. Callers of one process ask one after the other, each for so long: `waitMaxMs` bounds the whole. Default 5,000. */
@@ -54,11 +52,8 @@ export class Lock<Tx = never> {
     this.#mayOverlap = mayOverlap;
     this.#place = place;
     this.name = name;
-    this.#ttlMs = checkAbove('ttlMs', options.ttlMs ?? TTL_MS, 0);
+    this.#ttlMs = ttlOn(place.engine, options.ttlMs);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? 5000, 0);
-    const { ttlMinMs } = place.engine.guarantees;
-    if (this.#ttlMs < ttlMinMs)
-      throw invalid(`ttlMs must be at least ${ttlMinMs} on ${place.engine.name}, not ${this.#ttlMs}`);
   }
 
   /** Who waits for it waits for any of several: their semaphore tells those who look on. @internal */

@@ -1,5 +1,6 @@
 /** A lease is a key that the server deletes when its time is up. */
 import { Awaited } from '../awaited.ts';
+import { allHeld } from '../lists/all-held.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { TURN_MISSED_MS, TURN_MS, type Turns } from '../turns.ts';
 import { type Run, scriptOf } from './client.ts';
@@ -136,22 +137,20 @@ export class RedisLeases implements Leases {
     return BigInt(String(await this.#run(HOLDER, [this.#keys.lease(name)]))) || undefined;
   }
 
-  async held(prefix: string): Promise<readonly HeldLease[]> {
-    const start = this.#keys.lease('');
+  held(prefix: string): Promise<readonly HeldLease[]> {
+    return allHeld(this, prefix);
+  }
+
+  async heldPart(prefix: string, from: string = '0'): Promise<{ held: HeldLease[]; next: string | undefined }> {
+    const keys = [this.#keys.lease(''), this.#keys.last];
     const pattern = prefix.replace(/[\\*?[\]]/g, '\\$&');
-    // A scan may come by a key twice.
-    const held = new Map<string, HeldLease>();
-    let cursor = '0';
-    do {
-      const [next, ...found] = (await this.#run(HELD, [start, this.#keys.last], [cursor, pattern])) as unknown[];
-      for (let i = 0; i < found.length; i += 3) {
-        const name = String(found[i]);
-        const token = BigInt(String(found[i + 1]));
-        // A token is the time at which it was given.
-        held.set(name, { name, token, since: Number(token / 1000n), leftMs: Number(found[i + 2]) });
-      }
-      cursor = String(next);
-    } while (cursor !== '0');
-    return [...held.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    const [next, ...found] = ((await this.#run(HELD, keys, [from, pattern])) as unknown[]).map(String);
+    const held: HeldLease[] = [];
+    for (let i = 0; i < found.length; i += 3) {
+      const token = BigInt(found[i + 1]!);
+      // A token is the time at which it was given.
+      held.push({ name: found[i]!, token, since: Number(token / 1000n), leftMs: Number(found[i + 2]) });
+    }
+    return { held, next: next === '0' ? undefined : next };
   }
 }

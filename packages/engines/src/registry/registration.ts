@@ -1,11 +1,12 @@
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import { checkAbove, checkJson, checkName } from '../arguments.ts';
+import { checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock, type Place } from '../lock/lock.ts';
+import { ttlOn } from '../lock/ttl.ts';
 import type { Records } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
 
@@ -123,7 +124,7 @@ export class Registration<V> implements AsyncDisposable {
     checkName(`${service}/${this.id}`, 'the service with the id');
     this.#value = checkJson('value', value);
     this.#place = place;
-    this.#ttlMs = checkAbove('ttlMs', ttlMs ?? 10_000, 0);
+    this.#ttlMs = ttlOn(place.engine, ttlMs);
   }
 
   /** Says something else of itself. Others see it a moment later. Should the engine refuse it, that is a warning, and they see what it said before. */

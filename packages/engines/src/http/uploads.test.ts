@@ -1,0 +1,20 @@
+import { PassThrough } from 'node:stream';
+import { expect, test } from 'vitest';
+import { Upload } from './uploads.ts';
+
+async function readAs(encoding: BufferEncoding, body: string | Buffer) {
+  const stream = new PassThrough().end(body);
+  const read = new Upload(stream, 'text/csv').follow();
+  await stream.setEncoding(encoding).toArray();
+  return read();
+}
+
+test.each(['utf8', 'latin1'] as const)('a body that is read as %s is compared', async (encoding) => {
+  const first = await readAs(encoding, 'änna 🙂,10');
+  const isSame = (body: string) => new Upload(new PassThrough().end(body), 'text/csv').isSameAs(first!);
+  expect([await isSame('änna 🙂,10'), await isSame('änna 🙂,99')]).toEqual([true, false]);
+});
+
+test('text that has lost bytes is not compared', async () => {
+  expect(await readAs('utf8', Buffer.of(0xe4, 0x41))).toBeUndefined();
+});
