@@ -1,17 +1,17 @@
 import { type Instant, offAbort, onAbort } from '@quorate/patterns/base';
-import { Backoff, type BackoffOptions } from '@quorate/patterns/resilience';
+import { Backoff } from '@quorate/patterns/resilience';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { askedPauseMs } from '../asked-pause.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
-import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
+import { Lock, type Place } from '../lock/lock.ts';
 import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { orAborted, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
-import { type Calendar, calendarOf, type ScheduleOptions, warnIfOver } from './calendar.ts';
+import { type Calendar, calendarOf, warnIfOver } from './calendar.ts';
 import { historyOf, JOBS, type JobRun, runOf } from './history.ts';
 import { JobBook, type Page } from './job-book.ts';
 import {
@@ -26,46 +26,16 @@ import {
   type JobRules,
   type KeptRun,
   LATE_MS,
-  type Missed,
   register,
   reserve,
   textOf,
   withoutOrphan,
   withPause,
 } from './job-record.ts';
+import type { JobOptions, JobTurn, JobWork } from './options.ts';
 import type { Room } from './running.ts';
 
-/** `baseMs` and `capMs`: the pause before a failed run is repeated, at first and at most. Default 10 seconds, then twice as long each time, up to 10 minutes. */
-export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOptions, 'baseMs' | 'capMs'> {
-  /** What to do about times at which no instance ran, or the run before was not over: run the `last` of them, the default, `all` one after another, or `none`. */
-  readonly missed?: Missed;
-  /** How often a run is tried at most, when it fails or its process vanishes. Who is closed or stopped at work does not count. 1: never begun twice, whatever happens. Default 3. */
-  readonly attemptsMax?: number;
-  /**
-   * How long a run may take: then its signal aborts, and it has failed unless it still resolves, which says that all is done. One that does not end within another `ttlMs`
-   * has failed and is left to itself, and others may run the job beside it. Default: no end.
-   */
-  readonly runMaxMs?: number;
-  /** It waits while so many jobs with the same `runningMax` run on this instance. For many that are due together and use the application's pool: fewer than that has connections. Default: no bound. */
-  readonly runningMax?: number;
-  /** How many runs are kept to be looked at. Default 50. */
-  readonly historyMax?: number;
-  /** Told of each run that fails, and of errors of the engine that do not pass by themselves. Default: a warning of the process. */
-  readonly onError?: (error: unknown, run?: JobRun) => void;
-}
-
-export interface JobTurn<Tx> {
-  /** The time for which it runs, not the one at which. */
-  readonly scheduledAt: Date;
-  /** 1 for the first. */
-  readonly attempt: number;
-  /** Aborts when another may run it, when `runMaxMs` is over, and when this process ends: reject then, unless all is done. */
-  readonly signal: AbortSignal;
-  /** For writes that nobody who was replaced may make: `held.guard(tx)`, `held.token`. */
-  readonly held: Held<Tx>;
-}
-
-export type JobWork<Tx> = (turn: JobTurn<Tx>) => unknown;
+export type { JobOptions, JobTurn, JobWork } from './options.ts';
 
 /** `now`: when it was claimed. */
 type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number };
@@ -83,6 +53,8 @@ const LOOK_MS = 60_000;
 const OTHERS_TURN_MS = 1000;
 const RUN = new Operation('job.run');
 const AGAIN = new Backoff({ baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
+/** After an outage: the longest of those pauses, and the time for a client to connect. */
+const TELLING_MS = 8000;
 
 /** Work that is done once for each time of a schedule, by one of all instances. */
 export class Job<Tx = never> implements AsyncDisposable {
@@ -111,6 +83,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   /** How long looks have taken that have failed since the last that has not: who stands in line has missed nothing. */
   #waitedMs = 0;
   #hasWarned = false;
+  /** The token of a run whose end need not be waited for: it was this instance's, or has been waited for. */
+  #silentRun: string | undefined;
   /** The record, read shortly before it was to be due. */
   #ahead: { readonly page: Page; readonly at: Instant } | undefined;
 
@@ -166,7 +140,7 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /**
    * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once. False while it
-   * runs, since runs never overlap.
+   * runs, since runs never overlap. Does not wait for the run.
    */
   async runNow(): Promise<boolean> {
     const now = await this.#book.now();
@@ -241,7 +215,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       if (this.#news.signal.aborted) this.#ahead = undefined;
       this.#news = new AbortController();
       try {
-        pauseMs = await this.#look();
+        pauseMs = await this.#look(failures > 0);
         failures = 0;
       } catch (error) {
         if (this.#isOver) return;
@@ -255,7 +229,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** Does what is due, and gives the time after which to look again. */
-  async #look(): Promise<number> {
+  async #look(wasAway: boolean): Promise<number> {
     const { env, lines, running } = this.#place;
     const since = env.clock.monotonic() - this.#waitedMs;
     let room: Disposable | undefined;
@@ -264,6 +238,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       const { dueInMs, othersMs, seen } = await running.pace.run(() => this.#whenDue());
       this.#waitedMs = 0;
       if (seen === undefined) return Math.min(dueInMs > 2 * AHEAD_MS ? dueInMs - AHEAD_MS : dueInMs, LOOK_MS);
+      if (wasAway && this.#waitsForEnd(seen.page)) return Math.min(TELLING_MS, this.#ttlMs);
       const lookedAt = env.clock.monotonic();
       const [waits, entering] = [this.#room.isFull, this.#room.enter(this.#stop.signal, lines.closing)];
       // Without it, it is only not safe from others.
@@ -273,6 +248,7 @@ export class Job<Tx = never> implements AsyncDisposable {
         held = this.#isOver ? undefined : await this.#lock.tryTake();
         return held && this.#claim(held, since, seen);
       });
+      this.#silentRun = begun?.run?.token;
       if (begun === undefined) return Math.max(0, othersMs - (env.clock.monotonic() - lookedAt));
       await this.#runClaimed(begun);
       return 0;
@@ -284,6 +260,14 @@ export class Job<Tx = never> implements AsyncDisposable {
       await held?.[Symbol.asyncDispose]();
       room?.[Symbol.dispose]();
     }
+  }
+
+  /** A run may have ended while the engine was away, and its lease too: its instance gets one chance to say so, or it would be done again. */
+  #waitsForEnd({ record }: Page): boolean {
+    const run = record?.runs.at(-1);
+    if (run?.outcome !== 'running' || run.token === this.#silentRun) return false;
+    this.#silentRun = run.token;
+    return true;
   }
 
   async #reserve(cameAt: number): Promise<void> {
