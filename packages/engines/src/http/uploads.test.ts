@@ -18,3 +18,12 @@ test.each(['utf8', 'latin1'] as const)('a body that is read as %s is compared', 
 test('text that has lost bytes is not compared', async () => {
   expect(await readAs('utf8', Buffer.of(0xe4, 0x41))).toBeUndefined();
 });
+
+test('bytes that are put back count once', async () => {
+  const stream = new PassThrough().end('anna,10');
+  const read = new Upload(stream, 'text/csv').follow();
+  stream.unshift(stream.read(4));
+  stream.read(2);
+  await stream.toArray();
+  expect(read()).toEqual(await readAs('utf8', 'anna,10'));
+});

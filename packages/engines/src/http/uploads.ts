@@ -108,10 +108,20 @@ function bytesOf(chunk: unknown, { readableEncoding: encoding }: Readable): Buff
 /** A listener would set the stream flowing before its handler is there. */
 function tap(stream: Readable, digest: Digest, seen: { isUnknown: boolean }): void {
   const emit = stream.emit.bind(stream) as (event: string | symbol, ...rest: unknown[]) => boolean;
+  const unshift = stream.unshift.bind(stream);
+  /** Bytes that come next, a second time. */
+  let putBack = 0;
+  stream.unshift = (chunk: unknown, encoding?: BufferEncoding): void => {
+    if (isBytes(chunk) && stream.readableEncoding === null) putBack += chunk.length;
+    else seen.isUnknown = true;
+    unshift(chunk, encoding);
+  };
   stream.emit = (event: string | symbol, ...rest: unknown[]): boolean => {
     const bytes = event === 'data' ? bytesOf(rest[0], stream) : undefined;
-    if (bytes !== undefined) digest.add(bytes);
-    else if (event === 'data') seen.isUnknown = true;
+    if (bytes !== undefined) {
+      digest.add(bytes.subarray(putBack));
+      putBack = Math.max(0, putBack - bytes.length);
+    } else if (event === 'data') seen.isUnknown = true;
     else if (event === 'end') digest.end();
     return emit(event, ...rest);
   };

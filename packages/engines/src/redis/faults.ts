@@ -1,7 +1,7 @@
 /** What keeps the application's client from its server: it tells that only to those who listen, and what is asked of it meanwhile ends late, with less to say. */
 import { errorMonitor } from 'node:events';
 import { certificateFault } from '../certificates.ts';
-import { EngineError } from '../engine-error.ts';
+import { EngineError, messageOf } from '../engine-error.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;
@@ -27,6 +27,11 @@ interface Place {
 
 /** A client may be used by several engines. */
 const known = new WeakMap<object, Faults>();
+
+function warnOfDatabase(error: unknown): void {
+  const message = `ioredis could not select its database, and goes on in 0, where locks and keys count anew: ${messageOf(error)}`;
+  process.emitWarning(message, { code: 'QUORATE_POOL' });
+}
 
 export class Faults {
   readonly #client: Listening;
@@ -94,6 +99,7 @@ export class Faults {
   }
 
   #told(error: unknown): void {
+    if (Object(error).command?.name === 'select' && /^(NOPERM|ERR) /.test(messageOf(error))) warnOfDatabase(error);
     // A cluster has one of its servers' errors within its own.
     const { lastNodeError = error } = (error ?? {}) as { readonly lastNodeError?: unknown };
     const { host, port, socket = { host, port } } = this.#client.options ?? {};
