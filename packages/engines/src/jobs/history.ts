@@ -1,4 +1,5 @@
 import { inTime } from '../in-time.ts';
+import { readEach } from '../lists/read-each.ts';
 import type { Engine } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import { decodeRecord, type JobOutcome, type JobRecord, type KeptRun } from './job-record.ts';
@@ -47,11 +48,10 @@ export interface JobStatus {
 
 export async function listJobs(env: EngineEnv, engine: Engine<never>): Promise<readonly JobStatus[]> {
   const records = inTime(env, engine.records);
-  const found = (await records.list(JOBS)).map(async ({ key }) => {
+  return readEach(await records.list(JOBS), async ({ key }) => {
     const stored = await records.get(key);
     const record = stored && decodeRecord(stored.value);
     const isPaused = record?.isPaused === true;
     return { name: key.slice(JOBS.length), runs: historyOf(record), ...(isPaused && { isPaused }) };
   });
-  return Promise.all(found);
 }

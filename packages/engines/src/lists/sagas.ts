@@ -3,6 +3,7 @@ import { inTime } from '../in-time.ts';
 import type { Engine, Records } from '../ports.ts';
 import { type Begun, decode } from '../saga/journal.ts';
 import type { EngineEnv } from '../world.ts';
+import { readEach } from './read-each.ts';
 
 export interface SagaStatus {
   /** Of the sagas. */
@@ -39,13 +40,12 @@ export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: st
     // One that goes on after it was stuck may stand in both places.
     if (name !== undefined && id !== undefined) ids.set(`${name}/${id}`, [name, id]);
   }
-  const sagas: SagaStatus[] = [];
-  for (const [name, id] of ids.values()) {
+  return readEach([...ids.values()], async ([name, id]) => {
     const journal = await logs.read(`saga/${name}/log/${id}`, 0n, ENTRIES_MAX);
     // It has ended since, or its runner died before it had begun.
-    if (journal.length > 0) sagas.push({ name, id, ...progressOf(journal.map((entry) => decode<Entry>(entry))) });
-  }
-  return sagas;
+    if (journal.length === 0) return undefined;
+    return { name, id, ...progressOf(journal.map((entry) => decode<Entry>(entry))) };
+  });
 }
 
 async function keysIn(records: Records, prefix: string): Promise<readonly string[]> {

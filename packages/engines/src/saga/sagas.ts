@@ -3,6 +3,7 @@ import { resumeSaga, type SagaRecord, settleSaga } from '@quorate/patterns/trans
 import { checkAbove, checkJson, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
+import { readEach } from '../lists/read-each.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
@@ -195,17 +196,15 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async stuck(): Promise<readonly StuckSaga[]> {
     const records = this.#records;
     const prefix = this.#parts.keys.stuck('');
-    const found: StuckSaga[] = [];
-    for (const { key } of await records.list(prefix)) {
+    return readEach(await records.list(prefix), async ({ key }) => {
       const id = key.slice(prefix.length);
       const stored = await records.get(key);
       // Who let it go on may have died before this was removed.
       const hasEnded = (await records.get(this.#parts.keys.ended(id))) !== undefined;
-      if (stored === undefined || hasEnded) continue;
+      if (stored === undefined || hasEnded) return undefined;
       const { step, direction, why } = decode<StuckSaga>(stored.value);
-      found.push({ id, step, direction, why });
-    }
-    return found;
+      return { id, step, direction, why };
+    });
   }
 
   /** Lets a stuck saga go on, and gives its end. `verdict`: what has become of its step; without it, the step is tried again. After `lease-lost`, ask again. */

@@ -52,7 +52,9 @@ const jsonOf = (value: unknown): string =>
 async function within<T>(seconds: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    const error = new Error(`no answer within ${seconds} s: is that the right address?`);
+    const error = new Error(
+      `no answer within ${seconds} s: is that the right address? A long list needs a longer --timeout`,
+    );
     timer = setTimeout(() => reject(error), seconds * 1000);
   });
   try {
