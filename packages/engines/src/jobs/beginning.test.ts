@@ -95,18 +95,20 @@ test('two schedules of one job in one process are a warning, one after the other
   expect(warn.mock.calls[0]?.[0]).toContain('two schedules');
 });
 
-test.each([15_000, 22_000, 40_000, 50_000])('a run that ends in an outage of %i ms is not repeated', (awayMs) =>
-  simulated(async (_, env, engine) => {
-    const link = new PortLink();
-    const work = vi.fn(() => pause(env, 2000));
-    for (let i = 0; i < 8; i++)
-      await new Coordinator(link.before(engine), env).job('x', { everyMs: 2 * everyMs }, work);
-    while (work.mock.calls.length === 0) await pause(env, 500);
-    await pause(env, 500);
-    link.set('cut');
-    await pause(env, awayMs);
-    link.set('pass');
-    await pause(env, 30_000);
-    expect(work).toHaveBeenCalledOnce();
-  }),
+test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
+  'a run that ends in an outage of %i ms is not repeated',
+  (awayMs) =>
+    simulated(async (_, env, engine) => {
+      const link = new PortLink();
+      const work = vi.fn(() => pause(env, 2000));
+      for (let i = 0; i < 8; i++)
+        await new Coordinator(link.before(engine), env).job('x', { everyMs: 2 * everyMs }, work);
+      while (work.mock.calls.length === 0) await pause(env, 500);
+      await pause(env, 500);
+      link.set('cut');
+      await pause(env, awayMs);
+      link.set('pass');
+      await pause(env, 30_000);
+      expect(work).toHaveBeenCalledOnce();
+    }),
 );

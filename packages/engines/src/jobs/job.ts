@@ -53,7 +53,9 @@ const LOOK_MS = 60_000;
 const OTHERS_TURN_MS = 1000;
 const RUN = new Operation('job.run');
 const AGAIN = new Backoff({ baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
-/** After an outage: the longest of those pauses, and the time for a client to connect. */
+/** Until the end of a run is written down, another instance may take it for cut off. */
+const TELL_AGAIN_MS = 400;
+/** After an outage: the time for a question to time out, and for a client to connect. */
 const TELLING_MS = 8000;
 
 /** Work that is done once for each time of a schedule, by one of all instances. */
@@ -359,9 +361,9 @@ export class Job<Tx = never> implements AsyncDisposable {
     const endedAt = now + clock.monotonic() - since;
     try {
       // Needs no lease: whoever takes over changes the record, and only that counts.
-      await this.#insist(() =>
-        this.#book.change((record) => record && finish(record, token, end, endedAt, this.#rules)),
-      );
+      const tell = (): Promise<void> =>
+        this.#book.change((record) => record && finish(record, token, end, endedAt, this.#rules));
+      await this.#insist(tell, undefined, TELL_AGAIN_MS);
     } finally {
       if (end.kind === 'failed') this.#report(end.error, ended(run, end, endedAt, this.#rules.attemptsMax));
     }
@@ -438,7 +440,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** Until it succeeds, fails for good, or `signal` aborts. A process that is ending tries for a moment more. */
-  async #insist(work: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+  async #insist(work: () => Promise<void>, signal?: AbortSignal, pauseMaxMs: number = LOOK_MS): Promise<void> {
     for (let failures = 1; ; failures++) {
       try {
         return await work();
@@ -446,7 +448,7 @@ export class Job<Tx = never> implements AsyncDisposable {
         const isFinal = !(error instanceof EngineError && error.retryable);
         if (isFinal || signal?.aborted === true || (this.#isOver && failures > 3)) throw error;
       }
-      await wait(this.#place.env, this.#pauseAfter(failures), signal);
+      await wait(this.#place.env, Math.min(this.#pauseAfter(failures), pauseMaxMs), signal);
     }
   }
 

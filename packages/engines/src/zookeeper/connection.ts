@@ -1,10 +1,10 @@
-/** One connection to one server, for one session. Answers come in the order of the requests. */
+/** One connection to one server, for one session. Answers come in the order of the requests: one that does not ends it. */
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
 import { sharedLookup as lookup } from '@quorate/env/node';
 import { Bells } from '../bells.ts';
 import { certificateFault, namedFor } from '../certificates.ts';
-import { EngineError } from '../engine-error.ts';
+import { EngineError, messageOf } from '../engine-error.ts';
 import { Op, WireReader, WireWriter } from './wire.ts';
 
 export interface Address {
@@ -39,6 +39,7 @@ export class ZooKeeperRefusal extends Error {
 
 interface Waiting {
   /** Of the request. */
+  readonly xid?: number;
   readonly bytes?: number;
   resolve(reader: WireReader, zxid: bigint): void;
   reject(error: unknown): void;
@@ -87,7 +88,13 @@ export class Connection {
     this.#socket.on('error', (error) => fail(error.message, tls && certificateFault('ZooKeeper', where, error)));
     this.#socket.on('close', () => fail('the connection has ended'));
     this.#fail = fail;
-    this.#socket.on('data', (chunk) => this.#hear(chunk));
+    this.#socket.on('data', (chunk) => {
+      try {
+        this.#hear(chunk);
+      } catch (error) {
+        fail(`an answer cannot be read: ${messageOf(error)}`);
+      }
+    });
   }
 
   /** `silentMs`: how long an answer may take before the connection is given up. */
@@ -136,7 +143,12 @@ export class Connection {
       // A process that waits for an answer must live on.
       this.#socket.ref();
       const frame = writer.frame();
-      this.#waiting.push({ bytes: frame.length, resolve: (reader, zxid) => resolve(read(reader, zxid)), reject });
+      this.#waiting.push({
+        xid: this.#xid,
+        bytes: frame.length,
+        resolve: (reader, zxid) => resolve(read(reader, zxid)),
+        reject,
+      });
       if (this.#waiting.length === 1) this.#awaitAnswer();
       this.#socket.write(frame);
     });
@@ -179,9 +191,12 @@ export class Connection {
       return;
     }
     if (xid < 0) return;
-    const waiting = this.#next();
-    if (code === 0) waiting?.resolve(reader, zxid);
-    else waiting?.reject(new ZooKeeperRefusal(code));
+    const [waiting] = this.#waiting;
+    if (waiting?.xid !== xid) return this.#fail('an answer has come out of turn');
+    if (code === 0) waiting.resolve(reader, zxid);
+    else waiting.reject(new ZooKeeperRefusal(code));
+    // Only now: if it cannot be read, its caller fails with the others.
+    this.#next();
   }
 
   #next(): Waiting | undefined {

@@ -123,3 +123,17 @@ test('a server that is silent is left, however often it is asked meanwhile', asy
   for (const socket of sockets) socket.destroy();
   await end();
 });
+
+test.each([
+  ['out of turn', 1],
+  ['cannot be read', 0],
+])('an answer that is not that of its request fails the call: %s', async (why, ahead) => {
+  const { shared, end } = await serve((socket, request) => {
+    const header = Buffer.alloc(20);
+    header.writeInt32BE(16, 0);
+    header.writeInt32BE(request.readInt32BE(4) + ahead, 4);
+    socket.write(header);
+  });
+  await expect(shared.locks()).rejects.toMatchObject({ code: 'unavailable', message: expect.stringContaining(why) });
+  await end();
+});
