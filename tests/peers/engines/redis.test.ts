@@ -150,6 +150,16 @@ function testServer(program: string): void {
     close();
   });
 
+  test('a connection whose SELECT has failed meets the others in their database', async () => {
+    const [right, stray] = [3, 0].map((db) => new Redis({ host: server.host, port: server.port, db }));
+    await stray!.ping();
+    // As ioredis is left by a server that was busy.
+    stray!.condition!.select = 3;
+    await redis(right!).once('selected', () => 'first');
+    expect(await redis(stray!).once('selected', () => 'second')).toBe('first');
+    for (const client of [right, stray]) client!.disconnect();
+  });
+
   test('what is held is listed by its name, also by a client that puts something of its own before all keys', async () => {
     const client = new Redis({ host: server.host, port: server.port, keyPrefix: 'shop [*]:' });
     const shared = redis(client, { prefix: 'listed' });

@@ -52,7 +52,8 @@ export function runOf(client: RedisClient): Run {
     const { code, message, cause, retryable } = told;
     return new EngineError(code, message, { cause, retryable, outcome: 'unknown' });
   };
-  return async (script, keys, args = []) => {
+  return async (asked, keys, args = []) => {
+    const script = inDatabaseOf(client, asked);
     const { breaks } = faults;
     try {
       if (script.sha1 !== undefined) return answerOf(await send('evalsha', script.sha1, keys, args));
@@ -66,6 +67,21 @@ export function runOf(client: RedisClient): Run {
       throw failure(error, keys, breaks);
     }
   };
+}
+
+/** By the number of a database. */
+const selecting = new WeakMap<Script, Script[]>();
+
+/** When the `SELECT` of a new connection fails, as at a server that is busy, ioredis goes on in database 0. One within a script counts for that script alone. */
+function inDatabaseOf(client: object, script: Script): Script {
+  const { condition, options } = client as { condition?: { select?: unknown }; options?: { db?: unknown } };
+  const database = 'call' in client ? Number(condition?.select ?? options?.db) : 0;
+  if (!(database > 0)) return script;
+  if (!selecting.has(script)) selecting.set(script, []);
+  const [known, make] = [selecting.get(script)!, script.sha1 === undefined ? orderedScriptOf : scriptOf];
+  // Servers that have only one refuse it, to all instances alike.
+  known[database] ??= make(`redis.pcall('select', '${database}') ${script.text}`);
+  return known[database];
 }
 
 /** Gives what warns, once, when the client has selected another one since the last time. Only ioredis tells. */

@@ -99,7 +99,8 @@ export class Faults {
   }
 
   #told(error: unknown): void {
-    if (Object(error).command?.name === 'select' && /^(NOPERM|ERR) /.test(messageOf(error))) warnOfDatabase(error);
+    if (Object(error).command?.name === 'select' && /^(NOPERM|ERR DB index) /.test(messageOf(error)))
+      warnOfDatabase(error);
     // A cluster has one of its servers' errors within its own.
     const { lastNodeError = error } = (error ?? {}) as { readonly lastNodeError?: unknown };
     const { host, port, socket = { host, port } } = this.#client.options ?? {};
