@@ -125,3 +125,10 @@ describe('after the machine slept', () => {
     await fired;
   });
 });
+
+test('a platform that tells no uptime has no sleep', () => {
+  using _uptime = vi.spyOn(os, 'uptime').mockImplementation(() => {
+    throw new Error('ENOSYS');
+  });
+  expect(new SleepWatch(() => 0).look()).toBe(0);
+});

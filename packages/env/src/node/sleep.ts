@@ -26,8 +26,19 @@ interface Gap {
   readonly mostMs: number;
 }
 
+/** Not on IBM i, nor in Deno without `--allow-sys`. */
+function tellsUptime(): boolean {
+  try {
+    return os.uptime() >= 0;
+  } catch {
+    return false;
+  }
+}
+
 export class SleepWatch {
   readonly #monotonic: Milliseconds;
+  /** Else no sleep is noticed. */
+  readonly #tellsUptime = tellsUptime();
   #wallAheadMs: number;
   /** What all readings since the last sleep say together, and when the last one was made. */
   #gap: Gap;
@@ -71,6 +82,7 @@ export class SleepWatch {
   }
 
   #measure(): Gap {
+    if (!this.#tellsUptime) return { leastMs: 0, mostMs: 0 };
     let best: Gap | undefined;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const before = this.#monotonic();
