@@ -23,6 +23,7 @@ import { Lock, type LockOptions, type Place } from './lock/lock.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './lock/read-write-lock.ts';
 import type { Claim } from './once/claims.ts';
 import { beginOnce, type OnceOptions, once } from './once/once.ts';
+import { OpenClaims } from './once/open-claims.ts';
 import { checkOptions } from './options.ts';
 import { tellingOutages } from './outages.ts';
 import { Outbox } from './outbox/outbox.ts';
@@ -39,9 +40,11 @@ import { type EngineEnv, limited } from './world.ts';
 export interface CloseOptions {
   /** Default 10,000. */
   readonly timeoutMs?: number;
+  /** Before all that: how long handlers under `idempotency` get to end, while everything goes on working. `server.close` does not wait for those whose client has left. Default 0. */
+  readonly requestsMs?: number | undefined;
 }
 
-const CLOSE: Names<CloseOptions> = { timeoutMs: true };
+const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true };
 /** How long `close` waits for the engine to hear that waiters have gone. */
 const LEAVING_MS = 1000;
 
@@ -58,6 +61,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #holdings: Holdings<Held<Tx>>;
   /** Calls of `once` that need no lease. */
   readonly #transactions = new Holdings<Promise<unknown>>();
+  readonly #claims = new OpenClaims();
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
@@ -225,7 +229,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     keepMs?: number,
     unfinished?: string,
   ): Promise<string | Claim> {
-    return beginOnce(this.#place, { key, fingerprint, keepMs, unfinished }, ttlMs === undefined ? {} : { ttlMs });
+    const request = { key, fingerprint, keepMs, unfinished };
+    return this.#claims.follow(beginOnce(this.#place, request, ttlMs === undefined ? {} : { ttlMs }));
   }
 
   /**
@@ -235,8 +240,10 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
-    const { timeoutMs = 10_000 } = options;
+    const { timeoutMs = 10_000, requestsMs = 0 } = options;
     checkFrom('timeoutMs', timeoutMs, 0);
+    checkFrom('requestsMs', requestsMs, 0);
+    if (requestsMs > 0) await limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied()).catch(() => {});
     this.#stop();
     const ended = (): Promise<unknown> => Promise.all([this.#holdings.emptied(), this.#transactions.emptied()]);
     if (this.#holdings.size + this.#transactions.size > 0)

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+import type { Claim } from './claims.ts';
+
+test.each([
+  [500, 'closed'],
+  [60_000, 'booked'],
+])('with a requestsMs of %i, a handler that takes a lock after a second ends as %s', (requestsMs, expected) =>
+  simulated(async (shared, env) => {
+    await ((await shared.claim('before', '')) as Claim).keep('done');
+    const claim = (await shared.claim('k', '')) as Claim;
+    await Promise.allSettled([shared.claim('before', ''), shared.claim('k', '')]);
+    const closed = shared.close({ requestsMs });
+    await pause(env, 1000);
+    const booking = shared.lock('account').run(() => 'booked');
+    expect(await booking.catch(({ code }) => code)).toBe(expected);
+    await claim.keep(expected);
+    await closed;
+  }, 2000),
+);
