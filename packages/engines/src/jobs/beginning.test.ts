@@ -112,3 +112,19 @@ test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
       expect(work).toHaveBeenCalledOnce();
     }),
 );
+
+test.each([
+  [4000, 'done', 0],
+  [30_000, 'running', 1],
+])('a run that ends in an outage of %i ms, during close, is left as %s', (awayMs, outcome, errors) =>
+  simulated(async (other, env, engine) => {
+    const [link, onError] = [new PortLink(), vi.fn()];
+    const shared = new Coordinator(link.before(engine), env);
+    const job = await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'));
+    await job.runNow();
+    await pause(env, 100);
+    await Promise.all([shared.close(), pause(env, awayMs).then(() => link.set('pass'))]);
+    expect(await other.jobs()).toMatchObject([{ runs: [{ outcome }] }]);
+    expect(onError).toHaveBeenCalledTimes(errors);
+  }),
+);

@@ -352,7 +352,6 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   async #runClaimed({ run, givenUp, held, now }: Begun<Tx>): Promise<void> {
     const { clock } = this.#place.env;
-    const token = String(held.token);
     if (givenUp !== undefined) this.#giveUp(givenUp);
     if (run === undefined) return;
     const since = clock.monotonic();
@@ -360,12 +359,30 @@ export class Job<Tx = never> implements AsyncDisposable {
     if (end === undefined) return;
     const endedAt = now + clock.monotonic() - since;
     try {
-      // Needs no lease: whoever takes over changes the record, and only that counts.
-      const tell = (): Promise<void> =>
-        this.#book.change((record) => record && finish(record, token, end, endedAt, this.#rules));
-      await this.#insist(tell, undefined, TELL_AGAIN_MS);
+      await this.#writeEnd(held, end, endedAt);
     } finally {
       if (end.kind === 'failed') this.#report(end.error, ended(run, end, endedAt, this.#rules.attemptsMax));
+    }
+  }
+
+  /** Needs no lease: whoever takes over changes the record, and only that counts. Who is ending tries for as long as a lease lasts, if the work was done. */
+  async #writeEnd(held: Held<Tx>, end: End, endedAt: number): Promise<void> {
+    const { env } = this.#place;
+    const until = env.clock.monotonic() + (end.kind === 'done' ? this.#ttlMs : 0);
+    for (let failures = 1; ; failures++) {
+      try {
+        return await this.#book.change(
+          (record) => record && finish(record, String(held.token), end, endedAt, this.#rules),
+        );
+      } catch (cause) {
+        if (!(cause instanceof EngineError && cause.retryable)) throw cause;
+        if (this.#isOver && failures > 3 && (held.isOver || env.clock.monotonic() > until)) {
+          const message = `${this.name} was done, but may run again, since that could not be written down: ${cause.message}`;
+          if (end.kind === 'done') this.#report(new EngineError(cause.code, message, { cause }));
+          return;
+        }
+      }
+      await wait(env, Math.min(this.#pauseAfter(failures), TELL_AGAIN_MS));
     }
   }
 
@@ -440,15 +457,15 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** Until it succeeds, fails for good, or `signal` aborts. A process that is ending tries for a moment more. */
-  async #insist(work: () => Promise<void>, signal?: AbortSignal, pauseMaxMs: number = LOOK_MS): Promise<void> {
+  async #insist(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
     for (let failures = 1; ; failures++) {
       try {
         return await work();
       } catch (error) {
         const isFinal = !(error instanceof EngineError && error.retryable);
-        if (isFinal || signal?.aborted === true || (this.#isOver && failures > 3)) throw error;
+        if (isFinal || signal.aborted || (this.#isOver && failures > 3)) throw error;
       }
-      await wait(this.#place.env, Math.min(this.#pauseAfter(failures), pauseMaxMs), signal);
+      await wait(this.#place.env, this.#pauseAfter(failures), signal);
     }
   }
 

@@ -152,3 +152,13 @@ test('who came first has it, also when the count of the queue has overflowed', a
   nodes.delete('other--2147483648');
   expect(await take()).toMatchObject({ kind: 'taken' });
 });
+
+test('a waiter whose session has ended stands again, though his node is still listed', async () => {
+  const { nodes, session, sessions, take } = waitingBehindOther();
+  await take();
+  const next = { ...session, id: 8n };
+  Object.assign(session, { isOver: true });
+  sessions.on = (_ms, work) => work(next);
+  expect(await take()).toEqual({ kind: 'busy', retryAfterMs: 0 });
+  expect([...nodes.keys()]).toEqual(['other-0']);
+});

@@ -168,7 +168,9 @@ export class ZooKeeperLeases implements Leases {
     if (stat === undefined) return undefined;
     if (stat.owner === session.id)
       return this.#places.get(stat.createdBy) ?? this.#remember(session, request, path, stat.createdBy);
-    if (this.#places.has(stat.createdBy))
+    const known = this.#places.get(stat.createdBy);
+    // The nodes of a session that has ended may be listed for a moment more.
+    if (known?.path === path && !known.session.isOver)
       throw new EngineError('unsupported', 'a lease cannot be made longer or shorter: give the same ttlMs each time');
     await session.remove(path);
     return undefined;
