@@ -40,7 +40,7 @@ import { type EngineEnv, limited } from './world.ts';
 export interface CloseOptions {
   /** Default 10,000. */
   readonly timeoutMs?: number;
-  /** Before all that: how long handlers under `idempotency` get to end, while everything goes on working. `server.close` does not wait for those whose client has left. Default 0. */
+  /** Before all that: how long requests with an `Idempotency-Key` get to end. Meanwhile no job begins, and all else works. `server.close` does not wait for those whose client has left. Default 0. */
   readonly requestsMs?: number | undefined;
 }
 
@@ -62,6 +62,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** Calls of `once` that need no lease. */
   readonly #transactions = new Holdings<Promise<unknown>>();
   readonly #claims = new OpenClaims();
+  /** The wait for those, which later calls of `close` share. */
+  #requests: Promise<void> | undefined;
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
@@ -243,7 +245,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     const { timeoutMs = 10_000, requestsMs = 0 } = options;
     checkFrom('timeoutMs', timeoutMs, 0);
     checkFrom('requestsMs', requestsMs, 0);
-    if (requestsMs > 0) await limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied()).catch(() => {});
+    this.#running.isEnding = true;
+    if (requestsMs > 0) this.#requests ??= limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied());
+    if (this.#requests !== undefined) await this.#requests.catch(() => {});
     this.#stop();
     const ended = (): Promise<unknown> => Promise.all([this.#holdings.emptied(), this.#transactions.emptied()]);
     if (this.#holdings.size + this.#transactions.size > 0)

@@ -247,7 +247,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       if (waits && this.#rules.missed === 'none') await running.pace.run(() => this.#reserve(since)).catch(() => {});
       room = await entering;
       const begun = await running.pace.run(async () => {
-        held = this.#isOver ? undefined : await this.#lock.tryTake();
+        held = this.#isOver || running.isEnding ? undefined : await this.#lock.tryTake();
         return held && this.#claim(held, since, seen);
       });
       this.#silentRun = begun?.run?.token;
@@ -281,7 +281,7 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** `othersMs`: after which to look again when another runs it. `seen`: when it is due. */
   async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number; readonly seen?: Seen }> {
-    if (this.#isOver) return { dueInMs: LOOK_MS, othersMs: 0 };
+    if (this.#isOver || this.#place.running.isEnding) return { dueInMs: LOOK_MS, othersMs: 0 };
     const { clock } = this.#place.env;
     const now = await this.#book.now();
     const at = clock.monotonic();

@@ -50,6 +50,8 @@ export class Running {
   readonly time: SharedTime = new SharedTime();
   /** How many are at work. */
   count = 0;
+  /** `close` has been called: what began now would soon be cut off. */
+  isEnding = false;
   /** That they have taken all connections of the pool. */
   hasWarned = false;
   readonly #rooms = new Map<number, Room>();

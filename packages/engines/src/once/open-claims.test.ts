@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import type { Claim } from './claims.ts';
@@ -11,11 +11,14 @@ test.each([
     await ((await shared.claim('before', '')) as Claim).keep('done');
     const claim = (await shared.claim('k', '')) as Claim;
     await Promise.allSettled([shared.claim('before', ''), shared.claim('k', '')]);
-    const closed = shared.close({ requestsMs });
+    const work = vi.fn();
+    await shared.job('x', { everyMs: 1000 }, work);
+    const closed = Promise.all([shared.close({ requestsMs }), shared.close()]);
     await pause(env, 1000);
     const booking = shared.lock('account').run(() => 'booked');
     expect(await booking.catch(({ code }) => code)).toBe(expected);
     await claim.keep(expected);
     await closed;
+    expect(work).not.toHaveBeenCalled();
   }, 2000),
 );
