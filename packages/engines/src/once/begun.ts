@@ -60,7 +60,7 @@ export class Begun<Tx> {
         return void (await this.#ask(() => this.#replace(answer)));
       } catch (error) {
         if (!mayPass(error)) throw error;
-        if (this.#held.signal.aborted) {
+        if (this.#held.isOver) {
           void this.#later(answer);
           throw error;
         }

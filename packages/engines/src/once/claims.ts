@@ -134,7 +134,7 @@ function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Ar
       try {
         await end(encodeAnswer(fingerprint, reply));
       } catch (error) {
-        if (instead === undefined || held.signal.aborted) throw error;
+        if (instead === undefined || held.isOver) throw error;
         await end(encodeAnswer(fingerprint, instead));
         throw error;
       } finally {
@@ -145,7 +145,7 @@ function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Ar
   };
 }
 
-/** The work is done and will not be undone, so this goes on as long as the lease lasts. */
+/** The work is done and will not be undone, so this goes on as long as the lease lasts, also when `close` has asked to stop. */
 async function keep<Tx>(
   place: Place<Tx>,
   held: Held<Tx>,
@@ -163,6 +163,8 @@ async function keep<Tx>(
     });
     // What is there already is this one, whose acknowledgement was lost, or that of who had the lease before.
     const found = stored ? answer : (await engine.records.get(held.name))?.value;
+    // Its `keepMs` has ended meanwhile.
+    if (found === undefined && keepMs !== undefined) return;
     if (found === undefined || !sameBytes(found, answer))
       throw new EngineError('lease-lost', `${held.name} was done by another as well, whose answer counts: ask again`);
     if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
@@ -173,7 +175,7 @@ async function keep<Tx>(
       return await tell();
     } catch (error) {
       if (!mayPass(error)) throw error;
-      if (held.signal.aborted) {
+      if (held.isOver) {
         const { untold } = ownOf(place);
         untold.add(held.name);
         void tellLate(place, tell).then(() => untold.delete(held.name));

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
+import { simulated } from '../simulated.fixture.ts';
 
 test('work whose answer is no JSON is not done again: who asks later is told that it was done', async () => {
   const shared = memory();
@@ -74,3 +75,9 @@ test('work that goes on here is not begun again here, though its lease is over',
   end(1);
   expect([await first, await shared.once('charge 7', () => 2)]).toEqual([1, 1]);
 });
+
+test('an answer whose keepMs ends while it is written again is not taken for that of another', () =>
+  simulated(async (shared, _env, { records }) => {
+    records.put = async () => ({ stored: false, revision: 1n });
+    expect(await shared.once('k', () => 1, { keepMs: 1 })).toBe(1);
+  }));

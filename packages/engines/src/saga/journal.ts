@@ -115,7 +115,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
       try {
         return await this.#pace.run(() => limited(this.#env, TIMEOUT_MS, what, call));
       } catch (error) {
-        if (!(error instanceof EngineError && error.retryable) || this.#held.signal.aborted) throw error;
+        if (!(error instanceof EngineError && error.retryable) || this.#held.isOver) throw error;
       }
       await pause(this.#env, AGAIN_MS);
     }
