@@ -12,7 +12,7 @@ export interface Guarantees {
    * through `records` and `logs` with `under`. `token-only`: nowhere but in resources that compare tokens themselves.
    */
   readonly guard: 'caller-transaction' | 'same-store' | 'token-only';
-  /** Whether a lease that was given is still known after another server has taken over. Tokens grow either way. */
+  /** Whether a lease that was given is still known after another server has taken over. Tokens grow either way, unless the new server's clock is behind by more than the failover took. */
   readonly afterFailover: 'kept' | 'may-forget';
   readonly waiters: 'fair' | 'unfair';
   /** `ordered`: every change, in order, unless the engine has lost its history meanwhile. `hint`: something has changed, perhaps more than once. */

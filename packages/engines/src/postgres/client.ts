@@ -257,7 +257,7 @@ function isReadOnly(state: string | undefined, error: unknown): boolean {
 }
 
 const READ_ONLY =
-  "the server only reads; if the primary is elsewhere, the client must connect anew: a pg.Pool does by itself; give postgres.js { target_session_attrs: 'read-write', max_lifetime: 60 }";
+  "the server only reads; if the primary is elsewhere, the client must connect anew: a pg.Pool does by itself; give postgres.js { target_session_attrs: 'primary', max_lifetime: 60 }";
 
 const LOCK_TABLE =
   ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
