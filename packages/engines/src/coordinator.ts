@@ -40,7 +40,7 @@ import { type EngineEnv, limited } from './world.ts';
 export interface CloseOptions {
   /** Default 10,000. */
   readonly timeoutMs?: number;
-  /** Before all that: how long requests with an `Idempotency-Key` get to end. Meanwhile no job begins, and all else works. `server.close` does not wait for those whose client has left. Default 0. */
+  /** Before anything is stopped: how long requests with an `Idempotency-Key` get to end. Meanwhile no job begins, and all else works. `server.close` does not wait for those whose client has left. Default 0. */
   readonly requestsMs?: number | undefined;
 }
 
