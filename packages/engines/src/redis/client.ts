@@ -233,7 +233,7 @@ export function translated(error: unknown): EngineError {
       'Redis: this server runs no scripts: if it is a Sentinel, give the address of its master',
       details,
     );
-  // Before 7.2 it does not say which.
+  // Redis 7.0 does not say which.
   if (message.includes("can't run this command"))
     return new EngineError('refused', `Redis: ${message}: give the user +@read +@write +@pubsub +time`, details);
   // Clients of a cluster follow it by themselves.

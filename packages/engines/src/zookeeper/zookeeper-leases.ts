@@ -5,6 +5,7 @@
 import type { Clock } from '@quorate/env';
 import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../engine-error.ts';
+import { readEach } from '../lists/read-each.ts';
 import { nameOf, pathPart } from '../path-part.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { codeOf, type Session, type Sessions } from './session.ts';
@@ -284,18 +285,15 @@ export class ZooKeeperLeases implements Leases {
     return this.#sessions.on(ASKING_MS, async (session) => {
       await session.sync();
       const names = ((await session.children(`${this.#prefix}/lock`)) ?? []).map(nameOf);
-      const look = async (name: string): Promise<HeldLease[]> => {
+      const look = async (name: string): Promise<HeldLease | undefined> => {
         const queue = (await session.children(this.#line(name))) ?? [];
         const first = await firstOf(session, this.#line(name), queue);
         const stat = first === undefined ? undefined : await session.stat(`${this.#line(name)}/${first}`);
         // Queues stay for a while when they are empty.
-        if (stat === undefined) return [];
-        return [{ name, token: stat.createdBy, since: stat.createdAt, waiting: queue.length - 1 }];
+        return stat && { name, token: stat.createdBy, since: stat.createdAt, waiting: queue.length - 1 };
       };
       const meant = names.filter((each) => each.startsWith(prefix)).sort();
-      const held: HeldLease[] = [];
-      while (meant.length > 0) held.push(...(await Promise.all(meant.splice(0, LOOKS_AT_ONCE).map(look))).flat());
-      return held;
+      return readEach(meant, look, LOOKS_AT_ONCE);
     });
   }
 

@@ -3,10 +3,11 @@
  * its own, drawn when the record is created: a write asks for both.
  */
 import { leaseLost } from '../engine-error.ts';
+import { readEach } from '../lists/read-each.ts';
 import { nameOf, pathPart } from '../path-part.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
 import type { Session, Sessions } from './session.ts';
-import { type Change, Refused, type Stat } from './wire.ts';
+import { type Change, Refused } from './wire.ts';
 import type { ZooKeeperLeases } from './zookeeper-leases.ts';
 
 export interface Place {
@@ -123,12 +124,12 @@ export class ZooKeeperRecords implements Records {
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
     return this.#place.sessions.on(SESSION_MS, async (session) => {
       const keys = await this.#keys(session, prefix);
-      const statOf = (key: string): Promise<Stat | undefined> => session.stat(this.#pathOf(key));
-      const stats: (Stat | undefined)[] = [];
-      for (let at = 0; at < keys.length; at += ASKED_AT_ONCE)
-        stats.push(...(await Promise.all(keys.slice(at, at + ASKED_AT_ONCE).map(statOf))));
-      // Some may have been removed meanwhile.
-      const found = keys.flatMap((key, i) => (stats[i] === undefined ? [] : [{ key, revision: stats[i].changedBy }]));
+      const look = async (key: string): Promise<{ key: string; revision: bigint } | undefined> => {
+        const stat = await session.stat(this.#pathOf(key));
+        // It may have been removed meanwhile.
+        return stat && { key, revision: stat.changedBy };
+      };
+      const found = await readEach(keys, look, ASKED_AT_ONCE);
       return found.sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
     });
   }
