@@ -42,9 +42,11 @@ export interface CloseOptions {
   readonly timeoutMs?: number;
   /** Before anything is stopped: how long requests with an `Idempotency-Key` get to end. Meanwhile no job begins, and all else works. `server.close` does not wait for those whose client has left. Default 0. */
   readonly requestsMs?: number | undefined;
+  /** The same, at the same time, for jobs that are running: their `signal` does not abort for that long. Default 0. */
+  readonly jobsMs?: number | undefined;
 }
 
-const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true };
+const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
 /** How long `close` waits for the engine to hear that waiters have gone. */
 const LEAVING_MS = 1000;
 
@@ -62,8 +64,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** Calls of `once` that need no lease. */
   readonly #transactions = new Holdings<Promise<unknown>>();
   readonly #claims = new OpenClaims();
-  /** The wait for those, which later calls of `close` share. */
+  /** The waits for those and for jobs, which later calls of `close` share. */
   #requests: Promise<void> | undefined;
+  #jobs: Promise<void> | undefined;
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
@@ -242,12 +245,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
-    const { timeoutMs = 10_000, requestsMs = 0 } = options;
+    const { timeoutMs = 10_000, requestsMs = 0, jobsMs = 0 } = options;
     checkFrom('timeoutMs', timeoutMs, 0);
     checkFrom('requestsMs', requestsMs, 0);
+    checkFrom('jobsMs', jobsMs, 0);
     this.#running.isEnding = true;
     if (requestsMs > 0) this.#requests ??= limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied());
-    if (this.#requests !== undefined) await this.#requests.catch(() => {});
+    if (jobsMs > 0) this.#jobs ??= limited(this.#env, jobsMs, 'jobs', () => this.#running.atWork.emptied());
+    if ((this.#requests ?? this.#jobs) !== undefined) await Promise.allSettled([this.#requests, this.#jobs]);
     this.#stop();
     const ended = (): Promise<unknown> => Promise.all([this.#holdings.emptied(), this.#transactions.emptied()]);
     if (this.#holdings.size + this.#transactions.size > 0)

@@ -39,3 +39,12 @@ test('a connection that has ended sends all away once, and the next one who wait
   all[1]!.hear('a');
   expect(await again).toEqual({ value: undefined, done: false });
 });
+
+test('who has missed a turn asks more often, until it hears again', () => {
+  const { turns, all } = listened();
+  void turns.of('a', new AbortController().signal).next();
+  turns.missed();
+  expect(turns.pauseMaxMs).toBe(150);
+  all[0]!.hear('a');
+  expect(turns.pauseMaxMs).toBe(500);
+});

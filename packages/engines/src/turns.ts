@@ -12,6 +12,8 @@ export type Subscribe = (hear: (attempt: string) => void, ended: () => void) => 
 export const TURN_MS = 250;
 /** A message may get lost, and the first in line may have gone: so those behind it ask, too. */
 export const TURN_MISSED_MS = 500;
+/** Who hears nothing must ask at least once within its turn. */
+const DEAF_MS = 0.6 * TURN_MS;
 
 /** So many of the last messages are kept for who begins to listen a moment late. Most are for other processes. */
 const EARLY_MAX = 1000;
@@ -22,6 +24,7 @@ export class Turns {
   readonly #early = new LruMap<true>(EARLY_MAX);
   #subscribed: Promise<unknown> | undefined;
   #isLive = false;
+  #isDeaf = false;
 
   constructor(subscribe: Subscribe) {
     this.#subscribe = subscribe;
@@ -30,6 +33,16 @@ export class Turns {
   /** Whether who is refused from now on will hear of its turn, as far as one knows. */
   get isLive(): boolean {
     return this.#isLive;
+  }
+
+  /** After which who waits asks again, at the latest. */
+  get pauseMaxMs(): number {
+    return this.#isDeaf ? DEAF_MS : TURN_MISSED_MS;
+  }
+
+  /** A waiter has lost its place in the line: the connection may be silent, or lead through a pooler. */
+  missed(): void {
+    this.#isDeaf = true;
   }
 
   /** Yields when it is the turn of `attempt`. Subscribes with the first who waits, and again only after that has failed or ended. */
@@ -62,6 +75,7 @@ export class Turns {
   }
 
   #hear(attempt: string): void {
+    this.#isDeaf = false;
     if (!this.#bells.ring(attempt)) this.#early.set(attempt, true);
   }
 }

@@ -5,6 +5,7 @@ import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
+import { expectToAskWithinTurn } from './missed-turn.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
 import { asked as askedOf, drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
@@ -277,6 +278,13 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await shared.close();
       expect(pool.totalCount).toBe(0);
       await pool.end();
+    }));
+
+  test('who has missed a turn asks often enough for the next', () =>
+    asked(async (client) => {
+      const shared = postgres(client, { schema: 'deaf', subscriber: { listen: async () => {} } });
+      await shared.prepare();
+      await expectToAskWithinTurn(shared.engine.leases);
     }));
 
   test('a limit survives that the clock of the server is set back', () =>

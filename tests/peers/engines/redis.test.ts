@@ -9,6 +9,7 @@ import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
 import { testCases } from './cases.fixture.ts';
+import { expectToAskWithinTurn } from './missed-turn.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
@@ -211,6 +212,13 @@ function testServer(program: string): void {
     clients[0].disconnect();
     for (const client of [clients[1], subscriber]) client.destroy();
     await own.stop();
+  });
+
+  test('who has missed a turn asks often enough for the next', async () => {
+    const { client, close } = await drivers['ioredis']!(server.port);
+    const shared = redis(client, { prefix: 'deaf', subscriber: { subscribe: async () => {} } });
+    await expectToAskWithinTurn(shared.engine.leases);
+    close();
   });
 
   test('a limit survives that the clock of the server is set back', async () => {

@@ -256,7 +256,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       return 0;
     } catch (error) {
       // Else it has waited for the engine alone.
-      if (room !== undefined || running.count > 0) this.#waitedMs = env.clock.monotonic() - since;
+      if (room !== undefined || running.atWork.size > 0) this.#waitedMs = env.clock.monotonic() - since;
       throw error;
     } finally {
       await held?.[Symbol.asyncDispose]();
@@ -413,14 +413,14 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #end({ scheduledAt, attempts }: KeptRun, held: Held<Tx>): Promise<End | undefined> {
     const { signal } = held;
     // Listeners that come after the event hear nothing.
-    if (this.#isOver) return { kind: 'not-begun' };
+    if (this.#isOver || this.#place.running.isEnding) return { kind: 'not-begun' };
     if (signal.aborted) return undefined;
     const interrupt = { handleEvent: () => held.interrupt(this.#stop.signal.reason) };
     const lost = { handleEvent: () => this.#warnOfPool(signal.reason) };
     onAbort(this.#stop.signal, interrupt);
     onAbort(signal, lost);
     this.#running = held;
-    this.#place.running.count += 1;
+    this.#place.running.atWork.add(held);
     try {
       await this.#do({ scheduledAt: new Date(scheduledAt), attempt: attempts, signal, held });
       return { kind: 'done' };
@@ -434,7 +434,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, askedMs) };
     } finally {
       this.#running = undefined;
-      this.#place.running.count -= 1;
+      this.#place.running.atWork.delete(held);
       offAbort(this.#stop.signal, interrupt);
       offAbort(signal, lost);
     }

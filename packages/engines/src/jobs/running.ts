@@ -1,4 +1,5 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
+import { Holdings } from '../holdings.ts';
 import { Pace } from '../pace.ts';
 import { SharedTime } from './shared-time.ts';
 
@@ -48,8 +49,8 @@ export class Running {
   /** Many are due together. */
   readonly pace: Pace = new Pace();
   readonly time: SharedTime = new SharedTime();
-  /** How many are at work. */
-  count = 0;
+  /** The leases of those that are at work. */
+  readonly atWork: Holdings<object> = new Holdings();
   /** `close` has been called: what began now would soon be cut off. */
   isEnding = false;
   /** That they have taken all connections of the pool. */

@@ -9,7 +9,6 @@ import { LruMap } from '@quorate/patterns/resilience';
 import { type EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import { obstacleOf, takesMaxOn } from '../pool.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
-import { TURN_MISSED_MS } from '../turns.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
 import { beginning, END, GROWN, LEFT } from './expressions.ts';
@@ -119,7 +118,7 @@ select max(name) as last from looked having count(*) = $2::int`;
     if (typeof token !== 'string') {
       this.#known.delete(name);
       // No row: another was the first ever to want this name, at the same moment.
-      const retryAfterMs = Math.min(Number(wait ?? 0), line === undefined ? Number.POSITIVE_INFINITY : TURN_MISSED_MS);
+      const retryAfterMs = Math.min(Number(wait ?? 0), line?.pauseMaxMs ?? Number.POSITIVE_INFINITY);
       return { kind: 'busy', retryAfterMs, holder: BigInt((holder as string | undefined) ?? 0), isTold };
     }
     if (row?.['is_new'] === true) this.#unused.added(name);

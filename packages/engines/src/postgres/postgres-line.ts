@@ -5,7 +5,7 @@
 import { Awaited } from '../awaited.ts';
 import type { TakeRequest } from '../ports.ts';
 import { TURN_MS, type Turns } from '../turns.ts';
-import type { Query, Row } from './client.ts';
+import { isNull, type Query, type Row } from './client.ts';
 import { END, GROWN, LEFT } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
@@ -51,9 +51,9 @@ returning owner is not null as passed, ${forgetful}, (select pg_notify(channel, 
 where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`;
     this.#tidy = `delete from ${waiting} where (name, attempt) in (
   select name, attempt from ${waiting} where until < clock_timestamp() for update skip locked)`;
-    this.#look = `select ${LEFT('until')} as wait, token::text as holder from ${lease}
-where name = $1 and owner <> $2 and until > clock_timestamp()
-  and exists (select from ${waiting} where name = $1 and attempt = $2 and until > ${END('$3 / 2')})`;
+    this.#look = `select ${LEFT('until')} as wait, token::text as holder,
+  (select until > ${END('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
+from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`;
     // All that `take` does with a name that another has, at a third of its cost.
     this.#stand = `with held as (
   select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
@@ -63,6 +63,10 @@ where name = $1 and owner <> $2 and until > clock_timestamp()
 )
 select ${LEFT('until')} as wait, token::text as holder,
   exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`;
+  }
+
+  get pauseMaxMs(): number {
+    return this.#turns.pauseMaxMs;
   }
 
   /** Whether another was waiting for it when it was given back here last, or had it when it was asked for. */
@@ -91,7 +95,8 @@ select ${LEFT('until')} as wait, token::text as holder,
     } else if (this.#standing.has(attempt)) {
       const willHear = this.#turns.isLive;
       const row = await ask(this.#look);
-      if (row !== undefined) return { row, isTold: willHear };
+      if (row?.['lasts'] === true) return { row, isTold: willHear };
+      if (row !== undefined && isNull(row['lasts'])) this.#turns.missed();
     } else if (this.#contested.has(name)) {
       const willHear = this.#turns.isLive;
       const [row] = await this.#query(this.#stand, [...request, this.#channel]);

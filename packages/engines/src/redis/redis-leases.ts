@@ -22,19 +22,20 @@ end
 
 /**
  * KEYS lease, last, waiting; ARGV attempt, ttl, and '' when it will not ask again, 'told' when it hears of its turn. Gives the token, or the time that is left to another,
- * and its token.
+ * its token, and 1 when the attempt had no place in the line before.
  */
 const TAKE = scriptOf(`${GROWN}
 local owner, token = unpack(redis.call('hmget', KEYS[1], 'owner', 'token'))
 if owner and owner ~= ARGV[1] then
   if ARGV[3] ~= '' then redis.call('hsetnx', KEYS[1], 'awaited', '1') end
+  local joined = 0
   if ARGV[3] == 'told' then
     local time = redis.call('time')
     local at = string.format('%.0f', time[1] * 1000000 + time[2])
-    redis.call('zadd', KEYS[3], 'nx', at, ARGV[1])
+    joined = redis.call('zadd', KEYS[3], 'nx', at, ARGV[1])
     redis.call('pexpire', KEYS[3], math.max(tonumber(ARGV[2]), ${4 * TURN_MISSED_MS}))
   end
-  return {false, redis.call('pttl', KEYS[1]), token}
+  return {false, redis.call('pttl', KEYS[1]), token, joined}
 end
 if not owner then
   token = grown(KEYS[2])
@@ -95,6 +96,8 @@ export class RedisLeases implements Leases {
   readonly #run: Run;
   readonly #keys: Keys;
   readonly #awaited = new Awaited();
+  /** Attempts that have been told to wait. */
+  readonly #standing = new Awaited();
   readonly #turns: Turns | undefined;
   readonly released?: NonNullable<Leases['released']>;
 
@@ -110,10 +113,12 @@ export class RedisLeases implements Leases {
     const isTold = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
     const answer = await this.#run(TAKE, keys, [attempt, whole(ttlMs), waits ? (isTold ? 'told' : 'asks') : '']);
-    const [token, leftMs, holder] = answer as unknown[];
+    const [token, leftMs, holder, joined] = answer as unknown[];
+    if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
+    this.#standing.set(attempt, waits && token === null);
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
     // Who does not wait is told all that is left: a cache goes by that.
-    const mostMs = waits && isTold ? TURN_MISSED_MS : Number.POSITIVE_INFINITY;
+    const mostMs = waits && isTold ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
     const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
     return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), isTold: willHear };
   }

@@ -1,0 +1,29 @@
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause, wait } from '../world.ts';
+import type { JobTurn } from './options.ts';
+
+test.each([
+  [5000, 1, 5],
+  [600_000, 0, 30],
+])('with a jobsMs of %d, a run of 30 s begins anew %i times, and close takes %i s', (jobsMs, again, seconds) =>
+  simulated(async (other, env, engine) => {
+    const shared = new Coordinator<never>(engine, env);
+    const work = async ({ signal }: JobTurn<never>): Promise<void> => {
+      await wait(env, 30_000, signal);
+      await shared.lock('report').run(() => {});
+    };
+    await (await shared.job('x', { everyMs: 1e10 }, work)).runNow();
+    await pause(env, 100);
+    const [elsewhere, next] = [vi.fn(), vi.fn()];
+    await other.job('x', { everyMs: 1e10 }, elsewhere);
+    await shared.job('y', { everyMs: 1000 }, next);
+    const since = env.clock.monotonic();
+    await Promise.all([shared.close({ jobsMs }), shared.close()]);
+    expect(Math.round((env.clock.monotonic() - since) / 1000)).toBe(seconds);
+    await pause(env, 60_000);
+    expect(elsewhere).toHaveBeenCalledTimes(again);
+    expect(next).not.toHaveBeenCalled();
+  }),
+);
