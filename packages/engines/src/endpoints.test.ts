@@ -58,6 +58,12 @@ test('an address with a path is a warning, unless that is where requests go anyw
   expect(warn.mock.calls).toEqual([[expect.stringContaining('path /staging'), { code: 'QUORATE_PATH_NOT_USED' }]]);
 });
 
+test('an address with a query is a warning, which does not show it', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  new Endpoints('it', ['a:1?token=secret'], 'example');
+  expect(warn.mock.calls[0]?.[0]).toContain('/?… is not used');
+});
+
 test('a renewal waits behind no burst of other questions', async () => {
   const seen: unknown[] = [];
   await using server = createServer(({ url }, response) => response.end(String(seen.push(url))));

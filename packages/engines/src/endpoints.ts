@@ -7,7 +7,7 @@ import {
 } from 'node:http';
 import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { ConnectionOptions } from 'node:tls';
-import { sharedLookup as lookup } from '@quorate/env/node';
+import { AddressBook } from './address-book.ts';
 import { certificateFault } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
 import { EngineError, invalid, messageOf, shownAddress } from './engine-error.ts';
@@ -51,6 +51,7 @@ export class Endpoints {
   readonly #tls: ConnectionOptions | undefined;
   readonly #agents: { readonly 'http:': PlainAgent; readonly 'https:': TlsAgent };
   readonly #queues = new Map<URL, ConnectionQueue>();
+  readonly #book = new AddressBook();
   /** The one that answered last. */
   #at = 0;
   /** Until then each has the time of a single one: an answer has needed it, and no other knew better. */
@@ -78,12 +79,12 @@ export class Endpoints {
       const warning = `${service}: ${plain.host} is spoken to without TLS, although tls is given: say https://${plain.host}`;
       process.emitWarning(warning, { code: 'QUORATE_WITHOUT_TLS' });
     }
-    const nested = this.#urls.find(({ pathname }) => !/^\/(v\d+\/?)?$/.test(pathname));
+    const nested = this.#urls.find(({ pathname, search }) => !/^\/(v\d+\/?)?$/.test(pathname + search));
     if (nested !== undefined) {
-      const warning = `${service}: the path ${nested.pathname} is not used, and requests go to the root of ${nested.host}: keep applications apart with prefix`;
+      const warning = `${service}: the path ${nested.pathname}${nested.search && '?…'} is not used, and requests go to the root of ${nested.host}: keep applications apart with prefix`;
       process.emitWarning(warning, { code: 'QUORATE_PATH_NOT_USED' });
     }
-    const options = { keepAlive: true, maxSockets: socketsMax, lookup };
+    const options = { keepAlive: true, maxSockets: socketsMax, lookup: this.#book.lookup };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }
 
@@ -151,7 +152,7 @@ export class Endpoints {
       headers: { ...headers },
       signal,
       agent: unboundedFor(url),
-      lookup,
+      lookup: this.#book.lookup,
       ...this.#tls,
       timeout: quietMs,
     };
@@ -192,12 +193,16 @@ export class Endpoints {
     const connection =
       signal === undefined
         ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] }
-        : { signal, agent: unboundedFor(url), lookup };
+        : { signal, agent: unboundedFor(url), lookup: this.#book.lookup };
     const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
       const answersBefore = queue.answers;
       let isSent = false;
-      const fail = (error: Error): void => reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
+      let peer: string | undefined;
+      const fail = (error: Error): void => {
+        if (signal?.aborted !== true) this.#book.failed(peer);
+        reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
+      };
       // With each request: global-agent puts its own agent in the place of ours.
       const options = { method, headers: { ...headers }, ...connection, ...this.#tls, timeout };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
@@ -216,6 +221,11 @@ export class Endpoints {
         });
       });
       request.on('socket', (socket) => {
+        const reached = (): void => {
+          peer = socket.remoteAddress;
+        };
+        if (socket.connecting) socket.once('connect', reached);
+        else reached();
         const connected = (): void => {
           isSent = true;
         };

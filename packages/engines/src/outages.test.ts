@@ -53,7 +53,7 @@ const failing = (message: string, fields: object) => () => Promise.reject(Object
 const ofPostgres = (message: string, fields: object) => postgres({ query: failing(message, fields) });
 
 test.each([
-  ['a write', ofPostgres('read-only transaction', { code: '25006' }), 'target_session_attrs'],
+  ['a write', ofPostgres('read-only transaction', { code: '25006' }), 'max_lifetime'],
   ['an unlogged table', ofPostgres('unlogged relations during recovery', { code: '0A000' }), 'max_lifetime'],
   ['that in German', ofPostgres('ungeloggt', { code: '0A000', routine: 'get_relation_info' }), 'max_lifetime'],
   ['serializable', ofPostgres('cannot use serializable mode in a hot standby', { code: '0A000' }), 'max_lifetime'],

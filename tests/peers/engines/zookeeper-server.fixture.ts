@@ -4,8 +4,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { OwnServer, program } from '../own-server.fixture.ts';
 
-/** Debian's package, as a class path; undefined without it or without Java. */
+/** What `QUORATE_ZOOKEEPER_CLASSES` says, or Debian's package, as a class path; undefined without it or without Java. */
 export function zookeeperClasses(): string | undefined {
+  if (process.env['QUORATE_ZOOKEEPER_CLASSES']) return process.env['QUORATE_ZOOKEEPER_CLASSES'];
   const folder = '/usr/share/java';
   const names = [
     'zookeeper',

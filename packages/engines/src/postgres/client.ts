@@ -257,13 +257,16 @@ function isReadOnly(state: string | undefined, error: unknown): boolean {
 }
 
 const READ_ONLY =
-  "the server only reads; if the primary is elsewhere, the client must connect anew: a pg.Pool does by itself; give postgres.js { target_session_attrs: 'primary', max_lifetime: 60 }";
+  'the server only reads; if the primary is elsewhere, the client must connect anew: a pg.Pool does by itself; give postgres.js { max_lifetime: 60 }';
 
 const LOCK_TABLE =
   ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
 
-const adviceAtEnd = (message: string): string =>
-  /after calling end|CONNECTION_ENDED/.test(message) ? ': await shared.close() before you end its client' : '';
+function adviceAtEnd(message: string): string {
+  if (message.includes('CONNECTION_DESTROYED'))
+    return ': the client was ended, or its target_session_attrs has turned the server down, as a standby';
+  return /after calling end|CONNECTION_ENDED/.test(message) ? ': await shared.close() before you end its client' : '';
+}
 
 /** Bun's client and Prisma put codes of their own before the server's. */
 export function codeOf(error: unknown): unknown {

@@ -1,7 +1,7 @@
 /** One connection to one server, for one session. Answers come in the order of the requests: one that does not ends it. */
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
-import { sharedLookup as lookup } from '@quorate/env/node';
+import type { AddressBook } from '../address-book.ts';
 import { Bells } from '../bells.ts';
 import { certificateFault, namedFor } from '../certificates.ts';
 import { EngineError, messageOf } from '../engine-error.ts';
@@ -14,6 +14,7 @@ export interface Address {
 
 export interface Access {
   readonly addresses: readonly Address[];
+  readonly book: AddressBook;
   /** `name:password`. */
   readonly digest: string | undefined;
   /** Undefined: in plain text. */
@@ -66,14 +67,20 @@ export class Connection {
   /** While an answer is waited for. Not the socket's own: each further question would put that off. */
   #silence: NodeJS.Timeout | undefined;
 
-  private constructor(address: Address, tls: ConnectionOptions | undefined) {
+  private constructor(address: Address, { tls, book }: Access) {
+    const { lookup } = book;
     this.#socket =
       tls === undefined
         ? connect({ lookup, ...address })
         : connectSecurely({ lookup, ...namedFor(address.host, tls), ...address });
     this.#socket.setNoDelay(true);
+    let peer: string | undefined;
+    this.#socket.once('connect', () => {
+      peer = this.#socket.remoteAddress;
+    });
     const where = `${address.host}:${address.port}`;
     const fail = (why: string, fault?: EngineError): void => {
+      if (this.#waiting.length > 0) book.failed(peer);
       // Whoever reads this did not ask yet, or does not know what became of it.
       this.#failure ??=
         fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { outcome: 'not-applied' });
@@ -101,10 +108,11 @@ export class Connection {
   static async open(
     address: Address,
     ticket: Ticket,
-    { digest, tls }: Access,
+    access: Access,
     silentMs: number,
   ): Promise<{ readonly connection: Connection; readonly ticket: Ticket }> {
-    const connection = new Connection(address, tls);
+    const { digest } = access;
+    const connection = new Connection(address, access);
     const hello = new WireWriter().int(0).long(0n).int(ticket.timeoutMs).long(ticket.id).bytes(ticket.password);
     const answered = new Promise<WireReader>((resolve, reject) => connection.#waiting.push({ resolve, reject }));
     connection.#awaitAnswer();

@@ -23,6 +23,7 @@ export class Hearing {
   readonly #tellsMs: number;
   #heardAt = Number.NEGATIVE_INFINITY;
   #askedAt = Number.NEGATIVE_INFINITY;
+  #answeredAt = Number.NEGATIVE_INFINITY;
   /** Not known to have been told yet, the oldest first. */
   #untold: Request[] = [];
 
@@ -40,12 +41,18 @@ export class Hearing {
     return this.#clock.monotonic() - this.#askedAt;
   }
 
+  /** Since that answer. */
+  get quietMs(): number {
+    return this.#clock.monotonic() - this.#answeredAt;
+  }
+
   /** Gives what is to be called when the connection is open. What the server before has not told yet, it may never. */
   connects(): () => void {
     const begunAt = this.#clock.monotonic();
     return () => {
       this.#heardAt = begunAt;
       this.#askedAt = begunAt;
+      this.#answeredAt = this.#clock.monotonic();
       this.#untold = [];
     };
   }
@@ -55,11 +62,12 @@ export class Hearing {
     const sentAt = this.#clock.monotonic();
     return () => {
       this.#askedAt = sentAt;
+      this.#answeredAt = this.#clock.monotonic();
       if (isByLeader) {
         const told = this.#untold.findLastIndex(({ answeredAt }) => answeredAt + this.#tellsMs <= sentAt);
         this.#heardAt = this.#untold.splice(0, told + 1).at(-1)?.sentAt ?? this.#heardAt;
       }
-      this.#note({ sentAt, answeredAt: this.#clock.monotonic() });
+      this.#note({ sentAt, answeredAt: this.#answeredAt });
     };
   }
 

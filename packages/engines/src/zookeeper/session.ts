@@ -40,7 +40,7 @@ export class Session {
   readonly #access: Ensemble;
   readonly #acl: Acl;
   readonly #timeoutMs: number;
-  readonly #hearing: Hearing | undefined;
+  readonly #hearing: Hearing;
   #ticket: Ticket;
   #connection: Connection | undefined;
   #confirming: Promise<unknown> = Promise.resolve();
@@ -49,9 +49,9 @@ export class Session {
   #at = 0;
   #isOver = false;
 
-  constructor(access: Ensemble, timeoutMs: number, timing?: Timing) {
+  constructor(access: Ensemble, timeoutMs: number, timing: Timing) {
     this.#access = access;
-    this.#hearing = timing && new Hearing(timing);
+    this.#hearing = new Hearing(timing);
     // More has no place on the wire, and is more than any server grants.
     this.#timeoutMs = Math.min(Math.ceil(timeoutMs), 0x7fffffff);
     this.#acl = access.digest === undefined ? { scheme: 'world', id: 'anyone' } : { scheme: 'auth', id: '' };
@@ -69,7 +69,7 @@ export class Session {
 
   /** How much of its time may have passed. */
   get unheardMs(): number {
-    return this.#hearing?.unheardMs ?? 0;
+    return this.#hearing.unheardMs;
   }
 
   /** Unless an answer is waited for. The next question connects to the same server again. */
@@ -207,17 +207,20 @@ export class Session {
     write: (writer: WireWriter) => void,
     read: (reader: WireReader, zxid: bigint) => T,
   ): Promise<T> {
-    // One that was idle may be about to end: of a new connection the leader hears at once.
-    if ((this.#hearing?.idleMs ?? 0) > this.#timeoutMs / IDLE_PART) this.disconnect();
+    const isByLeader = BY_LEADER.includes(type);
+    // A read stays with the server that has just caught up for it, however long that took.
+    const idleMs = isByLeader ? this.#hearing.idleMs : this.#hearing.quietMs;
+    // One that was idle may be about to end, or have ended while this process stood still: of a new connection the leader hears at once.
+    if (idleMs > this.#timeoutMs / IDLE_PART) this.disconnect();
     const connection = await this.#connected();
-    const answered = this.#hearing?.asks(BY_LEADER.includes(type));
+    const answered = this.#hearing.asks(isByLeader);
     try {
       const answer = await connection.ask(type, write, (reader, zxid) => {
         const { seen } = this.#access;
         if (zxid > seen.zxid) seen.zxid = zxid;
         return read(reader, zxid);
       });
-      if (connection === this.#connection) answered?.();
+      if (connection === this.#connection) answered();
       return answer;
     } catch (error) {
       throw this.#translated(error);
@@ -267,11 +270,11 @@ export class Session {
     if (this.#connection !== undefined) this.#at += 1;
     for (let i = 0; i < addresses.length; i++) {
       const address = addresses[this.#at % addresses.length]!;
-      const connected = this.#hearing?.connects();
+      const connected = this.#hearing.connects();
       try {
         const { connection, ticket } = await Connection.open(address, this.#ticket, this.#access, silentMs);
         this.#accept(connection, ticket);
-        connected?.();
+        connected();
         return connection;
       } catch (error) {
         if (this.#isOver) throw error;
@@ -309,11 +312,10 @@ export class Session {
 /** The sessions of one purpose, by their time. */
 export class Sessions {
   readonly #access: Ensemble;
-  readonly #timing: Timing | undefined;
+  readonly #timing: Timing;
   readonly #sessions = new Map<number, Session>();
 
-  /** `timing`: for those of leases. */
-  constructor(access: Ensemble, timing?: Timing) {
+  constructor(access: Ensemble, timing: Timing) {
     this.#access = access;
     this.#timing = timing;
   }

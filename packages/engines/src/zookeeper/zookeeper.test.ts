@@ -137,3 +137,16 @@ test.each([
   await expect(shared.locks()).rejects.toMatchObject({ code: 'unavailable', message: expect.stringContaining(why) });
   await end();
 });
+
+test('a connection that has ended while the process stood still is not asked', async () => {
+  const sockets = new Set<Socket>();
+  const { shared, end } = await serve((socket, request) => {
+    sockets.add(socket);
+    refuse(socket, request, request.readInt32BE(8) === Op.sync ? 0 : -101); // no such node
+  });
+  await shared.engine.records.get('x');
+  for (const socket of sockets) socket.destroy();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2600);
+  expect(await shared.engine.records.get('x')).toBeUndefined();
+  await end();
+});

@@ -1,4 +1,5 @@
 import type { ConnectionOptions } from 'node:tls';
+import { AddressBook } from '../address-book.ts';
 import { checkAbove, checkKnown, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { invalid, shown, shownAddress } from '../engine-error.ts';
@@ -53,10 +54,18 @@ export class ZooKeeperEngine implements Engine {
     if (digest !== undefined && !/^[^:]+:./.test(digest)) throw invalid('digest must be name:password');
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'hint', ttlMinMs };
-    const access = { addresses: addressesIn(endpoints), digest, tls, prefix, seen: { zxid: 0n } };
+    const access = {
+      addresses: addressesIn(endpoints),
+      book: new AddressBook(),
+      digest,
+      tls,
+      prefix,
+      seen: { zxid: 0n },
+    };
     const timing = { clock: env.clock, tellsMs: ttlMinMs * TELLS_PART };
+    const sessions = (): Sessions => new Sessions(access, timing);
     // What is written must not keep a lease alive that nobody renews.
-    const [ofLeases, ofData, ofLarge] = [new Sessions(access, timing), new Sessions(access), new Sessions(access)];
+    const [ofLeases, ofData, ofLarge] = [sessions(), sessions(), sessions()];
     this.#sessions = [ofLeases, ofData, ofLarge];
     const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock);
     const place = { sessions: ofData, ofLarge, leases, prefix, drawId: () => drawId(env) };

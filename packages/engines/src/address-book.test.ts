@@ -1,0 +1,61 @@
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { syncBuiltinESMExports } from 'node:module';
+import { type AddressInfo, createServer } from 'node:net';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { AddressBook } from './address-book.ts';
+import { consul } from './consul/consul.ts';
+import { etcd } from './etcd/etcd.ts';
+import { zookeeper } from './zookeeper/zookeeper.ts';
+
+function answerWith(addresses: () => Promise<string[]>): void {
+  const lookup = async (
+    _host: string,
+    _options: object,
+    done: (error: null, found: object[]) => void,
+  ): Promise<void> => {
+    const found = (await addresses()).map((address) => ({ address, family: 4 }));
+    done(null, found);
+  };
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+}
+
+test('the last answer stands in for a slow one, which counts for the next', async () => {
+  let answer!: (addresses: string[]) => void;
+  answerWith(() => new Promise((resolve) => (answer = resolve)));
+  const lookup = promisify(new AddressBook().lookup);
+  const first = lookup('slow.test', {});
+  answer(['127.0.0.1']);
+  expect([await first, await lookup('slow.test', {})]).toEqual(['127.0.0.1', '127.0.0.1']);
+  answer(['127.0.0.2']);
+  await new Promise(setImmediate);
+  expect(await lookup('slow.test', {})).toBe('127.0.0.2');
+});
+
+// Only Linux has 127.0.0.2 without being told.
+test.runIf(process.platform === 'linux').each([consul, etcd, zookeeper])(
+  '$name goes on to the next address of a name when one hangs up',
+  async (open) => {
+    const [hosts, reached] = [['127.0.0.1', '127.0.0.2'], new Set<string>()];
+    let port = 0;
+    for (const host of hosts) {
+      const server = createServer((socket) => {
+        reached.add(host);
+        socket.once('data', () => socket.destroy());
+      });
+      await once(server.listen(port, host), 'listening');
+      onTestFinished(() => void server.close());
+      ({ port } = server.address() as AddressInfo);
+    }
+    answerWith(async () => hosts);
+    await using shared = open({ endpoints: [`all.test:${port}`] });
+    for (const _ of hosts) await expect(shared.engine.records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
+    expect([...reached]).toEqual(hosts);
+  },
+);
