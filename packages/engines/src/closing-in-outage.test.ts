@@ -34,3 +34,12 @@ test.each<[string, Call]>([
     expect(work).toHaveBeenCalledOnce();
   }),
 );
+
+test('a silent engine gets 5 seconds more at close, whatever time a lock has', () =>
+  simulated(async (shared, env, { leases }) => {
+    await shared.lock('x', { timeoutMs: 20_000, ttlMs: 60_000 }).take();
+    leases.release = () => new Promise(() => {});
+    const since = env.clock.monotonic();
+    await shared.close({ timeoutMs: 500 });
+    expect(Math.round((env.clock.monotonic() - since) / 100)).toBe(55);
+  }));

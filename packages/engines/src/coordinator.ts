@@ -49,6 +49,8 @@ export interface CloseOptions {
 const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
 /** How long `close` waits for the engine to hear that waiters have gone. */
 const LEAVING_MS = 1000;
+/** And that leases are free, whatever their own `timeoutMs`. */
+const RELEASING_MS = 5000;
 
 /** What all instances of an application share through one engine. Make one per process and keep it. */
 export class Coordinator<Tx = never> implements AsyncDisposable {
@@ -259,7 +261,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
       await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
     const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
-    await Promise.allSettled([left, ...[...this.#holdings].map((held) => held.release())]);
+    const release = (): Promise<unknown> => Promise.allSettled([...this.#holdings].map((held) => held.release()));
+    await Promise.allSettled([left, limited(this.#env, RELEASING_MS, 'releasing', release)]);
     this.#lines.endClosing();
     this.engine.disconnect?.();
     this.#own?.[Symbol.dispose]();
