@@ -254,7 +254,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#running.isEnding = true;
     if (requestsMs > 0) this.#requests ??= limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied());
     if (jobsMs > 0) this.#jobs ??= limited(this.#env, jobsMs, 'jobs', () => this.#running.atWork.emptied());
-    if ((this.#requests ?? this.#jobs) !== undefined) await Promise.allSettled([this.#requests, this.#jobs]);
+    const { grace } = this;
+    if (grace !== undefined) await grace;
     this.#stop();
     const ended = (): Promise<unknown> => Promise.all([this.#holdings.emptied(), this.#transactions.emptied()]);
     if (this.#holdings.size + this.#transactions.size > 0)
@@ -266,6 +267,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#lines.endClosing();
     this.engine.disconnect?.();
     this.#own?.[Symbol.dispose]();
+  }
+
+  /** What `close` waits for before it stops anything. @internal */
+  protected get grace(): Promise<unknown> | undefined {
+    const waits = [this.#requests, this.#jobs].filter((each) => each !== undefined);
+    return waits.length === 0 ? undefined : Promise.allSettled(waits);
   }
 
   #stop(): void {

@@ -221,6 +221,20 @@ function testServer(program: string): void {
     close();
   });
 
+  test('rooms work for as long as close waits for a job', async () => {
+    const { client, close } = await drivers['ioredis']!(server.port);
+    const shared = redis(client, { prefix: 'grace' });
+    await new Promise((resolve) => {
+      const work = async (): Promise<void> => {
+        resolve(shared.close({ jobsMs: 60_000 }));
+        await shared.presence('room').join('ann', {});
+      };
+      void shared.job('x', { everyMs: 1e10 }, work).then((job) => job.runNow());
+    });
+    expect(await shared.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
+    close();
+  });
+
   test('a limit survives that the clock of the server is set back', async () => {
     const { client, close } = await drivers['ioredis']!(server.port);
     const shared = redis(client, { prefix: 'clock' });

@@ -141,7 +141,9 @@ export class RedisCoordinator extends Coordinator implements Sharing {
   }
 
   override async close(options?: CloseOptions): Promise<void> {
-    await Promise.all([this.#sharing.close(options?.timeoutMs), super.close(options)]);
+    const closed = super.close(options);
+    const closeSharing = (): Promise<void> => this.#sharing.close(options?.timeoutMs);
+    await Promise.all([closed, this.grace?.then(closeSharing) ?? closeSharing()]);
   }
 }
 

@@ -121,3 +121,20 @@ test.each([
     expect([...paid]).toEqual([]);
   }),
 );
+
+test.each([
+  [30_000, 'completed'],
+  [600_000, 'compensated'],
+])('a saga whose once another has claimed for %i ms more is %s', (ttlMs, kind) =>
+  simulated(async (shared, _env, { leases }) => {
+    const step: Step = {
+      name: 'reserve',
+      async run(_scope, { key, once }) {
+        await leases.take({ name: `once/${key}`, attempt: 'a'.repeat(24), ttlMs, waits: false });
+        await once(() => {});
+      },
+      compensate() {},
+    };
+    expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind });
+  }),
+);

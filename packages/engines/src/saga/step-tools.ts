@@ -7,7 +7,12 @@ import type { Place } from '../lock/lock.ts';
 import { recordName } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { once } from '../once/once.ts';
+import { wait } from '../world.ts';
 import type { CallTools } from './steps.ts';
+
+/** Longer than the claim of a process that has vanished lasts on any engine. */
+const FORMER_MS = 60_000;
+const LOOK_MS = 1000;
 
 const encoder = new TextEncoder();
 
@@ -43,6 +48,29 @@ async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Pr
   }
   // Also when somebody else has removed it just now.
   return once(place, onceKeyOf(key), fn, {});
+}
+
+/** The claim of who had the saga before may outlast his lease. That is no failure of the step, and must not use up its attempts. */
+async function afterFormer<Tx, T>(
+  place: Place<Tx>,
+  key: string,
+  fn: (tx: Tx) => Promise<T>,
+  signal: AbortSignal,
+): Promise<T> {
+  let hasBegun = false;
+  const work = (tx: Tx): Promise<T> => {
+    hasBegun = true;
+    return fn(tx);
+  };
+  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+    try {
+      return await onceAnew(place, key, work);
+    } catch (error) {
+      const isClaimed = !hasBegun && error instanceof EngineError && error.code === 'in-progress';
+      if (!isClaimed || waitedMs >= FORMER_MS) throw error;
+    }
+    await wait(place.env, LOOK_MS, signal);
+  }
 }
 
 /**
@@ -86,7 +114,7 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, not
         return fn(tx);
       };
       try {
-        const doing = onceAnew(place, key, guarded);
+        const doing = isFirst ? afterFormer(place, key, guarded, own.signal) : onceAnew(place, key, guarded);
         begun.push(doing);
         return await doing;
       } catch (error) {
