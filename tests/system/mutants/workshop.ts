@@ -104,7 +104,9 @@ function run(program: string, input: string): Promise<string> {
     // These processes end before the optimizer's inlining has paid: without it they take a fifth less.
     const typed = ['--no-turbo-inlining', '--input-type=module', '--eval', program];
     const options = { cwd: join(ROOT, 'tests'), maxBuffer: OUTPUT_BYTES_MAX, timeout: TRIAL_MS_MAX };
-    const child = execFile(process.execPath, typed, options, (error, stdout, stderr) => {
+    // It simulates the same in two thirds of the time.
+    const node = process.env['QUORATE_NODE24'] ?? process.execPath;
+    const child = execFile(node, typed, options, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else reject(new Error(`the simulation failed: ${stderr || error.message}`));
     });
