@@ -50,14 +50,14 @@ select $1, one->>'id', one->>'key', body
 from rows from (json_array_elements($2::text::json), json_array_elements($3::text::json)) with ordinality as given (one, body, n) order by n`;
     // Nothing is locked or written while there is nothing new. An update does not see what another has numbered since: hence it looks at `pos` again, and by `coalesce`, which
     // keeps the index of new messages out of it: a server that believes that there are few would go through all of them for each one. Numbers are given first, once, and
-    // found by halving (`width_bucket`): in a table that was empty when it was last analyzed, a join would compare each message with each number.
+    // found without a join: in a table that was empty when it was last analyzed, that would compare each message with each number.
     this.#read = `with fresh as materialized (
   select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
 numbers as materialized (
   select seq, nextval('${number.replaceAll("'", "''")}') as pos from (select seq from fresh order by seq) f
 ), behind as materialized (select from numbers where pos <= $7::bigint limit 1), numbered as (
-  update ${outbox} o set pos = (array(select pos from numbers order by seq))[width_bucket(o.seq, array(select seq from numbers order by seq))]
+  update ${outbox} o set pos = (array(select pos from numbers))[array_position(array(select seq from numbers), o.seq)]
   where o.seq = any (array(select seq from numbers)) and coalesce(o.pos, 0) = 0 and exists (select from held) and not exists (select from behind)
   returning o.pos, o.id, o.key, o.body
 ), found as (
