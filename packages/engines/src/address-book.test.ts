@@ -1,5 +1,6 @@
 import dns from 'node:dns';
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, createServer } from 'node:net';
 import { promisify } from 'node:util';
@@ -13,10 +14,10 @@ function answerWith(addresses: () => Promise<string[]>): void {
   const lookup = async (
     _host: string,
     _options: object,
-    done: (error: null, found: object[]) => void,
+    done: (error: Error | null, found?: object[]) => void,
   ): Promise<void> => {
-    const found = (await addresses()).map((address) => ({ address, family: 4 }));
-    done(null, found);
+    const entryOf = (address: string): object => ({ address, family: 4 });
+    await addresses().then((found) => done(null, found.map(entryOf)), done);
   };
   const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
   syncBuiltinESMExports();
@@ -59,3 +60,24 @@ test.runIf(process.platform === 'linux').each([consul, etcd, zookeeper])(
     expect([...reached]).toEqual(hosts);
   },
 );
+
+test.each([
+  ['EAI_AGAIN', '127.0.0.1'],
+  ['ENOTFOUND', 'ENOTFOUND'],
+])('a known name that fails with %s gives %s', async (code, expected) => {
+  answerWith(vi.fn().mockResolvedValueOnce(['127.0.0.1']).mockRejectedValue({ code }));
+  const lookup = promisify(new AddressBook().lookup);
+  await lookup('known.test', {});
+  expect(await lookup('known.test', {}).catch((error) => error.code)).toBe(expected);
+});
+
+test.each([consul, etcd])('$name looks a name up again whose server answers, and cannot serve', async (open) => {
+  const server = createHttpServer((_request, response) => response.writeHead(503).end());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const addresses = vi.fn(async () => ['127.0.0.1']);
+  answerWith(addresses);
+  await using shared = open({ endpoints: [`one.test:${(server.address() as AddressInfo).port}`] });
+  for (const _ of [1, 2]) await expect(shared.engine.records.get('x')).rejects.toThrow('503');
+  expect(addresses).toHaveBeenCalledTimes(2);
+});

@@ -13,7 +13,7 @@ export class AddressBook {
   /** The latest last. */
   #failed: readonly string[] = [];
 
-  /** For the option of sockets. A name is asked for each time; when that is slow, its last answer stands in. */
+  /** For the option of sockets. A name is asked for each time; when the name server is slow or away, its last answer stands in. */
   readonly lookup: LookupFunction = (host, options, done) => {
     let isDone = false;
     const give = (error: Error | null): void => {
@@ -28,7 +28,7 @@ export class AddressBook {
       clearTimeout(timer);
       if (error === null) this.#known.set(host, found as LookupAddress[]);
       else if (Object(error).code === 'ENOTFOUND') this.#known.delete(host);
-      give(error);
+      give(this.#known.has(host) ? null : error);
     });
   };
 

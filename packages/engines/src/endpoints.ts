@@ -6,6 +6,7 @@ import {
   request as plainRequest,
 } from 'node:http';
 import { request as secureRequest, Agent as TlsAgent } from 'node:https';
+import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { AddressBook } from './address-book.ts';
 import { certificateFault } from './certificates.ts';
@@ -31,7 +32,7 @@ export interface Answer {
   readonly text: string;
 }
 
-type Timed = Answer & { readonly tookMs: number };
+type Timed = Answer & { readonly tookMs: number; readonly peer: string | undefined };
 
 /** A thousand names at once are no reason for a thousand connections. */
 const SOCKETS_MAX = 32;
@@ -98,7 +99,7 @@ export class Endpoints {
       const hasOthers = i < this.#urls.length - 1 && performance.now() >= this.#slowUntil;
       const usual = question.isRepeatable === true && hasOthers ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
       try {
-        const { tookMs, ...given } = await this.#inTurn(this.#urls[at]!, question, usual);
+        const { tookMs, peer, ...given } = await this.#inTurn(this.#urls[at]!, question, usual);
         answer = given;
         // Alive, but perhaps without the rest of its cluster.
         if (answer.status < 500 && isOwn(answer)) {
@@ -110,6 +111,7 @@ export class Endpoints {
           this.#at = isSlow && performance.now() >= (this.#shunnedUntil[next] ?? 0) ? next : at;
           return answer;
         }
+        this.#leave(this.#urls[at]!, peer);
         if (question.isRepeatable !== true) break;
       } catch (error) {
         // No fault of that address.
@@ -136,8 +138,18 @@ export class Endpoints {
 
   /** Ends the connections that are idle: a server takes only so many from one address. */
   disconnect(): void {
-    const idle = Object.values(this.#agents).flatMap(({ freeSockets }) => Object.values(freeSockets).flat());
-    for (const socket of idle) socket?.destroy();
+    for (const socket of this.#idle) socket?.destroy();
+  }
+
+  get #idle(): readonly (Socket | undefined)[] {
+    return Object.values(this.#agents).flatMap(({ freeSockets }) => Object.values(freeSockets).flat());
+  }
+
+  /** It answers, and cannot serve. Only a new connection finds out where else its name leads. */
+  #leave({ hostname }: URL, peer: string | undefined): void {
+    if (hostname === peer) return;
+    this.#book.failed(peer);
+    for (const socket of this.#idle) if (socket?.remoteAddress === peer) socket?.destroy();
   }
 
   /** The lines of an answer that goes on for as long as the server has something to say. Ends with the connection, and when nothing has come for `quietMs`. */
@@ -217,6 +229,7 @@ export class Endpoints {
             headers,
             text: Buffer.concat(chunks).toString('utf8'),
             tookMs: performance.now() - sentAt,
+            peer,
           });
         });
       });

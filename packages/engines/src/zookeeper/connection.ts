@@ -92,7 +92,7 @@ export class Connection {
       for (const waiting of this.#waiting.splice(0))
         waiting.reject((waiting.bytes ?? 0) > LARGE_BYTES ? tooLarge(message) : lost);
     };
-    this.#socket.on('error', (error) => fail(error.message, tls && certificateFault('ZooKeeper', where, error)));
+    this.#socket.on('error', (error) => fail(messageOf(error), tls && certificateFault('ZooKeeper', where, error)));
     this.#socket.on('close', () => fail('the connection has ended'));
     this.#fail = fail;
     this.#socket.on('data', (chunk) => {

@@ -8,7 +8,11 @@ test('a server that has less than another session has seen is not believed witho
   const confirmationsAt = async (zxid: bigint): Promise<number> => {
     const ask = async (_type: number, _write: unknown, read: (reader: null, at: bigint) => unknown) => read(null, zxid);
     open.mockResolvedValue({ connection: { isClosed: false, ask }, ticket: { id: 1n, timeoutMs: 1000 } } as never);
-    const session = new Session(access as never, 1000, { clock: { monotonic: () => 0 }, tellsMs: 100 } as never);
+    const session = new Session(access as never, 1000, {
+      clock: { monotonic: () => 0 },
+      tellsMs: 100,
+      idlePart: 0.25,
+    } as never);
     const confirm = vi.spyOn(session, 'confirm').mockResolvedValue(undefined);
     await session.sync();
     return confirm.mock.calls.length;
@@ -26,7 +30,11 @@ test('a read after a slow sync goes over the same connection', async () => {
   const connection = { isClosed: false, isIdle: true, close() {}, ask };
   open.mockResolvedValue({ connection, ticket: { id: 1n, timeoutMs: 1000 } } as never);
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
-  const session = new Session(access as never, 1000, { clock: { monotonic: () => now }, tellsMs: 100 } as never);
+  const session = new Session(access as never, 1000, {
+    clock: { monotonic: () => now },
+    tellsMs: 100,
+    idlePart: 0.25,
+  } as never);
   await session.sync();
   await session.data('/q/x');
   expect(open).toHaveBeenCalledOnce();

@@ -23,8 +23,6 @@ import {
 
 const SILENT_MAX_MS = 5000;
 const NOTHING = new Uint8Array(0);
-/** A session is idle when it has asked nothing for that part of its time. */
-const IDLE_PART = 4;
 /** What a follower cannot answer by itself, and leases ask. */
 const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat, Op.multi];
 const CONFLICTS: readonly number[] = [Refused.noNode, Refused.nodeExists, Refused.badVersion, Refused.notEmpty];
@@ -36,10 +34,16 @@ export interface Ensemble extends Access {
   readonly seen: { zxid: bigint };
 }
 
+export interface SessionTiming extends Timing {
+  /** A session connects anew when it has asked nothing for that part of its time. */
+  readonly idlePart: number;
+}
+
 export class Session {
   readonly #access: Ensemble;
   readonly #acl: Acl;
   readonly #timeoutMs: number;
+  readonly #idleMaxMs: number;
   readonly #hearing: Hearing;
   #ticket: Ticket;
   #connection: Connection | undefined;
@@ -49,11 +53,12 @@ export class Session {
   #at = 0;
   #isOver = false;
 
-  constructor(access: Ensemble, timeoutMs: number, timing: Timing) {
+  constructor(access: Ensemble, timeoutMs: number, timing: SessionTiming) {
     this.#access = access;
     this.#hearing = new Hearing(timing);
     // More has no place on the wire, and is more than any server grants.
     this.#timeoutMs = Math.min(Math.ceil(timeoutMs), 0x7fffffff);
+    this.#idleMaxMs = this.#timeoutMs * timing.idlePart;
     this.#acl = access.digest === undefined ? { scheme: 'world', id: 'anyone' } : { scheme: 'auth', id: '' };
     this.#ticket = { id: 0n, password: new Uint8Array(16), timeoutMs: this.#timeoutMs };
   }
@@ -211,7 +216,7 @@ export class Session {
     // A read stays with the server that has just caught up for it, however long that took.
     const idleMs = isByLeader ? this.#hearing.idleMs : this.#hearing.quietMs;
     // One that was idle may be about to end, or have ended while this process stood still: of a new connection the leader hears at once.
-    if (idleMs > this.#timeoutMs / IDLE_PART) this.disconnect();
+    if (idleMs > this.#idleMaxMs) this.disconnect();
     const connection = await this.#connected();
     const answered = this.#hearing.asks(isByLeader);
     try {
@@ -312,10 +317,10 @@ export class Session {
 /** The sessions of one purpose, by their time. */
 export class Sessions {
   readonly #access: Ensemble;
-  readonly #timing: Timing;
+  readonly #timing: SessionTiming;
   readonly #sessions = new Map<number, Session>();
 
-  constructor(access: Ensemble, timing: Timing) {
+  constructor(access: Ensemble, timing: SessionTiming) {
     this.#access = access;
     this.#timing = timing;
   }

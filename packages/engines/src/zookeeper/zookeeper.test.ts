@@ -146,7 +146,7 @@ test('a connection that has ended while the process stood still is not asked', a
   });
   await shared.engine.records.get('x');
   for (const socket of sockets) socket.destroy();
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2600);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 8100);
   expect(await shared.engine.records.get('x')).toBeUndefined();
   await end();
 });

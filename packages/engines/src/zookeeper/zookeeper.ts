@@ -13,6 +13,8 @@ import { ZooKeeperLogs, ZooKeeperRecords } from './zookeeper-store.ts';
 
 /** Of the shortest session, which has two ticks: half a tick, and some time to spare. */
 const TELLS_PART = 0.3;
+/** A lease needs most of its session's time, a question only a moment. */
+const [LEASES_IDLE_PART, DATA_IDLE_PART] = [0.25, 0.8];
 
 const OPTIONS: Names<ZooKeeperOptions> = {
   endpoints: true,
@@ -63,9 +65,13 @@ export class ZooKeeperEngine implements Engine {
       seen: { zxid: 0n },
     };
     const timing = { clock: env.clock, tellsMs: ttlMinMs * TELLS_PART };
-    const sessions = (): Sessions => new Sessions(access, timing);
+    const sessions = (idlePart: number): Sessions => new Sessions(access, { ...timing, idlePart });
     // What is written must not keep a lease alive that nobody renews.
-    const [ofLeases, ofData, ofLarge] = [sessions(), sessions(), sessions()];
+    const [ofLeases, ofData, ofLarge] = [
+      sessions(LEASES_IDLE_PART),
+      sessions(DATA_IDLE_PART),
+      sessions(DATA_IDLE_PART),
+    ];
     this.#sessions = [ofLeases, ofData, ofLarge];
     const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock);
     const place = { sessions: ofData, ofLarge, leases, prefix, drawId: () => drawId(env) };
