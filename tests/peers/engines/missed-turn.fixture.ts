@@ -14,4 +14,14 @@ export async function expectToAskWithinTurn(leases: Leases): Promise<void> {
   await pause(300);
   expect(await take('c')).toMatchObject({ kind: 'taken' });
   expect(await take('b')).toMatchObject({ kind: 'busy', retryAfterMs: 150 });
+  // Who takes it after a missed turn leaves no place in the line.
+  await take('d');
+  await leases.release('x', 'c'.repeat(24));
+  await pause(300);
+  expect(await take('d')).toMatchObject({ kind: 'taken' });
+  await leases.release('x', 'd'.repeat(24));
+  await take('e');
+  await take('f');
+  await leases.release('x', 'e'.repeat(24));
+  expect(await take('f')).toMatchObject({ kind: 'taken' });
 }

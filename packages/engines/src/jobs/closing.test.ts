@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause, wait } from '../world.ts';
 import type { JobTurn } from './options.ts';
@@ -27,3 +28,22 @@ test.each([
     expect(next).not.toHaveBeenCalled();
   }),
 );
+
+test('a run whose claim has lost its answer at close is left to another instance', () =>
+  simulated(async (other, env, engine) => {
+    const shared = new Coordinator<never>(engine, env);
+    const [work, options] = [vi.fn(), { everyMs: 60_000, attemptsMax: 1 }];
+    await shared.job('x', options, work);
+    const put = engine.records.put.bind(engine.records);
+    await new Promise((resolve) => {
+      vi.spyOn(engine.records, 'put').mockImplementationOnce(async (...given) => {
+        await put(...given);
+        resolve(shared.close());
+        throw new EngineError('unavailable', 'no answer');
+      });
+    });
+    const job = await other.job('x', options, work);
+    await pause(env, 20_000);
+    expect(await job.history()).toMatchObject([{ outcome: 'done' }]);
+    expect(work).toHaveBeenCalledOnce();
+  }));

@@ -9,7 +9,7 @@ import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
-import { orAborted, wait } from '../world.ts';
+import { orAborted, rest, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
 import { type Calendar, calendarOf, warnIfOver } from './calendar.ts';
 import { historyOf, JOBS, type JobRun, runOf } from './history.ts';
@@ -128,7 +128,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       warnIfOver(name, job.#rules.calendar, now);
     };
     const { closing, closed } = place.lines;
-    const known = job.#insist(() => place.running.pace.run(makeKnown), closing);
+    const known = job.#insist(() => place.running.pace.run(makeKnown), { signal: closing });
     await orAborted(known, closed);
     place.running.noteSchedule(name, job.#rules.calendar.text, job.#stop.signal);
     job.#ended = outsideAll(() => job.#follow());
@@ -346,7 +346,7 @@ export class Job<Tx = never> implements AsyncDisposable {
         held,
         seen.page,
       );
-    }, held.signal);
+    }, held);
     return { ...claimed, held, now };
   }
 
@@ -456,16 +456,19 @@ export class Job<Tx = never> implements AsyncDisposable {
     await RUN.trace(call, work);
   }
 
-  /** Until it succeeds, fails for good, or `signal` aborts. A process that is ending tries for a moment more. */
-  async #insist(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  /** Until it succeeds, fails for good, or `term` is over: a lease is not when its holder is asked to stop. A process that is ending tries for a moment more. */
+  async #insist(work: () => Promise<void>, term: { signal: AbortSignal; isOver?: boolean }): Promise<void> {
+    const { signal } = term;
+    const isLate = (): boolean => term.isOver ?? signal.aborted;
     for (let failures = 1; ; failures++) {
       try {
         return await work();
       } catch (error) {
         const isFinal = !(error instanceof EngineError && error.retryable);
-        if (isFinal || signal.aborted || (this.#isOver && failures > 3)) throw error;
+        if (isFinal || isLate() || (this.#isOver && failures > 3)) throw error;
       }
-      await wait(this.#place.env, this.#pauseAfter(failures), signal);
+      await rest(this.#place.env, this.#pauseAfter(failures), signal.aborted ? undefined : signal);
+      if (isLate()) signal.throwIfAborted();
     }
   }
 

@@ -40,6 +40,10 @@ end
 if not owner then
   token = grown(KEYS[2])
   redis.call('hset', KEYS[1], 'owner', ARGV[1], 'token', token)
+  -- Nobody has handed it on: a place that stayed in the line would get a turn later.
+  if ARGV[3] == 'told' and redis.call('zrem', KEYS[3], ARGV[1]) == 1 and redis.call('exists', KEYS[3]) == 1 then
+    redis.call('hset', KEYS[1], 'awaited', '1')
+  end
 end
 redis.call('pexpire', KEYS[1], ARGV[2])
 return {token, 0}`);
