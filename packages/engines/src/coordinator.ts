@@ -253,13 +253,13 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     checkFrom('jobsMs', jobsMs, 0);
     this.#running.isEnding = true;
     if (requestsMs > 0) this.#requests ??= limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied());
-    if (jobsMs > 0) this.#jobs ??= limited(this.#env, jobsMs, 'jobs', () => this.#running.atWork.emptied());
+    if (jobsMs > 0) this.#jobs ??= limited(this.#env, jobsMs, 'jobs', () => this.#running.runs.emptied());
     const { grace } = this;
     if (grace !== undefined) await grace;
     this.#stop();
-    const ended = (): Promise<unknown> => Promise.all([this.#holdings.emptied(), this.#transactions.emptied()]);
-    if (this.#holdings.size + this.#transactions.size > 0)
-      await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
+    const open = [this.#holdings, this.#transactions, this.#running.runs];
+    const ended = (): Promise<unknown> => Promise.all(open.map((each) => each.emptied()));
+    if (open.some(({ size }) => size > 0)) await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
     const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
     const release = (): Promise<unknown> => Promise.allSettled([...this.#holdings].map((held) => held.release()));

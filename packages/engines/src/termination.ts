@@ -21,6 +21,8 @@ export function bindToProcess(env: EngineEnv): void {
   if (typeof globalThis.process?.kill === 'function') ofProcess.add(env);
 }
 
+export const isOfProcess = (env: EngineEnv): boolean => ofProcess.has(env);
+
 /**
  * To be awaited before each refusal that takes no time. A loop that asks again at once would keep holders from giving back, and timers from ending the
  * process. Not each time: a test that fakes time is to get its refusal.

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { PortLink } from '../conformance/port-link.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
@@ -46,4 +47,31 @@ test('a run whose claim has lost its answer at close is left to another instance
     await pause(env, 20_000);
     expect(await job.history()).toMatchObject([{ outcome: 'done' }]);
     expect(work).toHaveBeenCalledOnce();
+  }));
+
+test.each([
+  [{ jobsMs: 300_000 }, 30_000],
+  [{}, 9200],
+])('close(%j) waits through an outage of %i ms to write down the end of a run', (options, awayMs) =>
+  simulated(async (other, env, engine) => {
+    const link = new PortLink();
+    const shared = new Coordinator(link.before(engine), env);
+    await (await shared.job('x', { everyMs: 1e10 }, () => link.set('cut'))).runNow();
+    await pause(env, 100);
+    void pause(env, awayMs).then(() => link.set('pass'));
+    await shared.close(options);
+    expect(await other.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
+  }),
+);
+
+test('an end that is not written down is told before close resolves, once', () =>
+  simulated(async (_other, env, engine) => {
+    const [link, onError] = [new PortLink(), vi.fn()];
+    const shared = new Coordinator(link.before(engine), env);
+    await (await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'))).runNow();
+    await pause(env, 100);
+    await shared.close({ timeoutMs: 1000 });
+    expect(String(onError.mock.calls)).toContain('may run again');
+    await pause(env, 60_000);
+    expect(onError).toHaveBeenCalledOnce();
   }));

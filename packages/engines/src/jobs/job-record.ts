@@ -53,7 +53,7 @@ export const LATE_MS = 60_000;
 /** An error may be long, and is kept with each run. */
 const ERROR_MAX = 500;
 
-const GONE = 'the process that ran it is gone';
+const GONE = 'the process that ran it is gone, or was cut off or blocked for longer than ttlMs';
 
 /** A job that is new, or has another schedule, does not make up for times of before. */
 export function register(record: JobRecord | undefined, { calendar }: JobRules, now: number): JobRecord {

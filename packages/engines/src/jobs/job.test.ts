@@ -365,7 +365,7 @@ describe('a job', () => {
       using _ = observe((kind) => (outcome) => void counted.push(`${kind} ${outcome}`));
       await engine.records.put('job/x', changed, kept!.revision);
       await pause(env, 2 * MINUTE_MS);
-      expect(told).toEqual(['Error: the process that ran it is gone']);
+      expect(told).toEqual(['Error: the process that ran it is gone, or was cut off or blocked for longer than ttlMs']);
       expect(counted).toContain('job.run failed');
       expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
     }));

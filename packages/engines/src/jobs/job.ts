@@ -2,6 +2,7 @@ import { type Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { Backoff } from '@quorate/patterns/resilience';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { askedPauseMs } from '../asked-pause.ts';
+import { withBreath } from '../breath.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
@@ -34,6 +35,7 @@ import {
 } from './job-record.ts';
 import type { JobOptions, JobTurn, JobWork } from './options.ts';
 import type { Room } from './running.ts';
+import { tellEnd } from './tell-end.ts';
 
 export type { JobOptions, JobTurn, JobWork } from './options.ts';
 
@@ -53,8 +55,6 @@ const LOOK_MS = 60_000;
 const OTHERS_TURN_MS = 1000;
 const RUN = new Operation('job.run');
 const AGAIN = new Backoff({ baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
-/** Until the end of a run is written down, another instance may take it for cut off. */
-const TELL_AGAIN_MS = 400;
 /** After an outage: the time for a question to time out, and for a client to connect. */
 const TELLING_MS = 8000;
 
@@ -252,11 +252,12 @@ export class Job<Tx = never> implements AsyncDisposable {
       });
       this.#silentRun = begun?.run?.token;
       if (begun === undefined) return Math.max(0, othersMs - (env.clock.monotonic() - lookedAt));
-      await this.#runClaimed(begun);
+      running.runs.add(begun);
+      await this.#runClaimed(begun).finally(() => running.runs.delete(begun));
       return 0;
     } catch (error) {
       // Else it has waited for the engine alone.
-      if (room !== undefined || running.atWork.size > 0) this.#waitedMs = env.clock.monotonic() - since;
+      if (room !== undefined || running.count > 0) this.#waitedMs = env.clock.monotonic() - since;
       throw error;
     } finally {
       await held?.[Symbol.asyncDispose]();
@@ -355,7 +356,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     if (givenUp !== undefined) this.#giveUp(givenUp);
     if (run === undefined) return;
     const since = clock.monotonic();
-    const end = await this.#end(run, held);
+    const end = await withBreath(this.#place.env, this.#place.engine.name, () => this.#end(run, held));
     if (end === undefined) return;
     const endedAt = now + clock.monotonic() - since;
     try {
@@ -367,23 +368,18 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** Needs no lease: whoever takes over changes the record, and only that counts. Who is ending tries for as long as a lease lasts, if the work was done. */
   async #writeEnd(held: Held<Tx>, end: End, endedAt: number): Promise<void> {
-    const { env } = this.#place;
+    const { env, lines } = this.#place;
     const until = env.clock.monotonic() + (end.kind === 'done' ? this.#ttlMs : 0);
-    for (let failures = 1; ; failures++) {
-      try {
-        return await this.#book.change(
-          (record) => record && finish(record, String(held.token), end, endedAt, this.#rules),
-        );
-      } catch (cause) {
-        if (!(cause instanceof EngineError && cause.retryable)) throw cause;
-        if (this.#isOver && failures > 3 && (held.isOver || env.clock.monotonic() > until)) {
-          const message = `${this.name} was done, but may run again, since that could not be written down: ${cause.message}`;
-          if (end.kind === 'done') this.#report(new EngineError(cause.code, message, { cause }));
-          return;
-        }
-      }
-      await wait(env, Math.min(this.#pauseAfter(failures), TELL_AGAIN_MS));
-    }
+    await tellEnd(env, lines.closed, {
+      write: () =>
+        this.#book.change((record) => record && finish(record, String(held.token), end, endedAt, this.#rules)),
+      pauseMs: (failures) => this.#pauseAfter(failures),
+      isLate: () => this.#isOver && env.clock.monotonic() > until,
+      givenUp: (cause) => {
+        const message = `${this.name} was done, but may run again, since that could not be written down: ${cause.message}`;
+        if (end.kind === 'done') this.#report(new EngineError(cause.code, message, { cause }));
+      },
+    });
   }
 
   /** Its process has vanished, and could not count the failure. */
@@ -420,7 +416,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     onAbort(this.#stop.signal, interrupt);
     onAbort(signal, lost);
     this.#running = held;
-    this.#place.running.atWork.add(held);
+    this.#place.running.count += 1;
     try {
       await this.#do({ scheduledAt: new Date(scheduledAt), attempt: attempts, signal, held });
       return { kind: 'done' };
@@ -434,7 +430,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, askedMs) };
     } finally {
       this.#running = undefined;
-      this.#place.running.atWork.delete(held);
+      this.#place.running.count -= 1;
       offAbort(this.#stop.signal, interrupt);
       offAbort(signal, lost);
     }

@@ -49,8 +49,10 @@ export class Running {
   /** Many are due together. */
   readonly pace: Pace = new Pace();
   readonly time: SharedTime = new SharedTime();
-  /** The leases of those that are at work. */
-  readonly atWork: Holdings<object> = new Holdings();
+  /** How many are at work. */
+  count = 0;
+  /** Until their end is written down, which may outlast their lease. */
+  readonly runs: Holdings<object> = new Holdings();
   /** `close` has been called: what began now would soon be cut off. */
   isEnding = false;
   /** That they have taken all connections of the pool. */

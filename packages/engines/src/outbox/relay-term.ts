@@ -9,6 +9,7 @@ import {
 } from '@quorate/patterns/transactions';
 import { askedPauseMs } from '../asked-pause.ts';
 import type { Bells } from '../bells.ts';
+import { withBreath } from '../breath.ts';
 import { EngineError } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
@@ -272,7 +273,7 @@ export class RelayTerm<Tx, M> {
   }
 
   async #send({ entry, attempt }: Effect<'send'>): Promise<void> {
-    const { env } = this.#parts;
+    const { env, engine } = this.#parts;
     const { position, message } = entry;
     const { id, key, body } = message;
     const controller = new AbortController();
@@ -286,7 +287,8 @@ export class RelayTerm<Tx, M> {
     });
     let answer: OutboxRelayInput<NumberedMessage> = { kind: 'delivered', position };
     try {
-      await this.#deliver({ id, key, body: JSON.parse(body) as M, position, attempt, signal: controller.signal });
+      const delivery = { id, key, body: JSON.parse(body) as M, position, attempt, signal: controller.signal };
+      await withBreath(env, engine, () => this.#deliver(delivery));
     } catch (error) {
       const why = reasonOf(error);
       answer = {
@@ -314,6 +316,9 @@ export class RelayTerm<Tx, M> {
   async #deliver(delivery: Delivery<M>): Promise<void> {
     const { engine, outbox, deliver } = this.#parts;
     const { id, key, attempt, signal } = delivery;
+    // It may have waited behind others.
+    signal.throwIfAborted();
+    if (this.#isStopping) throw new EngineError('closed', `message ${id} is left to the next relay`);
     let delivered: Promise<unknown> | undefined;
     const begin = (): Promise<unknown> => {
       delivered = (async () => whole(await deliver(delivery)))();

@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { NAME_MAX_BYTES } from '../arguments.ts';
+import { withBreath } from '../breath.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
@@ -89,6 +90,11 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, not
   else onAbort(held.signal, abort);
   return {
     signal: own.signal,
+    begin: (work) =>
+      withBreath(place.env, place.engine.name, async () => {
+        if (held.isOver) held.signal.throwIfAborted();
+        return work();
+      }),
     mayHaveWritten: () => first !== undefined,
     end() {
       hasEnded = true;

@@ -64,6 +64,8 @@ export function checkSteps<Tx, I, R>(steps: readonly Step<Tx, I, R>[]): void {
 const INSIST_MAX = 20;
 
 export interface CallTools<Tx> extends StepTools<Tx> {
+  /** Calls the step when it is its turn. */
+  begin<T>(work: () => T | Promise<T>): Promise<T>;
   /** Its `once` is done, or under way. */
   mayHaveWritten(): boolean;
   /** Refuses further `once`, and waits for those under way: what they write must not come after the next attempt, or after the undoing. */
@@ -97,13 +99,13 @@ function ofWholeStep(error: unknown): unknown {
 /** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */
 async function outcome<Tx, R>(
   step: { readonly name: string },
-  { mayHaveWritten, end, failed, ...tools }: CallTools<Tx>,
+  { begin, mayHaveWritten, end, failed, ...tools }: CallTools<Tx>,
   work: (tools: StepTools<Tx>) => R | Promise<R>,
 ): Promise<R> {
   let result: R;
   try {
     try {
-      result = await whole(await work(tools));
+      result = await whole(await begin(() => work(tools)));
     } finally {
       await end();
     }

@@ -1,0 +1,42 @@
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { EngineError } from '../engine-error.ts';
+import { type EngineEnv, wait } from '../world.ts';
+
+/** Until the end of a run is written down, another instance may take it for cut off. */
+const TELL_AGAIN_MS = 400;
+const ATTEMPTS_MIN = 4;
+
+interface Telling {
+  write(): Promise<unknown>;
+  pauseMs(failures: number): number;
+  isLate(): boolean;
+  /** Called once at most. */
+  givenUp(cause: EngineError): void;
+}
+
+/** Writes down the end of a run, through an outage. Who still tries at `closed` says so within that event: the process may end right after it. */
+export async function tellEnd(env: EngineEnv, closed: AbortSignal, telling: Telling): Promise<void> {
+  let last: EngineError | undefined;
+  let hasTold = false;
+  const giveUp = {
+    handleEvent(): void {
+      if (!hasTold) telling.givenUp(last ?? new EngineError('timed-out', 'no answer before close() ended'));
+      hasTold = true;
+    },
+  };
+  if (!closed.aborted) onAbort(closed, giveUp);
+  try {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return void (await telling.write());
+      } catch (error) {
+        if (!(error instanceof EngineError && error.retryable)) throw error;
+        last = error;
+      }
+      if (attempt >= ATTEMPTS_MIN && (closed.aborted || telling.isLate())) return giveUp.handleEvent();
+      await wait(env, Math.min(telling.pauseMs(attempt), TELL_AGAIN_MS));
+    }
+  } finally {
+    offAbort(closed, giveUp);
+  }
+}
