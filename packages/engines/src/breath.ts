@@ -1,4 +1,4 @@
-/** Deliveries, steps and jobs are begun by the dozen. Were they to compute one after the other in one turn of the event loop, no lease would be renewed meanwhile. */
+/** Deliveries, steps, jobs and what is done under locks are begun by the dozen. Were they to compute one after the other in one turn of the event loop, no lease would be renewed meanwhile. */
 import { isOfProcess } from './termination.ts';
 import type { EngineEnv } from './world.ts';
 
@@ -11,31 +11,50 @@ let turn: Promise<void> | undefined;
 /** By nothing that an application's tests fake. */
 const realMs = (): number => process.uptime() * 1000;
 
-/** Calls `work` at once, or after timers and sockets have had a turn. In a simulation work takes no time, and `memory()` must keep step with fake timers. */
-export function withBreath<T>(env: EngineEnv, engine: string, work: () => Promise<T>): Promise<T> {
+/**
+ * Calls `work` at once, or after timers and sockets have had a turn, unless the signal of its `lease`, which is only made when it is read, aborts meanwhile.
+ * In a simulation work takes no time, and `memory()` must keep step with fake timers.
+ */
+export function withBreath<T>(
+  env: EngineEnv,
+  engine: string,
+  work: () => Promise<T>,
+  lease?: { readonly signal: AbortSignal },
+): Promise<T> {
   const isReal = engine !== 'memory' && isOfProcess(env) && typeof MessageChannel === 'function';
-  return isReal && isDue() ? later(work) : work();
+  return isReal && isDue() ? later(work, lease?.signal) : work();
 }
 
 const isDue = (): boolean => realMs() - turnedAt > TURN_MAX_MS;
 
-async function later<T>(work: () => Promise<T>): Promise<T> {
+async function later<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  const wasAborted = signal?.aborted;
   do {
     turn ??= nextTurn();
     await turn;
+    if (!wasAborted) signal?.throwIfAborted();
   } while (isDue());
   return work();
 }
 
 function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    const { port1, port2 } = new MessageChannel();
-    port1.addEventListener('message', () => {
-      port1.close();
+  return new Promise((resolve) =>
+    soon(() => {
       [turnedAt, turn] = [realMs(), undefined];
       resolve();
-    });
-    port1.start();
-    port2.postMessage(undefined);
+    }),
+  );
+}
+
+/** Tests fake `setImmediate`; but Bun hears many messages before it looks at its timers. */
+const soon: (call: () => void) => unknown = 'Bun' in globalThis ? setImmediate : byMessage;
+
+function byMessage(call: () => void): void {
+  const { port1, port2 } = new MessageChannel();
+  port1.addEventListener('message', () => {
+    port1.close();
+    call();
   });
+  port1.start();
+  port2.postMessage(undefined);
 }

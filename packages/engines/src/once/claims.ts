@@ -33,6 +33,7 @@ function ownOf<Tx>({ lines }: Place<Tx>): Own {
 export const recordName = (key: string): string => `once/${key}`;
 
 export interface Claim {
+  readonly lease?: { readonly signal: AbortSignal };
   /**
    * The work is done: whoever comes with the key from now on gets this, or `instead` when the engine refuses to keep it, as it is too large. Rejects with that refusal.
    */
@@ -111,7 +112,7 @@ export async function claim<Tx>(place: Place<Tx>, request: Request, options?: Lo
         atWork.delete(name);
       }
     });
-    return impatient(place, key, claimed, Math.max(KEEPING_MS, options?.ttlMs ?? 0));
+    return { ...impatient(place, key, claimed, Math.max(KEEPING_MS, options?.ttlMs ?? 0)), lease: held };
   } finally {
     if (!isMine) await held?.[Symbol.asyncDispose]();
   }

@@ -1,5 +1,6 @@
 import { isBytes } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
+import { withBreath } from '../breath.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { warnOfLoss } from '../json.ts';
 import { isRefusedControl } from '../lent.ts';
@@ -126,7 +127,7 @@ async function answered<Tx, T>(
   if (typeof claimed === 'string') return answerIn<T>(key, claimed);
   let answer: T;
   try {
-    answer = await whole(await fn(undefined as Tx));
+    answer = await withBreath(place.env, engine.name, async () => whole(await fn(undefined as Tx)), claimed.lease);
   } catch (error) {
     await claimed.drop();
     throw error;

@@ -108,6 +108,7 @@ export class RelayTerm<Tx, M> {
     this.#sendMs = sendMs;
     const own = {
       sendMs,
+      timesSends: false,
       attemptsMax,
       delayMs: pauseOf(parts.outbox, delayMs, defaultDelayMs),
       aheadMax: AHEAD_MAX,
@@ -182,8 +183,9 @@ export class RelayTerm<Tx, M> {
       return;
     }
     if (this.#isStopping) return;
+    const { env, engine } = this.#parts;
     if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
-    else if (effect.kind === 'send') this.#send(effect).catch(this.#fail);
+    else if (effect.kind === 'send') withBreath(env, engine, () => this.#send(effect)).catch(this.#fail);
     else this.#park(effect).catch(this.#fail);
   }
 
@@ -273,7 +275,9 @@ export class RelayTerm<Tx, M> {
   }
 
   async #send({ entry, attempt }: Effect<'send'>): Promise<void> {
-    const { env, engine } = this.#parts;
+    // It may have waited behind others.
+    if (this.#isStopping) return;
+    const { env } = this.#parts;
     const { position, message } = entry;
     const { id, key, body } = message;
     const controller = new AbortController();
@@ -283,12 +287,12 @@ export class RelayTerm<Tx, M> {
       controller.abort(new EngineError('timed-out', `message ${id} was not taken within ${this.#sendMs} ms`));
       if (this.#deliveries > deliveries && this.#sending.size > 1) this.#warnOfLine();
       // Whether it ends or not.
+      this.#step({ kind: 'failed', position, isPoison: false, why: 'no answer came in time', attempt });
       this.#leave(controller);
     });
     let answer: OutboxRelayInput<NumberedMessage> = { kind: 'delivered', position };
     try {
-      const delivery = { id, key, body: JSON.parse(body) as M, position, attempt, signal: controller.signal };
-      await withBreath(env, engine, () => this.#deliver(delivery));
+      await this.#deliver({ id, key, body: JSON.parse(body) as M, position, attempt, signal: controller.signal });
     } catch (error) {
       const why = reasonOf(error);
       answer = {
@@ -316,9 +320,6 @@ export class RelayTerm<Tx, M> {
   async #deliver(delivery: Delivery<M>): Promise<void> {
     const { engine, outbox, deliver } = this.#parts;
     const { id, key, attempt, signal } = delivery;
-    // It may have waited behind others.
-    signal.throwIfAborted();
-    if (this.#isStopping) throw new EngineError('closed', `message ${id} is left to the next relay`);
     let delivered: Promise<unknown> | undefined;
     const begin = (): Promise<unknown> => {
       delivered = (async () => whole(await deliver(delivery)))();

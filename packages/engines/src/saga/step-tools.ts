@@ -92,7 +92,7 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, not
     signal: own.signal,
     begin: (work) =>
       withBreath(place.env, place.engine.name, async () => {
-        if (held.isOver) held.signal.throwIfAborted();
+        held.signal.throwIfAborted();
         return work();
       }),
     mayHaveWritten: () => first !== undefined,

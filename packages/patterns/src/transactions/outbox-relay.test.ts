@@ -68,3 +68,15 @@ test('a relay has passed what it has delivered or skipped, and not what it sends
   step({ kind: 'delivered', position: 5 });
   expect(all.filter((entry) => relay.hasPassed(entry)).map(({ position }) => position)).toEqual([1, 5]);
 });
+
+test.each([
+  [{}, true],
+  [{ timesSends: false }, false],
+])('with %j, a message without an answer is given up: %s', (options, expected) => {
+  const relay = new OutboxRelay<number>({ sendMs: 1000, attemptsMax: 1, ...options });
+  const out: OutboxRelayEffect<number>[] = [];
+  relay.step({ kind: 'start', acknowledgedTo: 0 }, Instant.of(0), out);
+  relay.step({ kind: 'entries', entries: [{ position: 1, id: 1, key: 'k', message: 0 }] }, Instant.of(0), out);
+  relay.step({ kind: 'tick' }, Instant.of(5000), out);
+  expect(out.some(({ kind }) => kind === 'park')).toBe(expected);
+});

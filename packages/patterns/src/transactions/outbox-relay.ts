@@ -27,6 +27,8 @@ export interface OutboxRelayOptions<M = never> {
   readonly aheadSize?: { readonly max: number; of(message: M): number };
   /** An answer is waited for so long; then the message is sent again. So are those to `read` and `park`, which are asked for again. */
   readonly sendMs: number;
+  /** False: a `send` is waited for until it is answered. For a driver that begins it later, and says `failed` when its time is up. Default true. */
+  readonly timesSends?: boolean;
   /** How often a message is sent before it is parked. Default 10. */
   readonly attemptsMax?: number;
   /** How long to wait after attempt `attempt`, from 1; at least 0. Default: 100 ms, doubled each time, to 30 s. */
@@ -116,6 +118,7 @@ const defaultDelayMs = (attempt: number): number => Math.min(30_000, 100 * 2 ** 
 
 export class OutboxRelay<M> {
   readonly #sendMs: number;
+  readonly #timesSends: boolean;
   readonly #sendingMax: number;
   readonly #aheadMax: number;
   readonly #aheadSize: OutboxRelayOptions<M>['aheadSize'];
@@ -153,6 +156,7 @@ export class OutboxRelay<M> {
   constructor(options: OutboxRelayOptions<M>) {
     this.#aheadSize = options.aheadSize;
     this.#sendMs = options.sendMs;
+    this.#timesSends = options.timesSends ?? true;
     this.#sendingMax = options.sendingMax ?? 64;
     this.#aheadMax = options.aheadMax ?? 1024;
     this.#attemptsMax = options.attemptsMax ?? 10;
@@ -355,7 +359,7 @@ export class OutboxRelay<M> {
       item.phase = 'sending';
       item.attempt += 1;
       this.#sending += 1;
-      this.#setTimer(item, Instant.add(now, this.#sendMs));
+      if (this.#timesSends) this.#setTimer(item, Instant.add(now, this.#sendMs));
       out.push({ kind: 'send', entry: item.entry, attempt: item.attempt });
     }
     if (looked > 0) this.#ready.splice(0, looked);
