@@ -69,3 +69,15 @@ test('sendMs does not count the wait behind other deliveries', async () => {
   await expect.poll(() => shared.outboxes(), { timeout: 30_000 }).toEqual([]);
   expect(deliver).toHaveBeenCalledTimes(KEYS.length);
 });
+
+test('work that has computed is followed by a rest', async () => {
+  await using shared = onServer();
+  const begunAt: number[] = [];
+  const work = (): void => {
+    begunAt.push(performance.now());
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  };
+  await Promise.all(['a', 'b'].map((name) => shared.lock(name).run(work)));
+  // No machine is too slow for that.
+  expect(begunAt[1]! - begunAt[0]!).toBeGreaterThan(325);
+});

@@ -3,9 +3,13 @@ import { isOfProcess } from './termination.ts';
 import type { EngineEnv } from './world.ts';
 
 const TURN_MAX_MS = 20;
+/** After work that has computed, of its time: one turn is too little for renewals that wait for a pool, or connect first. */
+const REST_PART = 0.1;
+const REST_MAX_MS = 200;
 
 /** There is one event loop, whatever the number of engines. */
 let turnedAt = 0;
+let restUntil = 0;
 let turn: Promise<void> | undefined;
 
 /** By nothing that an application's tests fake. */
@@ -22,7 +26,8 @@ export function withBreath<T>(
   lease?: { readonly signal: AbortSignal },
 ): Promise<T> {
   const isReal = engine !== 'memory' && isOfProcess(env) && typeof MessageChannel === 'function';
-  return isReal && isDue() ? later(work, lease?.signal) : work();
+  if (!isReal) return work();
+  return isDue() ? later(work, lease?.signal) : timed(work);
 }
 
 const isDue = (): boolean => realMs() - turnedAt > TURN_MAX_MS;
@@ -34,16 +39,26 @@ async function later<T>(work: () => Promise<T>, signal: AbortSignal | undefined)
     await turn;
     if (!wasAborted) signal?.throwIfAborted();
   } while (isDue());
-  return work();
+  return timed(work);
+}
+
+function timed<T>(work: () => T): T {
+  const since = realMs();
+  const result = work();
+  const tookMs = realMs() - since;
+  if (tookMs > TURN_MAX_MS) restUntil = realMs() + Math.min(tookMs * REST_PART, REST_MAX_MS);
+  return result;
 }
 
 function nextTurn(): Promise<void> {
-  return new Promise((resolve) =>
-    soon(() => {
+  return new Promise((resolve) => {
+    const look = (): void => {
+      if (realMs() < restUntil) return void soon(look);
       [turnedAt, turn] = [realMs(), undefined];
       resolve();
-    }),
-  );
+    };
+    soon(look);
+  });
 }
 
 /** Tests fake `setImmediate`; but Bun hears many messages before it looks at its timers. */

@@ -128,3 +128,20 @@ test.each([
     expect(onError).toHaveBeenCalledTimes(errors);
   }),
 );
+
+test('a run whose lease is lost before it begins has used no attempt', () =>
+  simulated(async (shared, env, engine) => {
+    const work = vi.fn();
+    await shared.job('x', { everyMs, attemptsMax: 1, ttlMs: 1000 }, work);
+    const put = engine.records.put.bind(engine.records);
+    await new Promise((resolve) => {
+      vi.spyOn(engine.records, 'put').mockImplementationOnce(async (...given) => {
+        const answer = await put(...given);
+        engine.leases.forget();
+        resolve(await pause(env, 2000));
+        return answer;
+      });
+    });
+    await pause(env, 5000);
+    expect(work).toHaveBeenCalledOnce();
+  }));

@@ -409,8 +409,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #end({ scheduledAt, attempts }: KeptRun, held: Held<Tx>): Promise<End | undefined> {
     const { signal } = held;
     // Listeners that come after the event hear nothing.
-    if (this.#isOver || this.#place.running.isEnding) return { kind: 'not-begun' };
-    if (signal.aborted) return undefined;
+    if (this.#isOver || this.#place.running.isEnding || signal.aborted) return { kind: 'not-begun' };
     const interrupt = { handleEvent: () => held.interrupt(this.#stop.signal.reason) };
     const lost = { handleEvent: () => this.#warnOfPool(signal.reason) };
     onAbort(this.#stop.signal, interrupt);
