@@ -32,6 +32,7 @@ const compute = (): void => void Atomics.wait(new Int32Array(new SharedArrayBuff
 
 test.each([deliveries, steps, jobs, locks, onces])('timers have a turn between $name that compute', async (begin) => {
   await using shared = onServer();
+  using _uptime = vi.spyOn(process, 'uptime').mockReturnValue(3600);
   let ticks = 0;
   const ticking = setInterval(() => ticks++, 1);
   onTestFinished(() => clearInterval(ticking));

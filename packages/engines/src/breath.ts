@@ -12,8 +12,9 @@ let turnedAt = 0;
 let restUntil = 0;
 let turn: Promise<void> | undefined;
 
-/** By nothing that an application's tests fake. */
-const realMs = (): number => process.uptime() * 1000;
+/** Fake timers leave it alone; the test of a health route may replace it later. */
+const uptime = globalThis.process?.uptime?.bind(process);
+const realMs = (): number => uptime() * 1000;
 
 /**
  * Calls `work` at once, or after timers and sockets have had a turn, unless the signal of its `lease`, which is only made when it is read, aborts meanwhile.
@@ -61,8 +62,12 @@ function nextTurn(): Promise<void> {
   });
 }
 
-/** Tests fake `setImmediate`; but Bun hears many messages before it looks at its timers. */
-const soon: (call: () => void) => unknown = 'Bun' in globalThis ? setImmediate : byMessage;
+/** Bun hears many messages before it looks at its timers. Of its two other ways, a test may have faked one. */
+function soon(call: () => void): void {
+  const { Bun } = globalThis as { Bun?: { sleep(ms: number): Promise<void> } };
+  if (Bun === undefined) byMessage(call);
+  else void Promise.race([Bun.sleep(1), new Promise(setImmediate)]).then(call);
+}
 
 function byMessage(call: () => void): void {
   const { port1, port2 } = new MessageChannel();
