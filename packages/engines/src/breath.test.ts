@@ -19,6 +19,9 @@ const jobs: Begin = (shared, work) =>
   Promise.all(KEYS.map(async (name) => (await shared.job(name, { everyMs: 1e10 }, work)).runNow()));
 
 const locks: Begin = (shared, work) => Promise.all(KEYS.map((name) => shared.lock(name).run(work)));
+const permits: Begin = (shared, work) => Promise.all(KEYS.map((name) => shared.semaphore(name, { size: 1 }).run(work)));
+const writers: Begin = (shared, work) => Promise.all(KEYS.map((name) => shared.readWriteLock(name).write.run(work)));
+const joints: Begin = (shared, work) => Promise.all(KEYS.map((name) => shared.lockAll([name]).run(work)));
 const onces: Begin = (shared, work) => Promise.all(KEYS.map((key) => shared.once(key, work)));
 
 function onServer(): Coordinator {
@@ -28,23 +31,27 @@ function onServer(): Coordinator {
   );
 }
 
-const compute = (): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25);
+const block = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+const compute = (): void => block(25);
 
-test.each([deliveries, steps, jobs, locks, onces])('timers have a turn between $name that compute', async (begin) => {
-  await using shared = onServer();
-  using _uptime = vi.spyOn(process, 'uptime').mockReturnValue(3600);
-  let ticks = 0;
-  const ticking = setInterval(() => ticks++, 1);
-  onTestFinished(() => clearInterval(ticking));
-  const seen: number[] = [];
-  await begin(shared, () => {
-    seen.push(ticks);
-    compute();
-  });
-  await expect.poll(() => seen.length, { timeout: 60_000 }).toBe(KEYS.length);
-  // The first two may share one: a message can be heard in the turn in which it was sent.
-  expect(new Set(seen.slice(1)).size).toBe(KEYS.length - 1);
-});
+test.each([deliveries, steps, jobs, locks, permits, writers, joints, onces])(
+  'timers have a turn between $name that compute',
+  async (begin) => {
+    await using shared = onServer();
+    using _uptime = vi.spyOn(process, 'uptime').mockReturnValue(3600);
+    let ticks = 0;
+    const ticking = setInterval(() => ticks++, 1);
+    onTestFinished(() => clearInterval(ticking));
+    const seen: number[] = [];
+    await begin(shared, () => {
+      seen.push(ticks);
+      compute();
+    });
+    await expect.poll(() => seen.length, { timeout: 60_000 }).toBe(KEYS.length);
+    // The first two may share one: a message can be heard in the turn in which it was sent.
+    expect(new Set(seen.slice(1)).size).toBe(KEYS.length - 1);
+  },
+);
 
 test.each([deliveries, steps, jobs, locks, onces])(
   '$name that wait for their turn at close do not begin',
@@ -76,9 +83,52 @@ test('work that has computed is followed by a rest', async () => {
   const begunAt: number[] = [];
   const work = (): void => {
     begunAt.push(performance.now());
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+    block(300);
   };
   await Promise.all(['a', 'b'].map((name) => shared.lock(name).run(work)));
   // No machine is too slow for that.
   expect(begunAt[1]! - begunAt[0]!).toBeGreaterThan(325);
+});
+
+test('a delivery that takes a lock does not wait for all that have not begun', async () => {
+  await using shared = onServer();
+  const begun = vi.fn(compute);
+  const begunBefore = await new Promise<number>((resolve) => {
+    void deliveries(shared, () => {
+      begun();
+      return shared.lock('x').run(() => resolve(begun.mock.calls.length));
+    });
+  });
+  expect(begunBefore).toBeLessThan(KEYS.length);
+});
+
+test('work whose caller gives up while it waits for its turn does not begin', async () => {
+  await using shared = onServer();
+  const stop = new AbortController();
+  const work = vi.fn(() => {
+    compute();
+    if (work.mock.calls.length === 2) stop.abort();
+  });
+  await Promise.allSettled(KEYS.map((name) => shared.lock(name).run(work, { signal: stop.signal })));
+  expect(work).toHaveBeenCalledTimes(2);
+  expect(await shared.locks()).toEqual([]);
+});
+
+test('work whose lease ends in a pause while it waits for its turn does not begin', async () => {
+  await using shared = onServer();
+  const work = vi.fn(() => {
+    setTimeout(() => block(1600), 1);
+    compute();
+  });
+  compute();
+  await Promise.allSettled(['a', 'b'].map((key) => shared.once(key, work, { ttlMs: 1500 })));
+  expect(work).toHaveBeenCalledOnce();
+});
+
+test('who loses an office before its turn stands again', async () => {
+  await using shared = onServer();
+  compute();
+  const migration = shared.lock('tables').run(() => block(1100));
+  expect(await shared.election('leader', { ttlMs: 1000 }).run(() => 'led')).toBe('led');
+  await migration;
 });

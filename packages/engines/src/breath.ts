@@ -6,39 +6,48 @@ const TURN_MAX_MS = 20;
 /** After work that has computed, of its time: one turn is too little for renewals that wait for a pool, or connect first. */
 const REST_PART = 0.1;
 const REST_MAX_MS = 200;
+/** A turn that takes longer was a pause of the process. */
+const PAUSE_MS = 250;
 
 /** There is one event loop, whatever the number of engines. */
 let turnedAt = 0;
 let restUntil = 0;
 let turn: Promise<void> | undefined;
+/** In every other turn. Else a delivery that takes a lock would wait behind all that have not begun, while its time runs. */
+let areCallsFirst = false;
+
+/** The signal of a lease is only made when it is read. */
+type Abortable = { readonly signal?: AbortSignal | undefined } | undefined;
 
 /** Fake timers leave it alone; the test of a health route may replace it later. */
 const uptime = globalThis.process?.uptime?.bind(process);
 const realMs = (): number => uptime() * 1000;
 
 /**
- * Calls `work` at once, or after timers and sockets have had a turn, unless the signal of its `lease`, which is only made when it is read, aborts meanwhile.
+ * Calls `work` at once, or after timers and sockets have had a turn. `caller`: for a call of the application, what ends its wait.
  * In a simulation work takes no time, and `memory()` must keep step with fake timers.
  */
 export function withBreath<T>(
   env: EngineEnv,
   engine: string,
   work: () => Promise<T>,
-  lease?: { readonly signal: AbortSignal },
+  ...caller: readonly Abortable[]
 ): Promise<T> {
   const isReal = engine !== 'memory' && isOfProcess(env) && typeof MessageChannel === 'function';
   if (!isReal) return work();
-  return isDue() ? later(work, lease?.signal) : timed(work);
+  return isDue() ? later(work, caller) : timed(work);
 }
 
 const isDue = (): boolean => realMs() - turnedAt > TURN_MAX_MS;
 
-async function later<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  const wasAborted = signal?.aborted;
+async function later<T>(work: () => Promise<T>, caller: readonly Abortable[]): Promise<T> {
+  const signals = caller.map((each) => each?.signal).filter((signal) => !signal?.aborted);
+  const isCall = caller.length > 0;
   do {
     turn ??= nextTurn();
     await turn;
-    if (!wasAborted) signal?.throwIfAborted();
+    if (isCall !== areCallsFirst) await undefined;
+    for (const signal of signals) signal?.throwIfAborted();
   } while (isDue());
   return timed(work);
 }
@@ -53,9 +62,13 @@ function timed<T>(work: () => T): T {
 
 function nextTurn(): Promise<void> {
   return new Promise((resolve) => {
+    let pausedFrom = realMs() + PAUSE_MS;
     const look = (): void => {
-      if (realMs() < restUntil) return void soon(look);
-      [turnedAt, turn] = [realMs(), undefined];
+      // Once: timers are to say first which leases have ended meanwhile.
+      const hasPaused = realMs() > pausedFrom;
+      if (hasPaused) pausedFrom = Number.POSITIVE_INFINITY;
+      if (hasPaused || realMs() < restUntil) return soon(look);
+      [turnedAt, turn, areCallsFirst] = [realMs(), undefined, !areCallsFirst];
       resolve();
     };
     soon(look);

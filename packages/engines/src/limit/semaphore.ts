@@ -1,6 +1,7 @@
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
+import { inTurn } from '../lock/in-turn.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { type LockTakeOptions, patiently, type TakeOptions } from '../lock/patience.ts';
 import { heldAround, runAndRelease } from '../lock/scopes.ts';
@@ -65,7 +66,7 @@ export class Semaphore<Tx = never> {
   /** Runs `fn` while it has a permit, and gives what that gives. */
   async run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options: LockTakeOptions = {}): Promise<T> {
     checkFunction('fn', fn);
-    return runAndRelease(this.#place.lines, await this.take(options), fn);
+    return runAndRelease(this.#place.lines, await this.take(options), inTurn(this.#place, fn, options));
   }
 
   /** Of the locks that are its permits. @internal */

@@ -54,7 +54,8 @@ export class Election<Tx = never> {
       } catch (error) {
         if (has(end, 'in office')) throw error;
         if (has(end, 'never elected')) {
-          if (!(error instanceof EngineError && error.retryable)) throw error;
+          // The lease may have ended before it was the turn of `serve`.
+          if (!(error instanceof EngineError && (error.retryable || error.code === 'lease-lost'))) throw error;
           await wait(this.#env, AGAIN_MS, signal);
         }
       }

@@ -4,6 +4,7 @@ import { invalid, shown } from '../engine-error.ts';
 import { handedOut } from '../undone.ts';
 import { bindMethods } from './bound.ts';
 import type { Held } from './held.ts';
+import { inTurn } from './in-turn.ts';
 import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
 import { type LockTakeOptions, patiently, promptly } from './patience.ts';
 import { runWithin } from './scopes.ts';
@@ -101,7 +102,7 @@ export class JointLock<Tx = never> {
     const { lines } = this.#place;
     const within = joint.each.reduce<() => Promise<T>>(
       (inner, held) => () => runWithin(lines, held, inner),
-      async () => fn(joint),
+      () => inTurn(this.#place, fn, options)(joint),
     );
     try {
       return handedOut(await within());

@@ -1,9 +1,9 @@
 import { type AbortListener, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../arguments.ts';
-import { withBreath } from '../breath.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { Operation } from '../operations/operation.ts';
 import { Held } from './held.ts';
+import { inTurn } from './in-turn.ts';
 import type { Lines } from './line.ts';
 import { type LockTakeOptions, patiently, type TakeOptions } from './patience.ts';
 import type { Place } from './place.ts';
@@ -89,9 +89,7 @@ export class Lock<Tx = never> {
   /** Runs `fn` while it has the lock, and gives what that gives. `fn` should stop when `held.signal` aborts, and write under `held.guard` or `held.token`. */
   async run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options: LockTakeOptions & TokenOption = {}): Promise<T> {
     checkFunction('fn', fn);
-    const { env, engine, lines } = this.#place;
-    const work = (held: Held<Tx>): Promise<T> => withBreath(env, engine.name, async () => fn(held), held);
-    return runAndRelease(lines, await this.take(options), work);
+    return runAndRelease(this.#place.lines, await this.take(options), inTurn(this.#place, fn, options));
   }
 
   #reenter(token: bigint, signal: AbortSignal | undefined): Promise<Held<Tx>> {

@@ -3,6 +3,7 @@ import { checkFrom, checkFunction, checkKnown, type Names } from '../arguments.t
 import { invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
 import type { Held } from './held.ts';
+import { inTurn } from './in-turn.ts';
 import { Lock, type LockOptions, type Place } from './lock.ts';
 import { type LockTakeOptions, patiently, promptly, type TakeOptions } from './patience.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
@@ -55,7 +56,7 @@ export class ReadWriteLock<Tx = never> {
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runAndRelease(place.lines, await this.read.take(taking), fn);
+        return runAndRelease(place.lines, await this.read.take(taking), inTurn(place, fn, taking));
       },
     };
     this.write = {
@@ -65,7 +66,7 @@ export class ReadWriteLock<Tx = never> {
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runAndRelease(place.lines, await this.write.take(taking), fn);
+        return runAndRelease(place.lines, await this.write.take(taking), inTurn(place, fn, taking));
       },
     };
   }
