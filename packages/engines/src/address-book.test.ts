@@ -40,9 +40,9 @@ test('the last answer stands in for a slow one, which counts for the next', asyn
 });
 
 // Only Linux has 127.0.0.2 without being told.
-test.runIf(process.platform === 'linux').each([consul, etcd, zookeeper])(
-  '$name goes on to the next address of a name when one hangs up',
-  async (open) => {
+test.runIf(process.platform === 'linux').each(Object.entries({ consul, etcd, zookeeper }))(
+  '%s goes on to the next address of a name when one hangs up',
+  async (_name, open) => {
     const [hosts, reached] = [['127.0.0.1', '127.0.0.2'], new Set<string>()];
     let port = 0;
     for (const host of hosts) {
@@ -71,13 +71,16 @@ test.each([
   expect(await lookup('known.test', {}).catch((error) => error.code)).toBe(expected);
 });
 
-test.each([consul, etcd])('$name looks a name up again whose server answers, and cannot serve', async (open) => {
-  const server = createHttpServer((_request, response) => response.writeHead(503).end());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  const addresses = vi.fn(async () => ['127.0.0.1']);
-  answerWith(addresses);
-  await using shared = open({ endpoints: [`one.test:${(server.address() as AddressInfo).port}`] });
-  for (const _ of [1, 2]) await expect(shared.engine.records.get('x')).rejects.toThrow('503');
-  expect(addresses).toHaveBeenCalledTimes(2);
-});
+test.each(Object.entries({ consul, etcd }))(
+  '%s looks a name up again whose server answers, and cannot serve',
+  async (_name, open) => {
+    const server = createHttpServer((_request, response) => response.writeHead(503).end());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const addresses = vi.fn(async () => ['127.0.0.1']);
+    answerWith(addresses);
+    await using shared = open({ endpoints: [`one.test:${(server.address() as AddressInfo).port}`] });
+    for (const _ of [1, 2]) await expect(shared.engine.records.get('x')).rejects.toThrow('503');
+    expect(addresses).toHaveBeenCalledTimes(2);
+  },
+);

@@ -34,9 +34,9 @@ function onServer(): Coordinator {
 const block = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 const compute = (): void => block(25);
 
-test.each([deliveries, steps, jobs, locks, permits, writers, joints, onces])(
-  'timers have a turn between $name that compute',
-  async (begin) => {
+test.each(Object.entries({ deliveries, steps, jobs, locks, permits, writers, joints, onces }))(
+  'timers have a turn between %s that compute',
+  async (_what, begin) => {
     await using shared = onServer();
     using _uptime = vi.spyOn(process, 'uptime').mockReturnValue(3600);
     let ticks = 0;
@@ -53,9 +53,9 @@ test.each([deliveries, steps, jobs, locks, permits, writers, joints, onces])(
   },
 );
 
-test.each([deliveries, steps, jobs, locks, onces])(
-  '$name that wait for their turn at close do not begin',
-  async (begin) => {
+test.each(Object.entries({ deliveries, steps, jobs, locks, onces }))(
+  '%s that wait for their turn at close do not begin',
+  async (_what, begin) => {
     const shared = onServer();
     let calls = 0;
     await new Promise((resolve) => {
@@ -99,7 +99,7 @@ test('a delivery that takes a lock does not wait for all that have not begun', a
       return shared.lock('x').run(() => resolve(begun.mock.calls.length));
     });
   });
-  expect(begunBefore).toBeLessThan(KEYS.length);
+  expect(begunBefore).toBeLessThanOrEqual(3);
 });
 
 test('work whose caller gives up while it waits for its turn does not begin', async () => {

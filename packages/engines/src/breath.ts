@@ -13,6 +13,8 @@ const PAUSE_MS = 250;
 let turnedAt = 0;
 let restUntil = 0;
 let turn: Promise<void> | undefined;
+/** What calls have computed since the last turn. Only for that do they wait: they have a lock that others may want. */
+let callsMs = 0;
 /** In every other turn. Else a delivery that takes a lock would wait behind all that have not begun, while its time runs. */
 let areCallsFirst = false;
 
@@ -35,7 +37,8 @@ export function withBreath<T>(
 ): Promise<T> {
   const isReal = engine !== 'memory' && isOfProcess(env) && typeof MessageChannel === 'function';
   if (!isReal) return work();
-  return isDue() ? later(work, caller) : timed(work);
+  const isCall = caller.length > 0;
+  return (isCall ? callsMs > TURN_MAX_MS : isDue()) ? later(work, caller) : timed(work, isCall);
 }
 
 const isDue = (): boolean => realMs() - turnedAt > TURN_MAX_MS;
@@ -49,13 +52,14 @@ async function later<T>(work: () => Promise<T>, caller: readonly Abortable[]): P
     if (isCall !== areCallsFirst) await undefined;
     for (const signal of signals) signal?.throwIfAborted();
   } while (isDue());
-  return timed(work);
+  return timed(work, isCall);
 }
 
-function timed<T>(work: () => T): T {
+function timed<T>(work: () => T, isCall: boolean): T {
   const since = realMs();
   const result = work();
   const tookMs = realMs() - since;
+  if (isCall) callsMs += tookMs;
   if (tookMs > TURN_MAX_MS) restUntil = realMs() + Math.min(tookMs * REST_PART, REST_MAX_MS);
   return result;
 }
@@ -68,7 +72,7 @@ function nextTurn(): Promise<void> {
       const hasPaused = realMs() > pausedFrom;
       if (hasPaused) pausedFrom = Number.POSITIVE_INFINITY;
       if (hasPaused || realMs() < restUntil) return soon(look);
-      [turnedAt, turn, areCallsFirst] = [realMs(), undefined, !areCallsFirst];
+      [turnedAt, turn, callsMs, areCallsFirst] = [realMs(), undefined, 0, !areCallsFirst];
       resolve();
     };
     soon(look);
