@@ -49,6 +49,7 @@ async function later<T>(work: () => Promise<T>, caller: readonly Abortable[]): P
   do {
     turn ??= nextTurn();
     await turn;
+    // All wake together: this lets the other line go first.
     if (isCall !== areCallsFirst) await undefined;
     for (const signal of signals) signal?.throwIfAborted();
   } while (isDue());
