@@ -7,6 +7,7 @@ import { sharedLookup } from '@quorate/env/node';
 const SLOW_MS = 500;
 const FAILED_MAX = 16;
 
+/** `KnownNames` of `env` keeps one address for datagrams; connections need all, in an order. */
 export class AddressBook {
   /** By name, the last answer, however late it was. */
   readonly #known = new Map<string, readonly LookupAddress[]>();

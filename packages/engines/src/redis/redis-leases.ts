@@ -132,6 +132,7 @@ export class RedisLeases implements Leases {
   }
 
   async release(name: string, attempt: string): Promise<boolean> {
+    this.#standing.set(attempt, false);
     const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
     const released = Number(await this.#run(RELEASE, keys, [attempt, this.#keys.turns, String(TURN_MS)]));
     this.#awaited.set(name, released === 2);
