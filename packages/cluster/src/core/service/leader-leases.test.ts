@@ -4,12 +4,13 @@ import { coreError } from '../../protocol/messages.ts';
 import { LeaderLeases, type LeaderLeasesParts } from './leader-leases.ts';
 import type { WriteSink } from './write-batch.ts';
 
-test('a leader that stops before it could take the leases over tries no more', () => {
+function leading() {
+  let now = 0;
   const armed = new Set<() => void>();
   const asked: WriteSink[] = [];
   const parts = {
     env: {
-      clock: { monotonic: () => Instant.of(0) },
+      clock: { monotonic: () => Instant.of(now) },
       timers: {
         at: (_: Instant, fn: () => void) => {
           armed.add(fn);
@@ -20,9 +21,30 @@ test('a leader that stops before it could take the leases over tries no more', (
     view: { leads: true, term: 3, onChange: () => ({ [Symbol.dispose]: () => {} }) },
     writes: { add: (_: Uint8Array, sink: WriteSink) => void asked.push(sink) },
     line: { respond: () => {} },
+    machine: { leases: [], users: {} },
     extendMs: 300,
   };
   const leases = new LeaderLeases(parts as unknown as LeaderLeasesParts);
+  const pass = (ms: number): void => {
+    now += ms;
+    for (const fn of [...armed]) if (armed.delete(fn)) fn();
+  };
+  return { leases, armed, asked, pass };
+}
+
+test('a lease that has run out is revoked again only when the first revocation has failed', () => {
+  const { leases, asked, pass } = leading();
+  (asked.pop()!.written as () => void)();
+  leases.granted(1, 2);
+  for (let i = 0; i < 5; i++) pass(3000);
+  expect(asked).toHaveLength(1);
+  asked[0]!.refused(0, coreError('too-many-requests'), undefined);
+  pass(3000);
+  expect(asked).toHaveLength(2);
+});
+
+test('a leader that stops before it could take the leases over tries no more', () => {
+  const { leases, armed, asked } = leading();
   expect(asked).toHaveLength(1);
   leases[Symbol.dispose]();
   asked[0]!.refused(0, coreError('stopped'), undefined);

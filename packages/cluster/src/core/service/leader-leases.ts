@@ -44,14 +44,14 @@ type KeptAlive = (error: CoreError | undefined, ttlSeconds: number, revision: nu
 const RETRY_MS = 500;
 /** Renewals that wait for the take-over; more are refused with `too-many-requests`. */
 const EARLY_RENEWALS_MAX = 65_536;
-/** A revocation has no answer that anybody waits for: the state machine's telling that the lease is gone is what counts. */
-const IGNORE: WriteSink = { written: () => {}, refused: () => {} };
 
 export class LeaderLeases implements LeaseListener, Disposable {
   readonly #parts: LeaderLeasesParts;
   readonly #table: LeaseTable = new LeaseTable();
   readonly #effects: LeaseTableEffect[] = [];
   readonly #subscription: Disposable;
+  /** Leases whose revocation of this term is on its way. A second one might come after a client has granted the id anew, and would end that lease. */
+  #expiring = new Set<number>();
   #timer: Disposable | undefined;
   #timerAt: Instant | undefined;
   #retry: Disposable | undefined;
@@ -111,6 +111,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
   #tookOver(term: number): void {
     const { machine, extendMs } = this.#parts;
     const leases = Array.from(machine.leases, ({ id, ttlSeconds }) => ({ id, ttlMs: ttlSeconds * 1000 }));
+    this.#expiring = new Set();
     this.#step({ kind: 'promote', term, leases, extendMs });
     this.#answerEarly((done, id) => this.#renew(id, done));
   }
@@ -148,7 +149,12 @@ export class LeaderLeases implements LeaseListener, Disposable {
   /** The table asks again for what is not gone after a while, so that a refusal needs no care here. */
   #expire(id: number, leaderTerm: number): void {
     const { writes, machine } = this.#parts;
-    writes.add(byItself(machine.users, encodeCommand({ kind: 'lease-revoke', id, leaderTerm })), IGNORE, 0);
+    const expiring = this.#expiring;
+    if (expiring.has(id)) return;
+    expiring.add(id);
+    const over = (): void => void expiring.delete(id);
+    const revoke = byItself(machine.users, encodeCommand({ kind: 'lease-revoke', id, leaderTerm }));
+    if (writes.add(revoke, { written: over, refused: over }, 0) !== undefined) over();
   }
 
   // --- Renewal
