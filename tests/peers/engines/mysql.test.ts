@@ -9,10 +9,10 @@ import {
 } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
+import { testLimitRows } from './mysql-limits.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
-import { testGrowingQuota, testUnusedLimits } from './unused-limits.fixture.ts';
 
 const programs = mysqlPrograms();
 const PACKAGES = { MariaDB: 'Debian: mariadb-server-core', MySQL: 'conda-forge: mysql-server' };
@@ -90,6 +90,8 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       },
     },
   });
+
+  testLimitRows(() => settings(server.port));
 
   test('names that nobody wants are removed past a guarded transaction, which holds up no other lock', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });
@@ -476,22 +478,6 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
         .lock('x')
         .run(() => 'taken', { waitMaxMs: 10_000 }),
     ).toBe('taken');
-    await pool.end();
-  });
-
-  test('rows of limits come as they are needed, and go when nobody has used them for an hour', async () => {
-    await prepare('limits');
-    const pool = createPromisePool(settings(server.port));
-    const open = () => mysql(pool, { database: 'limits' });
-    await testUnusedLimits(open, {
-      age: (table, time) => pool.query(`update limits.${table} set ${time} = ${time} - 7200000000`),
-      names: async (table) => (await pool.query<RowDataPacket[]>(`select distinct name from limits.${table}`))[0],
-    });
-    await testGrowingQuota(open, async (where) => (await pool.query<[]>(`select 1 from limits.${where}`))[0]);
-    // As when its last place was taken while the others were removed.
-    await pool.query(`delete from limits.quorate_quota where place < 2`);
-    const quota = mysql(pool, { database: 'limits' }).limit('daily', { max: 3, windowMs: 86_400_000 });
-    expect(await quota.tryTake({ amount: 2 })).toMatchObject({ taken: true });
     await pool.end();
   });
 });

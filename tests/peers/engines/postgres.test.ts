@@ -365,6 +365,22 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await testGrowingQuota(open, async (where) => (await client.query(`select from tidy.${where}`)).rows);
     }));
 
+  test('a reset that is slow to commit keeps nobody from what was free before', () =>
+    asked((slow) =>
+      asked(async (client) => {
+        await postgres(client, { schema: 'resets' }).prepare();
+        const [one, two] = [slow, client].map((each) =>
+          postgres(each, { schema: 'resets' }).limit('x', { max: 5, windowMs: 60_000 }),
+        );
+        await one!.take();
+        await slow.query('begin');
+        await one!.reset();
+        expect(await two!.tryTake({ amount: 4 })).toMatchObject({ taken: true });
+        await slow.query('commit');
+        expect(await two!.left()).toBe(1);
+      }),
+    ));
+
   test('a quota whose rows are just being removed as unused refuses nobody', () =>
     asked((sweeper) =>
       asked(async (client) => {

@@ -15,6 +15,7 @@ interface Parts<Tx> {
   /** In place of `end`: it was lost, and now its holder has stopped. */
   abandon?(): void;
   readClock?(): void;
+  wasRenewed?(): boolean;
   leave(): void;
 }
 
@@ -102,6 +103,11 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   /** Neither lost nor released, whatever its signal says. @internal */
   get isHad(): boolean {
     return !this.#hasEnded && this.#parts.outer?.isHad !== false;
+  }
+
+  /** So its lease is long enough for this engine. @internal */
+  get wasRenewed(): boolean {
+    return this.#parts.wasRenewed?.() === true;
   }
 
   /** Before work begins: after a pause of the process, other callbacks may come before the timer that tells of a loss. @internal */

@@ -98,6 +98,7 @@ export class JointLock<Tx = never> {
       // One may have been lost while another was waited for.
       for (const held of taken) held.readClock();
       if (!joint.signal.aborted) return joint;
+      if (taken.some((held) => held.wasRenewed)) losses = 0;
       await joint[Symbol.asyncDispose]();
     }
   }

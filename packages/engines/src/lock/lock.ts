@@ -156,6 +156,7 @@ export class Lock<Tx = never> {
               end,
               abandon: () => tenure.abandon(),
               readClock: () => tenure.readClock(),
+              wasRenewed: () => tenure.wasRenewed,
               leave: out,
             });
             holdings.add(held);

@@ -79,3 +79,27 @@ test('a lock of several parts says so when its lease is too short to get them al
     for (const lock of [shared.lockAll(['a', 'b'], { ttlMs: 500 }), shared.readWriteLock('x', { ttlMs: 500 }).read])
       await expect(lock.take()).rejects.toThrow('give a longer ttlMs');
   }));
+
+test.each(['lockAll', 'write'])('%s waits on through outages, however many', (kind) =>
+  simulated(async (shared, env, { leases }) => {
+    const name = kind === 'lockAll' ? 'b' : 'semaphore/0/readers/x';
+    await leases.take({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
+    const lock = kind === 'lockAll' ? shared.lockAll(['a', 'b']) : shared.readWriteLock('x').write;
+    const ending = lock.run(() => 'had').catch((error: unknown) => error);
+    const renew = leases.renew.bind(leases);
+    for (let outage = 0; outage < 15; outage++) {
+      await pause(env, 30_000);
+      leases.renew = () => Promise.reject(new EngineError('unavailable', 'it is down'));
+      await pause(env, 12_000);
+      leases.renew = renew;
+      // It gets the last part, and begins anew behind somebody else.
+      const first = kind === 'lockAll' ? 'a' : 'read-write/x';
+      await leases.take({ name: first, attempt: `third ${outage}`, ttlMs: 8000, waits: false });
+      if (kind === 'lockAll') await leases.release(name, 'other');
+      await pause(env, 7000);
+      await leases.take({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
+    }
+    await leases.release(name, 'other');
+    expect(await ending).toBe('had');
+  }),
+);

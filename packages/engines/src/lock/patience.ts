@@ -82,10 +82,13 @@ function whyNot<Tx>(
   });
 }
 
-/** For locks of several parts, which begin anew when one is lost: a lease that lasts for less than two round trips is lost each time. */
+/**
+ * For locks of several parts, which begin anew when one is lost: a lease that lasts for less than two round trips is lost each time. `losses`: since a part was
+ * last renewed, so that outages do not add up.
+ */
 export function checkLosses(name: string, losses: number): void {
   if (losses < LOSSES_MAX) return;
-  const message = `${name}: a part of it was lost ${losses} times before the others were had: the engine is often away, or too slow: give a longer ttlMs`;
+  const message = `${name}: a part of it was lost ${losses} times in a row before it could be renewed: the engine is too slow, or away most of the time: give a longer ttlMs`;
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }
 

@@ -124,6 +124,7 @@ export class ReadWriteLock<Tx = never> {
       // Also giving back the gate may take longer than a lease lasts.
       entered?.readClock();
       if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!;
+      if (gate.wasRenewed) losses = 0;
       await entered?.[Symbol.asyncDispose]();
     }
   }

@@ -76,6 +76,7 @@ export class Tenure {
   #isListening = false;
   #isOver = false;
   #wasGone = false;
+  #wasRenewed = false;
   /** A renewal has found it gone. */
   #isRevoked = false;
   /** Something may stand in the engine under our attempt. */
@@ -135,6 +136,11 @@ export class Tenure {
   /** Somebody else had it when it was asked for. */
   get hasWaited(): boolean {
     return this.#hasWaited;
+  }
+
+  /** In time, once at least. */
+  get wasRenewed(): boolean {
+    return this.#wasRenewed;
   }
 
   /** The engine knew nothing of it when it was given back. */
@@ -343,6 +349,7 @@ export class Tenure {
       this.#isRevoked = !isAlive;
       if (isAlive) this.#granted(id);
       else this.#step({ kind: 'refused', id });
+      this.#wasRenewed ||= !this.#isOver;
     } catch {
       // Until the deadline every error may pass.
       this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });

@@ -158,9 +158,12 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
   async reset(name: string): Promise<void> {
     const { meter, quota } = this.#tables;
     await this.#query(`update ${meter} set tat = 0 where name = ?`, [bytes(name)]);
-    // By the index that takers lock first, or they deadlock.
-    const free = `update ${quota} force index (free) set free_at = ${A_WHILE_AGO} where name = ? and free_at > ${NOW}`;
-    await this.#query(unchecked(free), [bytes(name)]);
+    const taken = `where name = ? and free_at > ${NOW}`;
+    const [row] = (await this.#query(`select count(*) as taken from ${quota} ${taken}`, [bytes(name)])).rows;
+    const count = Number(row?.['taken'] ?? 0);
+    // By the index that takers lock first, or they deadlock. With a limit, or the row after the last is locked too, which is of another name.
+    const free = `update ${quota} force index (free) set free_at = ${A_WHILE_AGO} ${taken} order by free_at limit ?`;
+    if (count > 0) await this.#query(unchecked(free), [bytes(name), count]);
   }
 
   async #correct(key: Buffer, window: number): Promise<void> {

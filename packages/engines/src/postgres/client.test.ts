@@ -105,7 +105,7 @@ test('what the server has undone because of another transaction is asked again w
     };
     return { query, ...more };
   };
-  failures = 3;
+  failures = 30;
   expect(await postgres(client({ totalCount: 1 })).engine.leases.renew('x', 1n, 1)).toBe(false);
   failures = 3;
   await expect(postgres(client({})).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });

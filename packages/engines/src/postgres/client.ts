@@ -86,7 +86,8 @@ const asking = (client: PostgresClient, ask: Query): Query =>
 
 /** Somebody else has changed the same row, which `repeatable read` and `serializable` do not forgive; or both waited for each other; or the connection has discarded its plans, and the pool that one. */
 const UNDONE = new Set<unknown>(['40001', '40P01', '26000']);
-const ATTEMPTS_MAX = 10;
+/** Of those who meet at a row one wins each time: among eight, one in a hundred loses ten times. */
+const ATTEMPTS_MAX = 100;
 
 async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {

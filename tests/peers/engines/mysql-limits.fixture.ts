@@ -1,0 +1,77 @@
+import { type MysqlClient, mysql } from '@quorate/engines/mysql';
+import { createPool, type PoolOptions } from 'mysql2/promise';
+import { expect, onTestFinished, test } from 'vitest';
+import { testGrowingQuota, testUnusedLimits } from './unused-limits.fixture.ts';
+
+const HOUR_MS = 3_600_000;
+
+/** How the rows of limits are made, locked and removed. */
+export function testLimitRows(settings: () => PoolOptions): void {
+  async function prepared(database: string) {
+    const pool = createPool({ ...settings(), connectionLimit: 6 });
+    onTestFinished(() => pool.end());
+    const open = () => mysql(pool, { database });
+    await open().prepare();
+    return { pool, open };
+  }
+
+  test('rows of limits come as they are needed, and go when nobody has used them for an hour', async () => {
+    const { pool, open } = await prepared('limits');
+    await testUnusedLimits(open, {
+      age: (table, time) => pool.query(`update limits.${table} set ${time} = ${time} - 7200000000`),
+      names: async (table) => (await pool.query<[]>(`select distinct name from limits.${table}`))[0],
+    });
+    await testGrowingQuota(open, async (where) => (await pool.query<[]>(`select 1 from limits.${where}`))[0]);
+    // As when its last place was taken while the others were removed.
+    await pool.query(`delete from limits.quorate_quota where place < 2`);
+    const quota = open().limit('daily', { max: 3, windowMs: 86_400_000 });
+    expect(await quota.tryTake({ amount: 2 })).toMatchObject({ taken: true });
+  });
+
+  test('a quota whose rows are just being removed as unused refuses nobody', async () => {
+    const { pool, open } = await prepared('swept');
+    const sweeper = await pool.getConnection();
+    await sweeper.query(`insert into swept.quorate_quota values ('x', 0, 0), ('x', 1, 0), ('x', 2, 0)`);
+    await sweeper.beginTransaction();
+    await sweeper.query('delete from swept.quorate_quota');
+    const trying = open().limit('x', { max: 3, windowMs: HOUR_MS }).tryTake({ amount: 2 });
+    await sweeper.query('do sleep(0.3)');
+    await sweeper.commit();
+    expect(await trying).toMatchObject({ taken: true });
+  });
+
+  test('a reset that is slow to commit locks nothing that is free, of its name or the next', async () => {
+    const { pool } = await prepared('resets');
+    const quota = (name: string, client: MysqlClient = pool) =>
+      mysql(client, { database: 'resets' }).limit(name, { max: 2, windowMs: HOUR_MS });
+    for (const name of ['ann', 'bob']) await quota(name).take();
+    const slow = await pool.getConnection();
+    const resetting = quota('ann', slow);
+    await resetting.left();
+    await slow.beginTransaction();
+    await resetting.reset();
+    const other = await pool.getConnection();
+    await other.beginTransaction();
+    for (const [name, free] of [
+      ['ann', 1],
+      ['bob', 2],
+    ] as const) {
+      const unlocked = 'select 1 from resets.quorate_quota force index (free) where name = ? for update skip locked';
+      expect((await other.query(unlocked, [name]))[0]).toHaveLength(free);
+    }
+    for (const each of [other, slow]) await each.commit();
+    expect(await quota('ann').left()).toBe(2);
+  });
+
+  test('resets and takers of one quota do not deadlock', async () => {
+    const { open } = await prepared('races');
+    const quota = () => open().limit('x', { max: 5000, windowMs: HOUR_MS, timeoutMs: 60_000 });
+    const repeat = async (call: () => Promise<unknown>): Promise<void> => {
+      for (let i = 0; i < 100; i++) await call();
+    };
+    const takers = Array.from({ length: 4 }, quota).map((each) => repeat(() => each.take({ amount: 7 })));
+    await Promise.all([...takers, ...[quota(), quota()].map((each) => repeat(() => each.reset()))]);
+    await quota().reset();
+    expect(await quota().left()).toBe(5000);
+  });
+}
