@@ -11,6 +11,7 @@ import { Running } from './jobs/running.ts';
 import { Limit, type LimitOptions } from './limit/limit.ts';
 import type { LimitLine } from './limit/limit-line.ts';
 import { Limits } from './limit/limits.ts';
+import { Questions } from './limit/questions.ts';
 import { Semaphore, type SemaphoreOptions } from './limit/semaphore.ts';
 import { type HeldLock, heldLocks } from './lists/locks.ts';
 import { listOutboxes } from './lists/outboxes.ts';
@@ -79,7 +80,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#env = env;
     this.#own = own;
     this.#lines = new Lines(brakeIn(env));
-    this.#limits = new Limits(this.#lines);
+    this.#limits = new Limits(this.#lines, new Questions(env, engine.meters?.questionsMax));
     // What is in memory ends with the process, and keeps nobody waiting.
     this.#holdings = engine.name === 'memory' ? new Holds() : holdingsIn(env, () => this.#stop());
   }
@@ -160,7 +161,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Does the work for a key once, on any machine: who comes later gets the first one's answer, as JSON keeps it. Rejects with `in-progress` while it is being done,
+   * Does the work for a key once, on any machine: who comes later gets the first one's answer. All get it as JSON keeps it, a `Date` as text. Rejects with `in-progress` while it is being done,
    * and with `mismatch` when the key came with another `body`. When `fn` rejects, nothing is kept and the next one does it. On an engine with transactions, what
    * `fn` writes through `tx` and the answer are committed together or not at all; on others a process that dies in the middle leaves the work to be done again.
    */

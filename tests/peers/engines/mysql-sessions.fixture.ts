@@ -21,6 +21,17 @@ export function testSessions(port: () => number): void {
     return { pool, tx, shared: mysql(pool) };
   };
 
+  test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
+    const { leases } = (await opened('stale')).shared.engine;
+    // Its statements began a minute ago.
+    const late = (await opened('stale', 'timestamp = unix_timestamp() - 60')).shared.engine.leases;
+    const request = { name: 'x', attempt: 'first', ttlMs: 50_000, waits: false };
+    const { token } = (await leases.take(request)) as { token: bigint };
+    expect(await late.take(request)).toEqual({ kind: 'taken', token });
+    expect(await late.renew('x', token, 50_000, false)).toBe(true);
+    expect(await leases.take({ ...request, attempt: 'second' })).toMatchObject({ kind: 'busy' });
+  });
+
   test('work sees all that was committed before its own first read, as in a transaction without us', async () => {
     const { pool, tx, shared } = await opened('sight');
     await pool.query('create table ledger (amount int)');

@@ -43,7 +43,7 @@ export async function answerExpress<Tx>(
     const isUnannounced = key !== undefined && (!isParsed || parsed === '{}') && mayHaveFrames(request);
     const upload = isUnread || isUnannounced ? new Upload(request, type) : undefined;
     const verdict = await judge(shared, { ...asked, upload }, options);
-    if (verdict !== undefined && (await isTooLate(response, verdict))) return;
+    if (verdict !== undefined && (await isTooLate(request, response, verdict))) return;
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);
   } catch (error) {

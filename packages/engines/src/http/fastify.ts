@@ -5,7 +5,7 @@ import { invalid } from '../engine-error.ts';
 import { FollowedResponse } from './followed-response.ts';
 import { withFiles } from './parsed.ts';
 import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge, warnOnce, wasJudged } from './requests.ts';
-import { follow, isTooLate, send, timedOut } from './responses.ts';
+import { follow, hasLeft, isTooLate, send, timedOut } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
 
 interface Request {
@@ -104,7 +104,10 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     };
     const verdict = await judge(shared, asked, options);
     if (verdict === undefined) return undefined;
-    if (await isTooLate(reply.raw, verdict)) return reply;
+    if (await isTooLate(request.raw, reply.raw, verdict)) {
+      if (!reply.raw.writableEnded) reply.hijack();
+      return reply;
+    }
     if ('claim' in verdict) {
       // What is written there is the answer as it was sent, after all hooks, and also that of handlers which write it themselves.
       followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
@@ -157,9 +160,6 @@ async function bodyOf(request: Request): Promise<{ readonly body: unknown; reado
   if (stream.readableDidRead) return { body: undefined };
   return { body: undefined, upload: new Upload(stream, type) };
 }
-
-/** `stream`: of HTTP/2. */
-const hasLeft = (raw: Reply['raw'] & { readonly stream?: Readable }): boolean => (raw.stream ?? raw).destroyed;
 
 /** For a client that has left: the body, if all of it is there at once. Status and headers are the reply's then. */
 async function unwrapped(payload: unknown, reply: Reply): Promise<Buffer | undefined> {

@@ -26,9 +26,26 @@ export function send(response: ServerResponse, answer: Answer): void {
   response.end(answer.body);
 }
 
-/** A time limit has answered while the engine was asked. Nothing has been done, so the key is given back. */
-export async function isTooLate(response: ServerResponse, verdict: NonNullable<Verdict>): Promise<boolean> {
-  if (!response.writableEnded) return false;
+/** `stream`: of HTTP/2. */
+export const hasLeft = (response: ServerResponse & { readonly stream?: Readable }): boolean =>
+  (response.stream ?? response).destroyed;
+
+/** A body that is left to the handler, and still unread: Node.js drops it when the client leaves. */
+function awaitsReader({ headers, readableDidRead }: IncomingMessage, { uploadRead }: Claimed): boolean {
+  const length = headers['content-length'];
+  const isAnnounced =
+    length === undefined ? 'transfer-encoding' in headers || 'content-type' in headers : length !== '0';
+  return uploadRead !== undefined && isAnnounced && !readableDidRead;
+}
+
+/** A time limit has answered while the engine was asked, or the client has left with its upload. Nothing has been done, so the key is given back. */
+export async function isTooLate(
+  request: IncomingMessage,
+  response: ServerResponse,
+  verdict: NonNullable<Verdict>,
+): Promise<boolean> {
+  const isBodyLost = 'claim' in verdict && hasLeft(response) && awaitsReader(request, verdict.claim);
+  if (!response.writableEnded && !isBodyLost) return false;
   if ('claim' in verdict) await verdict.claim.key.drop().catch(() => {});
   return true;
 }
@@ -63,6 +80,8 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   let isAnswered = response.headersSent;
   /** Its head had left before the client did. */
   let hadBegun = false;
+  /** Over HTTP/2 the handler takes it for an empty one, and answers to that. */
+  let isBodyLost = false;
   let head: Head | undefined;
   let isSettled = false;
   const settle = (): boolean => {
@@ -75,7 +94,10 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     return { status: response.statusCode, headers: headersOf(response.getHeaders()), ...head, body };
   };
   const keep = (answer: Answer, isCut: boolean): Promise<void> =>
-    keepAnswer(claim, isCut || (goesOn(request) && invitesRepeat(answer)) ? BROKEN_OFF : answer);
+    keepAnswer(
+      isBodyLost ? { ...claim, uploadRead: undefined } : claim,
+      isCut || (invitesRepeat(answer) ? goesOn(request) : isBodyLost) ? BROKEN_OFF : answer,
+    );
   const abandon = (): void => {
     if (!settle()) return;
     // A client that was told the length may leave with the last byte, before the source has read its own end.
@@ -88,6 +110,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     if (isSettled) return;
     chunksSeen = chunks.length;
     hadBegun = isAnswered;
+    isBodyLost = request.httpVersionMajor > 1 && awaitsReader(request, claim);
     if (isAnswered && !hasClientLeft(request)) abandon();
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
@@ -95,7 +118,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   });
   // So does one that is piped into it later, as by `sendFile`.
   response.on('pipe', (source) => {
-    if (response.destroyed || chunksSeen !== undefined) whenStalled(source, abandon);
+    if (hasLeft(response) || chunksSeen !== undefined) whenStalled(source, abandon);
   });
   const leaving = new Leaving(request, response);
   const noteLeaving = (): void => {
@@ -103,7 +126,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     request.headers['accept-encoding'] = 'identity';
     leaving.happen();
   };
-  if (response.destroyed) noteLeaving();
+  if (hasLeft(response)) noteLeaving();
   const own = response as unknown as Record<'destroy' | 'end' | 'write' | 'writeHead', Method>;
   const { destroy, end, write, writeHead } = own;
   own.destroy = (...parameters) => {
@@ -156,7 +179,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
       .finally(letGo);
     return response;
   };
-  return () => (response.destroyed || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
+  return () => (hasLeft(response) || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
 }
 
 /** Within which a source that was paused at its last chunk ends, or one that a compression holds up goes on. */

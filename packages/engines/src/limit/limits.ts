@@ -1,24 +1,27 @@
 import { onAbort } from '@quorate/patterns/base';
 import type { Lines } from '../lock/line.ts';
+import type { Questions } from './questions.ts';
 
 export type Closing = Pick<Lines, 'closing' | 'refuse'>;
 
 /** What the limits of one coordinator know together. Not in a `Limit`, of which a program may make one for each call or customer. */
 export class Limits<Line extends { close(reason: unknown): void }> {
   readonly end: Closing;
+  readonly questions: Questions;
   /** Those that have callers, by the key of their meter. */
   readonly lines: Map<string, Line> = new Map();
   /**
-   * Asking the engine again was late as well, or in vain, and nothing was granted in time since. One that is always so delays all windows alike, and would otherwise let
+   * For that amount asking again was late as well, or in vain, and as much was not granted in time since. An engine that is always so delays all windows alike, and would otherwise let
    * nothing pass.
    */
-  isSlow = false;
+  slowFrom: number = Number.POSITIVE_INFINITY;
   /** How many lines are waiting for so long that they look for a reset meanwhile. */
   looking = 0;
   /** Until when, by name; the oldest first. */
   readonly #impatient = new Map<string, number>();
 
-  constructor(end: Closing) {
+  constructor(end: Closing, questions: Questions) {
+    this.questions = questions;
     this.end = end;
     onAbort(end.closing, {
       handleEvent: () => {

@@ -12,7 +12,7 @@ export interface Answer extends Spent {
   readonly askedAt: number;
 }
 
-type Common = Pick<Limits<never>, 'isSlow' | 'looking'>;
+type Common = Pick<Limits<never>, 'slowFrom' | 'looking' | 'questions'>;
 
 /** As many times have to be kept for a quota. */
 const MAX = 10_000;
@@ -61,22 +61,26 @@ export class Meter {
     return limited(this.#env, timeoutMs, `asking for ${this.name}`, question);
   }
 
+  #ask<T>(timeoutMs: number, question: () => Promise<T>): Promise<T> {
+    return this.#pace.questions.ask(`asking for ${this.name}`, timeoutMs, question);
+  }
+
   /** `ahead`: see `Meters`. */
   async spend(amount: number, ahead: boolean, timeoutMs: number): Promise<Answer> {
     const rule = this.#rule;
     if ('max' in rule) return this.#count(amount, rule, timeoutMs);
     const askedAt = this.#env.clock.monotonic();
-    return { askedAt, ...(await this.within(timeoutMs, () => this.#meters.spend(this.name, amount, rule, ahead))) };
+    return { askedAt, ...(await this.#ask(timeoutMs, () => this.#meters.spend(this.name, amount, rule, ahead))) };
   }
 
   async left(timeoutMs: number): Promise<number> {
     if (this.#meters.left === undefined) throw unsupported(`${this.#engine} does not tell what is left`);
-    return this.within(timeoutMs, () => this.#meters.left!(this.name, this.#rule));
+    return this.#ask(timeoutMs, () => this.#meters.left!(this.name, this.#rule));
   }
 
   async reset(timeoutMs: number): Promise<void> {
     if (this.#meters.reset === undefined) throw unsupported(`${this.#engine} resets no limits`);
-    await limited(this.#env, timeoutMs, `resetting ${this.name}`, () => this.#meters.reset!(this.name));
+    await this.#pace.questions.ask(`resetting ${this.name}`, timeoutMs, () => this.#meters.reset!(this.name));
   }
 
   /** Waits until `at`, unless `enough` is left before, or `stop` aborts. Whoever comes after a reset stands behind the first in line, so that one must not sleep through it. */
@@ -97,19 +101,22 @@ export class Meter {
   }
 
   async #count(amount: number, quota: Quota, timeoutMs: number): Promise<Answer> {
-    const { clock } = this.#env;
+    const [{ clock }, pace] = [this.#env, this.#pace];
     for (let isAgain = false; ; isAgain = true) {
       let askedAt = clock.monotonic();
       const again = (): void => {
         askedAt = clock.monotonic();
       };
-      const { waitMs } = await this.within(timeoutMs, () => this.#meters.spendWithin!(this.name, amount, quota, again));
+      const { waitMs } = await this.#ask(timeoutMs, () => {
+        again();
+        return this.#meters.spendWithin!(this.name, amount, quota, again);
+      });
       const tookMs = clock.monotonic() - askedAt;
       const isLate = tookMs > Math.max(LATE_MS, LATE_PART * quota.windowMs);
       // A refusal writes nothing, and may be quick where counting is not.
-      if (isAgain && (isLate || waitMs > 0)) this.#pace.isSlow = true;
-      else if (waitMs === 0 && tookMs <= LATE_MS) this.#pace.isSlow = false;
-      if (!isLate || waitMs > 0 || this.#pace.isSlow) return { askedAt, waitMs };
+      if (isAgain && (isLate || waitMs > 0)) pace.slowFrom = Math.min(pace.slowFrom, amount);
+      else if (waitMs === 0 && tookMs <= LATE_MS && amount >= pace.slowFrom) pace.slowFrom = Number.POSITIVE_INFINITY;
+      if (!isLate || waitMs > 0 || amount >= pace.slowFrom) return { askedAt, waitMs };
     }
   }
 }

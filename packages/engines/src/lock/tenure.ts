@@ -343,7 +343,7 @@ export class Tenure {
   async #renew(id: number): Promise<void> {
     const { name, ttlMs } = this.#options;
     try {
-      const isAlive = await this.#leases.renew(name, this.#token!, ttlMs);
+      const isAlive = await this.#leases.renew(name, this.#token!, ttlMs, false);
       releaseOwed(this.#env, this.#leases);
       this.#failures = 0;
       this.#isRevoked = !isAlive;

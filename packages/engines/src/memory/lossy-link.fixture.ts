@@ -54,7 +54,7 @@ export class LossyLink {
             if (answer.kind === 'taken') taken(answer.token);
             return answer;
           }),
-        renew: (...parameters) => this.ask(() => leases.renew(...parameters)),
+        renew: (name, token, ttlMs) => this.ask(() => leases.renew(name, token, ttlMs)),
         release: (...parameters) => this.ask(() => leases.release(...parameters)),
       },
     } satisfies Engine & Pick<MemoryEngine, 'outboxes'>;

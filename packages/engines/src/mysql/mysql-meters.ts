@@ -44,12 +44,14 @@ function unusedIn(query: Query, table: string, time: string): UnusedNames {
 }
 
 export class MysqlMeters implements Meters {
+  readonly questionsMax: number | undefined;
   readonly #query: Query;
   readonly #tables: MeterTables;
   readonly #unusedRates: UnusedNames;
   readonly #unusedQuotas: UnusedNames;
 
-  constructor(query: Query, tables: MeterTables) {
+  constructor(query: Query, tables: MeterTables, questionsMax?: number) {
+    this.questionsMax = questionsMax;
     this.#query = query;
     this.#tables = tables;
     this.#unusedRates = unusedIn(query, tables.meter, 'tat');

@@ -94,6 +94,9 @@ const fillingOf = ({ claim }: Tables, insert: string = 'insert ignore'): string 
 /** Its token is the floor. No text has these bytes. */
 const FLOOR = Buffer.of(0xff);
 
+/** The time is that at which a statement began. One that has waited for a locked table may come after its own repetition, on whose answer the holder counts. */
+const atLeast = (until: string): string => `greatest(${until} + 1, ${NOW} + ?)`;
+
 class MysqlLeases implements Leases {
   readonly takesMax: number;
   readonly #query: Query;
@@ -121,7 +124,7 @@ class MysqlLeases implements Leases {
   select f.name, f.token, l.owner, l.until from ${fence} f join ${lease} l on l.name = f.name
   where f.name = ? and (l.until < ${NOW} or l.owner = ?) limit 1 for update skip locked
 ) s join ${fence} f on f.name = s.name join ${lease} l on l.name = s.name
-set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${NOW} + ?`;
+set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${atLeast('s.until')}`;
     // Both rows: a failover between their inserts leaves the second alone.
     const look = `select l.token, l.until - ${NOW} as time_left from ${lease} l join ${fence} f on f.name = l.name where l.name = ?`;
     const owner = bytes(attempt);
@@ -174,8 +177,8 @@ where l.name > ? and l.name <= ? and f.token < ? and l.until < ? ${ALL}`;
     await this.#query(unchecked(remove), [...names, since, since, LOOK_AT]);
   }
 
-  async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    const renew = `update ${this.#tables.lease} set until = ${NOW} + ?
+  async renew(name: string, token: bigint, ttlMs: number, mayShorten: boolean = true): Promise<boolean> {
+    const renew = `update ${this.#tables.lease} set until = ${mayShorten ? `${NOW} + ?` : atLeast('until')}
 where name = ? and token = ? and owner is not null and until > ${NOW}`;
     return (await this.#query(renew, [microseconds(ttlMs), bytes(name), Number(token)])).count > 0;
   }
@@ -352,7 +355,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     this.leases = new MysqlLeases(query, tables, client);
     this.records = new MysqlRecords(query, tables);
     this.logs = new MysqlLogs(query, tables);
-    this.meters = new MysqlMeters(query, tables);
+    this.meters = new MysqlMeters(query, tables, takesMaxOn(client));
     this.transactions = new MysqlTransactions(client, tables);
     this.outboxes = new MysqlOutboxes({
       tables,

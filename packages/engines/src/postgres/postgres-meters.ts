@@ -52,6 +52,7 @@ const msUntil = (time: string): string => `extract(epoch from ${time} - clock_ti
  * further away than the whole burst; so it is never further than twice that, unless the server's clock was set back.
  */
 export class PostgresMeters implements Meters {
+  readonly questionsMax: number | undefined;
   readonly #query: Query;
   readonly #tables: Pick<Tables, 'meter' | 'quota'>;
   readonly #random: () => number;
@@ -63,11 +64,12 @@ export class PostgresMeters implements Meters {
   readonly #places = new LruMap<number>(PLACES_MAX);
 
   /** `random`: from 0 to 1. */
-  constructor(query: Query, tables: Tables, random: () => number) {
+  constructor(query: Query, tables: Tables, random: () => number, questionsMax?: number) {
     const { meter, quota, forgetful } = tables;
     this.#query = query;
     this.#tables = tables;
     this.#random = random;
+    this.questionsMax = questionsMax;
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {

@@ -90,7 +90,12 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.leases = new PostgresLeases(query, tables, line, client);
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
-    this.meters = new PostgresMeters(query, tables, () => env.random.stream('engine places').float());
+    this.meters = new PostgresMeters(
+      query,
+      tables,
+      () => env.random.stream('engine places').float(),
+      this.leases.takesMax,
+    );
     this.transactions = new PostgresTransactions(env, client, tables.record, recordsIn);
     // Planned each time: the table goes from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client'), tables);

@@ -1,6 +1,7 @@
 import { ResilienceError } from '@quorate/patterns/resilience';
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause, wait } from '../world.ts';
 import type { Step } from './steps.ts';
@@ -138,3 +139,15 @@ test.each([
     expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind });
   }),
 );
+
+test('a once that gets no connection uses up no attempt of its step', () =>
+  simulated(async (shared, env, { leases }) => {
+    const [take, until] = [leases.take.bind(leases), env.clock.monotonic() + 30_000];
+    leases.take = (request) =>
+      request.name.startsWith('once/') && env.clock.monotonic() < until
+        ? Promise.reject(new EngineError('unavailable', 'no connection', { outcome: 'not-applied' }))
+        : take(request);
+    const step: Step = { name: 'reserve', attemptsMax: 1, run: (_scope, { once }) => once(() => 1) };
+    expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind: 'completed' });
+    expect(env.clock.monotonic()).toBeGreaterThan(until);
+  }));

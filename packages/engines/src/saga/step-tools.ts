@@ -14,6 +14,7 @@ import type { CallTools } from './steps.ts';
 /** Longer than the claim of a process that has vanished lasts on any engine. */
 const FORMER_MS = 60_000;
 const LOOK_MS = 1000;
+const HINDRANCES: ReadonlySet<string> = new Set(['in-progress', 'unavailable', 'timed-out']);
 
 const encoder = new TextEncoder();
 
@@ -51,7 +52,7 @@ async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Pr
   return once(place, onceKeyOf(key), fn, {});
 }
 
-/** The claim of who had the saga before may outlast his lease. That is no failure of the step, and must not use up its attempts. */
+/** The claim of who had the saga before may outlast his lease, and other sagas may have all connections. Neither is a failure of the step, or to use up its attempts. */
 async function afterFormer<Tx, T>(
   place: Place<Tx>,
   key: string,
@@ -63,12 +64,12 @@ async function afterFormer<Tx, T>(
     hasBegun = true;
     return fn(tx);
   };
-  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+  for (const since = place.env.clock.monotonic(); ; ) {
     try {
       return await onceAnew(place, key, work);
     } catch (error) {
-      const isClaimed = !hasBegun && error instanceof EngineError && error.code === 'in-progress';
-      if (!isClaimed || waitedMs >= FORMER_MS) throw error;
+      const isHindered = !hasBegun && error instanceof EngineError && HINDRANCES.has(error.code);
+      if (!isHindered || place.env.clock.monotonic() - since >= FORMER_MS) throw error;
     }
     await wait(place.env, LOOK_MS, signal);
   }

@@ -1,0 +1,74 @@
+import type { Env } from '@quorate/env';
+import { expect, test } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import type { MemoryEngine } from '../memory/index.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+/** A pool that answers a hundred a second, from `freeAt` on, and sends all that it is given. */
+function pooled(env: Env, engine: MemoryEngine) {
+  const pool = { freeAt: 0, wayMs: 0, sent: 0, longestMs: 0 };
+  const spend = engine.meters.spendWithin!.bind(engine.meters);
+  Object.assign(engine.meters, { questionsMax: 40 }).spendWithin = async (...all) => {
+    const now = env.clock.monotonic();
+    pool.sent += 1;
+    pool.freeAt = Math.max(pool.freeAt, now) + 10;
+    pool.longestMs = Math.max(pool.longestMs, pool.freeAt - now);
+    await pause(env, pool.freeAt - now + pool.wayMs);
+    return spend(...all);
+  };
+  const shared = new Coordinator(engine, env);
+  let names = 0;
+  /** How many of calls for different customers ended in which way. */
+  async function calls(count: number, apartMs: number): Promise<Record<string, number>> {
+    const ends: Promise<string>[] = [];
+    for (let i = 0; i < count; i++) {
+      const trying = shared.limit(`customer ${names++}`, { max: 1, windowMs: 3_600_000 }).tryTake();
+      ends.push(
+        trying.then(
+          ({ taken }) => (taken ? 'taken' : 'refused'),
+          ({ outcome }) => outcome,
+        ),
+      );
+      if (apartMs > 0) await pause(env, apartMs);
+    }
+    const counts: Record<string, number> = {};
+    for (const end of await Promise.all(ends)) counts[end] = (counts[end] ?? 0) + 1;
+    return counts;
+  }
+  return { pool, calls };
+}
+
+test('at twice what a pool carries, it serves what it can and keeps nobody else waiting for long', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    const ends = await calls(6000, 5);
+    expect(ends['taken']).toBeGreaterThan(3000);
+    expect(ends['not-applied']).toBe(6000 - pool.sent);
+    expect(pool.longestMs).toBeLessThan(1100);
+  }));
+
+test('a burst passes if it fits into timeoutMs, and ends then if not', () =>
+  simulated(async (_, env, engine) => {
+    const { calls } = pooled(env, engine);
+    expect(await calls(490, 0)).toEqual({ taken: 490 });
+    const began = env.clock.monotonic();
+    expect((await calls(2000, 0))['not-applied']).toBeGreaterThan(1350);
+    expect(env.clock.monotonic() - began).toBeLessThan(5100);
+  }));
+
+test('few questions pile up in a silence, and all pass afterwards', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    pool.freeAt = env.clock.monotonic() + 25_000;
+    await calls(1000, 20);
+    expect(pool.sent).toBeLessThanOrEqual(200);
+    expect(await calls(500, 20)).toEqual({ taken: 500 });
+  }));
+
+test('a long way to the server is no overload', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    pool.wayMs = 700;
+    expect(await calls(3000, 12)).toEqual({ taken: 3000 });
+  }));

@@ -1,0 +1,49 @@
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import Fastify, { type FastifyRequest } from 'fastify';
+import { expect, onTestFinished, test } from 'vitest';
+
+/** A client of HTTP/2 leaves at that point, and asks again until it is not told to wait. */
+async function repeated(point: 'before' | 'within', body: string, handle: (request: FastifyRequest) => unknown) {
+  await using shared = memory();
+  const app = Fastify({ http2: true });
+  let hasLeft = false;
+  const passing = async (here: string, { raw }: FastifyRequest): Promise<string> => {
+    if (here === point && !hasLeft) {
+      first.close(8);
+      await once(raw, 'close');
+      hasLeft = true;
+    }
+    return 'ann';
+  };
+  app.addContentTypeParser('image/png', (_request, _body, done) => done(null));
+  await app.register(idempotency(shared, { sender: (request) => passing('before', request as never) }));
+  app.post('/', (request) => passing('within', request as never).then(() => handle(request as never)));
+  const client = connect(await app.listen({ host: '127.0.0.1', port: 0 }));
+  onTestFinished(() => client.close(() => void app.close()));
+  const headers = { ':method': 'POST', 'idempotency-key': 'k', ...(body ? { 'content-type': 'image/png' } : {}) };
+  const first = client.request(headers).end(body);
+  await expect.poll(() => hasLeft, { timeout: 10_000 }).toBe(true);
+  for (;;) {
+    const stream = client.request(headers).end(body);
+    const [[head], chunks] = await Promise.all([once(stream, 'response'), stream.toArray()]);
+    if (head[':status'] !== 409) return { status: head[':status'], text: chunks.join('') };
+  }
+}
+
+const store = async ({ raw }: FastifyRequest): Promise<string> =>
+  `stored ${(await raw.toArray().catch(() => [])).join('')}`;
+
+test('an upload that was dropped before its handler began is left to the repetition', async () => {
+  expect(await repeated('before', 'photo', store)).toEqual({ status: 200, text: 'stored photo' });
+});
+
+test('the answer to an upload that was dropped before its handler read it is not repeated', async () => {
+  expect(await repeated('within', 'photo', store)).toMatchObject({ status: 500 });
+});
+
+test('a stream for a client that had left before does not keep its key in progress', async () => {
+  expect(await repeated('before', '', () => new ReadableStream())).toMatchObject({ status: 500 });
+});
