@@ -80,7 +80,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#env = env;
     this.#own = own;
     this.#lines = new Lines(brakeIn(env));
-    this.#limits = new Limits(this.#lines, new Questions(env, engine.meters?.questionsMax));
+    this.#limits = new Limits(this.#lines, Questions.to(env, engine.meters?.pool));
     // What is in memory ends with the process, and keeps nobody waiting.
     this.#holdings = engine.name === 'memory' ? new Holds() : holdingsIn(env, () => this.#stop());
   }

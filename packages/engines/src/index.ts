@@ -34,6 +34,7 @@ export type {
   Logs,
   MeterLimit,
   Meters,
+  PoolUse,
   Quota,
   Records,
   Spent,

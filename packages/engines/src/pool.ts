@@ -1,5 +1,6 @@
 /** What pools of the application say of their connections, by their shapes. A lock is renewed over one of them: so one must be free now and then. */
 import type { Held } from './lock/held.ts';
+import type { PoolUse } from './ports.ts';
 
 interface PgPool {
   readonly idleCount?: number;
@@ -26,6 +27,25 @@ function connectionsMax(client: unknown): number | undefined {
 
 /** Enough to keep all its connections busy. */
 export const takesMaxOn = (client: unknown): number => 4 * Math.max(4, connectionsMax(client ?? {}) ?? 10);
+
+/** A large pool may lead to a pooler that has few connections. */
+const QUESTIONS_MIN_MAX = 40;
+
+const uses = new WeakMap<object, { readonly questionsMin: number; answered: number }>();
+
+/** For the limits on that client: `query`, with its answers counted. */
+export function metered<Asked extends unknown[], Answer>(
+  client: object,
+  query: (...asked: Asked) => Promise<Answer>,
+): { query: (...asked: Asked) => Promise<Answer>; pool: PoolUse } {
+  const pool = uses.get(client) ?? { questionsMin: Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client)), answered: 0 };
+  uses.set(client, pool);
+  const count = (answer: Answer): Answer => {
+    pool.answered += 1;
+    return answer;
+  };
+  return { pool, query: (...asked) => query(...asked).then(count) };
+}
 
 /** Whether it has one connection only, on which the application may have begun a transaction. */
 export const hasOnlyOne = (client: unknown): boolean => connectionsMax(client) === 1;

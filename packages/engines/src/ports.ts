@@ -59,7 +59,7 @@ export interface Leases {
   readonly takesMax?: number;
   /** Asked again by the attempt that has the lease, it gives the same token and the full time once more: so a lost answer costs nothing. */
   take(request: TakeRequest): Promise<Taken>;
-  /** False when the lease is over; it never comes back. `mayShorten` is false where `ttlMs` is the same as before: one that was held up must not undo a later one. */
+  /** False when the lease is over; it never comes back, but on MySQL by a renewal that began before its end, if nobody has had it since. `mayShorten` is false where `ttlMs` is the same as before: one that was held up must not undo a later one. */
   renew(name: string, token: bigint, ttlMs: number, mayShorten?: boolean): Promise<boolean>;
   /**
    * Where who ends leases hears of a `take` or `renew` only after it was answered: how long ago he is known to have heard of that one. Its time counts from then, and it
@@ -158,8 +158,8 @@ export interface Spent {
 }
 
 export interface Meters {
-  /** Where questions wait for a few connections: so many limits ask at a time, and more only while as many are answered in a second. */
-  readonly questionsMax?: number | undefined;
+  /** Where questions wait for a few connections: the same object for all who share these. */
+  readonly pool?: PoolUse | undefined;
   /**
    * `waitMs` 0: spent. Otherwise nothing was, and it is worth asking again then. `amount` is at most the burst. `ahead`: takes what is still to come, unless somebody
    * else has: so that who needs much is not overtaken for ever by those who need little. An engine may leave that out.
@@ -202,4 +202,12 @@ export interface Engine<Tx = never> {
   prepare?(): Promise<void>;
   /** Ends connections that it has opened itself and that are idle. It can be asked again afterwards. */
   disconnect?(): void;
+}
+
+/** What limits go by in how much they give a pool. */
+export interface PoolUse {
+  /** So many may always be under way. */
+  readonly questionsMin: number;
+  /** Statements of limits, so far. */
+  readonly answered: number;
 }

@@ -3,10 +3,16 @@ import { connect } from 'node:http2';
 import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import Fastify, { type FastifyRequest } from 'fastify';
+import { Hono } from 'hono';
 import { expect, onTestFinished, test } from 'vitest';
 
 /** A client of HTTP/2 leaves at that point, and asks again until it is not told to wait. */
-async function repeated(point: 'before' | 'within', body: string, handle: (request: FastifyRequest) => unknown) {
+async function repeated(
+  point: 'before' | 'within',
+  body: string,
+  handle: (request: FastifyRequest) => unknown,
+  isTyped: boolean = body !== '',
+) {
   await using shared = memory();
   const app = Fastify({ http2: true });
   let hasLeft = false;
@@ -23,7 +29,7 @@ async function repeated(point: 'before' | 'within', body: string, handle: (reque
   app.post('/', (request) => passing('within', request as never).then(() => handle(request as never)));
   const client = connect(await app.listen({ host: '127.0.0.1', port: 0 }));
   onTestFinished(() => client.close(() => void app.close()));
-  const headers = { ':method': 'POST', 'idempotency-key': 'k', ...(body ? { 'content-type': 'image/png' } : {}) };
+  const headers = { ':method': 'POST', 'idempotency-key': 'k', ...(isTyped ? { 'content-type': 'image/png' } : {}) };
   const first = client.request(headers).end(body);
   await expect.poll(() => hasLeft, { timeout: 10_000 }).toBe(true);
   for (;;) {
@@ -46,4 +52,28 @@ test('the answer to an upload that was dropped before its handler read it is not
 
 test('a stream for a client that had left before does not keep its key in progress', async () => {
   expect(await repeated('before', '', () => new ReadableStream())).toMatchObject({ status: 500 });
+});
+
+test('the answer to a dropped upload of which no header told is not repeated', async () => {
+  expect(await repeated('before', 'photo', store, false)).toMatchObject({ status: 500 });
+});
+
+test.each([
+  ['dropped', ''],
+  ['cut', 'pay'],
+  ['whole', 'pay 20'],
+])('Hono pays once for a client of HTTP/2 that has left, and whose body was %s', async (_, first) => {
+  await using shared = memory();
+  const paid: string[] = [];
+  const app = new Hono()
+    .use(idempotency(shared))
+    .post('/', async (context) => context.json(paid.push(await context.req.text())))
+    .onError((_error, context) => context.text('', 500));
+  const headers = { 'idempotency-key': 'k', 'content-length': '6' };
+  // As its server for Node.js hands them over.
+  const send = (body: string, destroyed: boolean) =>
+    app.request('/', { method: 'POST', headers, body }, { incoming: { headers, stream: { destroyed } } });
+  await send(first, true);
+  expect((await send('pay 20', false)).status).toBe(200);
+  expect(paid).toEqual(['pay 20']);
 });

@@ -5,7 +5,7 @@ import { type Client, FollowedResponse } from './followed-response.ts';
 import { lastingClone } from './lasting-clone.ts';
 import { noteReads } from './leaving.ts';
 import { type Answer, BROKEN_OFF, type IdempotencyOptions, isConcerned, judge, keepAnswer } from './requests.ts';
-import { withoutBoundary } from './uploads.ts';
+import { announcesBody, withoutBoundary } from './uploads.ts';
 
 /** So many times `ttlMs` an answer may go on without its client, who may come again for it. */
 const ALONE_TTLS = 6;
@@ -21,6 +21,8 @@ export interface HonoContext {
     /** By how it was read. */
     readonly bodyCache?: object;
   };
+  /** On Node.js it has that one's own request. */
+  readonly env?: unknown;
   /** Whether there is an answer: `res` gives an empty one when there is none. */
   readonly finalized: boolean;
   get res(): Response;
@@ -38,7 +40,7 @@ export async function answerHono<Tx>(
   const { req } = context;
   const key = req.header('idempotency-key');
   const { pathname, search } = new URL(req.url);
-  const body = key === undefined || !isConcerned(req.method) ? '' : await bodyOf(req);
+  const body = key === undefined || !isConcerned(req.method) ? '' : await bodyOf(context);
   const accepted = req.header('accept-encoding');
   const asked = {
     method: req.method,
@@ -84,12 +86,23 @@ function clientOf(request: Request): Client {
 }
 
 /** Both the context and its raw request, which handlers hand on, have it afterwards. */
-async function bodyOf(req: HonoContext['req']): Promise<Uint8Array | string> {
+async function bodyOf({ req, env }: HonoContext): Promise<Uint8Array | string> {
   // Of a form that was read as one, Hono makes bytes anew, with another boundary each time.
-  if (Object.keys(req.bodyCache ?? {})[0] === 'formData') return fingerprintOfForm(await req.formData());
+  if (Object.keys(req.bodyCache ?? {})[0] === 'formData') {
+    checkWhole(env, undefined);
+    return fingerprintOfForm(await req.formData());
+  }
   // Whoever read it before has left it with the context.
   const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : lastingClone(req.raw).arrayBuffer()));
+  checkWhole(env, bytes.length);
   return withoutBoundary(bytes, req.header('content-type'));
+}
+
+/** When a client of HTTP/2 leaves, Node.js lets its body end as if that were all. Over HTTP/1 reading it fails, and so does this. */
+function checkWhole(env: unknown, bytes: number | undefined): void {
+  const { stream, headers } = Object(Object(env).incoming);
+  if (stream?.destroyed !== true || !announcesBody(headers) || bytes === Number(headers['content-length'])) return;
+  throw Object.assign(new Error('the client has left before its request was read'), { code: 'ECONNRESET' });
 }
 
 async function fingerprintOfForm(form: FormData): Promise<string> {

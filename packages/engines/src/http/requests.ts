@@ -134,7 +134,8 @@ function nameOf(sender: unknown, key: string): string {
 
 async function again({ upload: first, ...answer }: Kept, { upload, accepted }: Asked): Promise<Answer> {
   const isAnother = first !== undefined && upload !== undefined && !(await upload.isSameAs(first));
-  return isAnother ? ANOTHER : acceptable(answer, accepted);
+  if (!isAnother) return acceptable(answer, accepted);
+  return first.mayBeCut === true ? BROKEN_OFF : ANOTHER;
 }
 
 /** What is no name would be the same for all, and they would get each other's answers. */

@@ -17,6 +17,7 @@ import {
   type Verdict,
   warnOnce,
 } from './requests.ts';
+import { announcesBody, cutShort } from './uploads.ts';
 
 export function send(response: ServerResponse, answer: Answer): void {
   for (const [name, value] of headerLists(answer)) response.setHeader(name, value);
@@ -30,12 +31,10 @@ export function send(response: ServerResponse, answer: Answer): void {
 export const hasLeft = (response: ServerResponse & { readonly stream?: Readable }): boolean =>
   (response.stream ?? response).destroyed;
 
-/** A body that is left to the handler, and still unread: Node.js drops it when the client leaves. */
-function awaitsReader({ headers, readableDidRead }: IncomingMessage, { uploadRead }: Claimed): boolean {
-  const length = headers['content-length'];
-  const isAnnounced =
-    length === undefined ? 'transfer-encoding' in headers || 'content-type' in headers : length !== '0';
-  return uploadRead !== undefined && isAnnounced && !readableDidRead;
+/** Once its client has left: Node.js drops what is unread, and over HTTP/2 lets it end as if that were all, which parsers notice only by its length. */
+function mayLackBody({ headers, httpVersionMajor, readableEnded }: IncomingMessage, { uploadRead }: Claimed): boolean {
+  const isUnchecked = httpVersionMajor > 1 && headers['content-length'] === undefined;
+  return announcesBody(headers) && (uploadRead !== undefined || !readableEnded || isUnchecked);
 }
 
 /** A time limit has answered while the engine was asked, or the client has left with its upload. Nothing has been done, so the key is given back. */
@@ -44,7 +43,7 @@ export async function isTooLate(
   response: ServerResponse,
   verdict: NonNullable<Verdict>,
 ): Promise<boolean> {
-  const isBodyLost = 'claim' in verdict && hasLeft(response) && awaitsReader(request, verdict.claim);
+  const isBodyLost = 'claim' in verdict && hasLeft(response) && mayLackBody(request, verdict.claim);
   if (!response.writableEnded && !isBodyLost) return false;
   if ('claim' in verdict) await verdict.claim.key.drop().catch(() => {});
   return true;
@@ -80,8 +79,8 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   let isAnswered = response.headersSent;
   /** Its head had left before the client did. */
   let hadBegun = false;
-  /** Over HTTP/2 the handler takes it for an empty one, and answers to that. */
-  let isBodyLost = false;
+  /** Over HTTP/2 the handler takes what has come of an upload for all of it, and answers to that. */
+  let mayBeCut = request.httpVersionMajor > 1 && hasLeft(response);
   let head: Head | undefined;
   let isSettled = false;
   const settle = (): boolean => {
@@ -95,8 +94,8 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   };
   const keep = (answer: Answer, isCut: boolean): Promise<void> =>
     keepAnswer(
-      isBodyLost ? { ...claim, uploadRead: undefined } : claim,
-      isCut || (invitesRepeat(answer) ? goesOn(request) : isBodyLost) ? BROKEN_OFF : answer,
+      mayBeCut ? { ...claim, uploadRead: () => cutShort(claim.uploadRead?.()) } : claim,
+      isCut || (goesOn(request) && invitesRepeat(answer)) ? BROKEN_OFF : answer,
     );
   const abandon = (): void => {
     if (!settle()) return;
@@ -110,7 +109,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     if (isSettled) return;
     chunksSeen = chunks.length;
     hadBegun = isAnswered;
-    isBodyLost = request.httpVersionMajor > 1 && awaitsReader(request, claim);
+    mayBeCut = request.httpVersionMajor > 1 && !request.readableEnded;
     if (isAnswered && !hasClientLeft(request)) abandon();
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);

@@ -1,5 +1,6 @@
 /** Bodies that reach their handler as a stream: they are known only afterwards, so a digest of what was read is kept with the answer. */
 import type { Hash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import { isBytes } from '@quorate/patterns/base';
 
@@ -8,7 +9,19 @@ export interface UploadRead {
   readonly bytes: number;
   readonly digest: string;
   readonly isWhole: boolean;
+  /** Its client left meanwhile: one that differs may be the same request. */
+  readonly mayBeCut?: boolean;
 }
+
+/** The answer then holds only for a body of just these bytes. */
+export const cutShort = (read: UploadRead | undefined): UploadRead | undefined =>
+  read && { ...read, isWhole: true, mayBeCut: true };
+
+/** In HTTP/2 nothing but a type may tell of one. */
+export const announcesBody = (headers: IncomingHttpHeaders): boolean =>
+  'content-length' in headers
+    ? headers['content-length'] !== '0'
+    : 'transfer-encoding' in headers || 'content-type' in headers;
 
 const DASHES = '--';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -14,4 +15,14 @@ test('an amount that is always slow to count passes, also while small ones are q
     for (let i = 0; i < 40; i++) await shared.limit('calls', { max: 1, windowMs: 500 }).take();
     expect(hasPassed).toBe(true);
     await passing;
+  }));
+
+test('a call whose second count fails is not said to be uncounted', () =>
+  simulated(async (shared, env, { meters }) => {
+    meters.spendWithin = async () => {
+      meters.spendWithin = () => Promise.reject(new EngineError('unavailable', 'away', { outcome: 'not-applied' }));
+      await pause(env, 2000);
+      return { waitMs: 0 };
+    };
+    await expect(shared.limit('x', { max: 2, windowMs: 9000 }).take()).rejects.toMatchObject({ outcome: 'unknown' });
   }));

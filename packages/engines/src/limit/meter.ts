@@ -110,6 +110,14 @@ export class Meter {
       const { waitMs } = await this.#ask(timeoutMs, () => {
         again();
         return this.#meters.spendWithin!(this.name, amount, quota, again);
+      }).catch((error: unknown) => {
+        if (!isAgain || !(error instanceof EngineError)) throw error;
+        // The first count stands.
+        throw new EngineError(error.code, error.message, {
+          cause: error.cause,
+          retryable: error.retryable,
+          outcome: 'unknown',
+        });
       });
       const tookMs = clock.monotonic() - askedAt;
       const isLate = tookMs > Math.max(LATE_MS, LATE_PART * quota.windowMs);

@@ -7,23 +7,30 @@ import { pause } from '../world.ts';
 
 /** A pool that answers a hundred a second, from `freeAt` on, and sends all that it is given. */
 function pooled(env: Env, engine: MemoryEngine) {
-  const pool = { freeAt: 0, wayMs: 0, sent: 0, longestMs: 0 };
+  const pool = { freeAt: 0, wayMs: 0, sent: 0, longestMs: 0, statements: 1, answered: 0, questionsMin: 40 };
   const spend = engine.meters.spendWithin!.bind(engine.meters);
-  Object.assign(engine.meters, { questionsMax: 40 }).spendWithin = async (...all) => {
-    const now = env.clock.monotonic();
+  Object.assign(engine.meters, { pool }).spendWithin = async (...all) => {
     pool.sent += 1;
-    pool.freeAt = Math.max(pool.freeAt, now) + 10;
-    pool.longestMs = Math.max(pool.longestMs, pool.freeAt - now);
-    await pause(env, pool.freeAt - now + pool.wayMs);
+    for (let i = 0; i < pool.statements; i++) {
+      const now = env.clock.monotonic();
+      pool.freeAt = Math.max(pool.freeAt, now) + 10;
+      pool.longestMs = Math.max(pool.longestMs, pool.freeAt - now);
+      await pause(env, pool.freeAt - now + pool.wayMs);
+      pool.answered += 1;
+    }
     return spend(...all);
   };
-  const shared = new Coordinator(engine, env);
+  const tenants = Array.from({ length: 20 }, () => new Coordinator(engine, env));
   let names = 0;
   /** How many of calls for different customers ended in which way. */
-  async function calls(count: number, apartMs: number): Promise<Record<string, number>> {
+  async function calls(count: number, apartMs: number, timeoutMs?: number): Promise<Record<string, number>> {
     const ends: Promise<string>[] = [];
     for (let i = 0; i < count; i++) {
-      const trying = shared.limit(`customer ${names++}`, { max: 1, windowMs: 3_600_000 }).tryTake();
+      const trying = tenants[i % 20]!.limit(`customer ${names++}`, {
+        max: 1,
+        windowMs: 3_600_000,
+        timeoutMs,
+      }).tryTake();
       ends.push(
         trying.then(
           ({ taken }) => (taken ? 'taken' : 'refused'),
@@ -45,7 +52,7 @@ test('at twice what a pool carries, it serves what it can and keeps nobody else 
     const ends = await calls(6000, 5);
     expect(ends['taken']).toBeGreaterThan(3000);
     expect(ends['not-applied']).toBe(6000 - pool.sent);
-    expect(pool.longestMs).toBeLessThan(1100);
+    expect(pool.longestMs).toBeLessThan(800);
   }));
 
 test('a burst passes if it fits into timeoutMs, and ends then if not', () =>
@@ -69,6 +76,27 @@ test('few questions pile up in a silence, and all pass afterwards', () =>
 test('a long way to the server is no overload', () =>
   simulated(async (_, env, engine) => {
     const { pool, calls } = pooled(env, engine);
-    pool.wayMs = 700;
+    pool.wayMs = 550;
     expect(await calls(3000, 12)).toEqual({ taken: 3000 });
+  }));
+
+test('short time limits fill no pool', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    await calls(3000, 2, 100);
+    expect(pool.longestMs).toBeLessThan(800);
+  }));
+
+test('new names, which take four statements, are served in an overload, too', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    pool.statements = 4;
+    expect((await calls(3000, 20))['taken']).toBeGreaterThan(1400);
+  }));
+
+test('new names all pass on a pool where each statement waits for half a second', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    Object.assign(pool, { statements: 4, wayMs: 500 });
+    expect(await calls(1500, 42)).toEqual({ taken: 1500 });
   }));

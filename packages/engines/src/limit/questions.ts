@@ -1,13 +1,18 @@
 /**
- * A pool sends all that it was given, also for callers who have long gone, and renewals of locks wait behind it. So the limits of a process give it about a second's
+ * A pool sends all that it was given, also for callers who have long gone, and renewals of locks wait behind it. So the limits of a process give it less than a second's
  * work; the rest waits here, within its own time limit, and is dropped with that. See docs/decisions/0016.
  */
 import { Instant } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
+import type { PoolUse } from '../ports.ts';
 import { type EngineEnv, limited } from '../world.ts';
 
-/** As many may be under way as were answered in so long. */
-const SPAN_MS = 1000;
+/** As many may be under way as statements were answered in so long. Less than the second after which a quota counts anew, and the four of a new name fit into the usual time limit. */
+const SPAN_MS = 750;
+/** So long at least an unanswered question counts as under way: the pool still has it. Not for ever, since it may be on the one connection that is silent. */
+const UNDER_WAY_MS = 5000;
+
+const ofPools = new WeakMap<PoolUse, Questions>();
 
 interface Waiter {
   readonly place: number;
@@ -17,26 +22,39 @@ interface Waiter {
 
 export class Questions {
   readonly #env: EngineEnv;
-  readonly #least: number;
+  readonly #pool: PoolUse | undefined;
   /** By their places, which grow from the oldest to the newest. */
   readonly #waiting = new Map<number, Waiter>();
   #lastPlace = 0;
   #underWay = 0;
-  #answers = { span: 0, present: 0, before: 0 };
+  /** Of the pool's answers, so many are in the spans. */
+  #counted: number;
+  #span = { number: 0, answers: 0, answersBefore: 0 };
 
-  /** `least`: so many may always be under way. */
-  constructor(env: EngineEnv, least: number = Number.POSITIVE_INFINITY) {
+  private constructor(env: EngineEnv, pool: PoolUse | undefined) {
     this.#env = env;
-    this.#least = least;
+    this.#pool = pool;
+    this.#counted = pool?.answered ?? 0;
+  }
+
+  /** The same for all engines on one pool. Without one, nothing waits. */
+  static to(env: EngineEnv, pool: PoolUse | undefined): Questions {
+    const known = pool && ofPools.get(pool);
+    if (known !== undefined && known.#env === env) return known;
+    const questions = new Questions(env, pool);
+    if (pool !== undefined) ofPools.set(pool, questions);
+    return questions;
   }
 
   /** What `question` gives, or `timed-out` after `timeoutMs` from now: `not-applied` if it was never sent. */
   ask<T>(what: string, timeoutMs: number, question: () => Promise<T>): Promise<T> {
-    const send = (): Promise<T> => limited(this.#env, timeoutMs, what, question);
-    if (this.#least === Number.POSITIVE_INFINITY) return send();
+    if (this.#pool === undefined) return limited(this.#env, timeoutMs, what, question);
+    const send = (): Promise<T> => this.#send(what, timeoutMs, question);
+    // Statements may have been answered since a question has ended.
+    this.#admit();
     if (!this.#hasRoom()) return this.#askInTurn(what, timeoutMs, send);
     this.#underWay += 1;
-    return this.#follow(send());
+    return timeoutMs < UNDER_WAY_MS ? limited(this.#env, timeoutMs, what, send) : send();
   }
 
   #askInTurn<T>(what: string, timeoutMs: number, send: () => Promise<T>): Promise<T> {
@@ -53,23 +71,25 @@ export class Questions {
         const message = `${what}: no answer within ${timeoutMs} ms: the server is silent, or more limits are asked than its client can carry`;
         reject(new EngineError('timed-out', message, { outcome: isUnsent ? 'not-applied' : 'unknown' }));
       });
-      // It counts as under way for all of `timeoutMs`: in a silence each would else be sent at his last moment.
-      const answer = turn.then(() => this.#follow(send()));
+      const answer = turn.then(send);
       void answer.then(resolve, reject).finally(() => timer[Symbol.dispose]());
     });
   }
 
-  async #follow<T>(asking: Promise<T>): Promise<T> {
+  async #send<T>(what: string, timeoutMs: number, question: () => Promise<T>): Promise<T> {
     try {
-      const answer = await asking;
-      this.#recentAnswers().present += 1;
-      return answer;
+      return await limited(this.#env, Math.max(timeoutMs, UNDER_WAY_MS), what, question);
     } finally {
+      this.#advance();
       this.#underWay -= 1;
-      while (this.#waiting.size > 0 && this.#hasRoom()) {
-        this.#underWay += 1;
-        this.#next().proceed();
-      }
+      this.#admit();
+    }
+  }
+
+  #admit(): void {
+    while (this.#waiting.size > 0 && this.#hasRoom()) {
+      this.#underWay += 1;
+      this.#next().proceed();
     }
   }
 
@@ -83,14 +103,16 @@ export class Questions {
   }
 
   #hasRoom(): boolean {
-    if (this.#underWay < this.#least) return true;
-    const { present, before } = this.#recentAnswers();
-    return this.#underWay < Math.max(present, before);
+    if (this.#underWay < this.#pool!.questionsMin) return true;
+    this.#advance();
+    return this.#underWay < Math.max(this.#span.answers, this.#span.answersBefore);
   }
 
-  #recentAnswers(): { present: number; before: number } {
-    const [last, span] = [this.#answers, Math.floor(this.#env.clock.monotonic() / SPAN_MS)];
-    if (span !== last.span) this.#answers = { span, present: 0, before: span === last.span + 1 ? last.present : 0 };
-    return this.#answers;
+  #advance(): void {
+    const [last, number] = [this.#span, Math.floor(this.#env.clock.monotonic() / SPAN_MS)];
+    if (number !== last.number)
+      this.#span = { number, answers: 0, answersBefore: number === last.number + 1 ? last.answers : 0 };
+    this.#span.answers += this.#pool!.answered - this.#counted;
+    this.#counted = this.#pool!.answered;
   }
 }

@@ -1,6 +1,6 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it counts. */
 
-import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
 import { moreRows, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import { broughtBack, type Query } from './client.ts';
@@ -44,14 +44,14 @@ function unusedIn(query: Query, table: string, time: string): UnusedNames {
 }
 
 export class MysqlMeters implements Meters {
-  readonly questionsMax: number | undefined;
+  readonly pool: PoolUse | undefined;
   readonly #query: Query;
   readonly #tables: MeterTables;
   readonly #unusedRates: UnusedNames;
   readonly #unusedQuotas: UnusedNames;
 
-  constructor(query: Query, tables: MeterTables, questionsMax?: number) {
-    this.questionsMax = questionsMax;
+  constructor(query: Query, tables: MeterTables, pool?: PoolUse) {
+    this.pool = pool;
     this.#query = query;
     this.#tables = tables;
     this.#unusedRates = unusedIn(query, tables.meter, 'tat');

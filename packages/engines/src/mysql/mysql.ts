@@ -11,7 +11,7 @@ import { EngineError, invalid, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
-import { obstacleOf, takesMaxOn } from '../pool.ts';
+import { metered, obstacleOf, takesMaxOn } from '../pool.ts';
 import type {
   Fence,
   Guarantees,
@@ -355,7 +355,8 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     this.leases = new MysqlLeases(query, tables, client);
     this.records = new MysqlRecords(query, tables);
     this.logs = new MysqlLogs(query, tables);
-    this.meters = new MysqlMeters(query, tables, takesMaxOn(client));
+    const limits = metered(client, query);
+    this.meters = new MysqlMeters(limits.query, tables, limits.pool);
     this.transactions = new MysqlTransactions(client, tables);
     this.outboxes = new MysqlOutboxes({
       tables,

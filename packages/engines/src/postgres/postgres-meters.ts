@@ -1,6 +1,6 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it counts. */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
 import { moreRows, ROWS_FIRST, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
@@ -52,7 +52,7 @@ const msUntil = (time: string): string => `extract(epoch from ${time} - clock_ti
  * further away than the whole burst; so it is never further than twice that, unless the server's clock was set back.
  */
 export class PostgresMeters implements Meters {
-  readonly questionsMax: number | undefined;
+  readonly pool: PoolUse | undefined;
   readonly #query: Query;
   readonly #tables: Pick<Tables, 'meter' | 'quota'>;
   readonly #random: () => number;
@@ -64,12 +64,12 @@ export class PostgresMeters implements Meters {
   readonly #places = new LruMap<number>(PLACES_MAX);
 
   /** `random`: from 0 to 1. */
-  constructor(query: Query, tables: Tables, random: () => number, questionsMax?: number) {
+  constructor(query: Query, tables: Tables, random: () => number, pool?: PoolUse) {
     const { meter, quota, forgetful } = tables;
     this.#query = query;
     this.#tables = tables;
     this.#random = random;
-    this.questionsMax = questionsMax;
+    this.pool = pool;
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {

@@ -3,7 +3,7 @@ import { Coordinator } from '../coordinator.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
-import { hasOnlyOne } from '../pool.ts';
+import { hasOnlyOne, metered } from '../pool.ts';
 import type { Guarantees, Joined, Logs, Meters, Records } from '../ports.ts';
 import { Turns } from '../turns.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
@@ -90,11 +90,12 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.leases = new PostgresLeases(query, tables, line, client);
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
+    const limits = metered(client, query);
     this.meters = new PostgresMeters(
-      query,
+      limits.query,
       tables,
       () => env.random.stream('engine places').float(),
-      this.leases.takesMax,
+      limits.pool,
     );
     this.transactions = new PostgresTransactions(env, client, tables.record, recordsIn);
     // Planned each time: the table goes from empty to millions between two analyses.
