@@ -31,17 +31,17 @@ export const takesMaxOn = (client: unknown): number => 4 * Math.max(4, connectio
 /** A large pool may lead to a pooler that has few connections. */
 const QUESTIONS_MIN_MAX = 40;
 
-const uses = new WeakMap<object, { readonly questionsMin: number; answered: number }>();
+const uses = new WeakMap<object, PoolUse>();
 
 /** For the limits on that client: `query`, with its answers counted. */
 export function metered<Asked extends unknown[], Answer>(
   client: object,
   query: (...asked: Asked) => Promise<Answer>,
 ): { query: (...asked: Asked) => Promise<Answer>; pool: PoolUse } {
-  const pool = uses.get(client) ?? { questionsMin: Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client)), answered: 0 };
+  const pool = uses.get(client) ?? { questionsMin: Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client)) };
   uses.set(client, pool);
   const count = (answer: Answer): Answer => {
-    pool.answered += 1;
+    pool.onAnswer?.();
     return answer;
   };
   return { pool, query: (...asked) => query(...asked).then(count) };

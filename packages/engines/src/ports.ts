@@ -208,6 +208,6 @@ export interface Engine<Tx = never> {
 export interface PoolUse {
   /** So many may always be under way. */
   readonly questionsMin: number;
-  /** Statements of limits, so far. */
-  readonly answered: number;
+  /** Set by the limits; the engine calls it for each statement of theirs that is answered. */
+  onAnswer?: () => void;
 }

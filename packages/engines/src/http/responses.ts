@@ -31,9 +31,12 @@ export function send(response: ServerResponse, answer: Answer): void {
 export const hasLeft = (response: ServerResponse & { readonly stream?: Readable }): boolean =>
   (response.stream ?? response).destroyed;
 
-/** Once its client has left: Node.js drops what is unread, and over HTTP/2 lets it end as if that were all, which parsers notice only by its length. */
+/** Once its client has left: Node.js drops what is unread, and over HTTP/2 lets it end as if that were all, which parsers notice only by its length, or in JSON. */
 function mayLackBody({ headers, httpVersionMajor, readableEnded }: IncomingMessage, { uploadRead }: Claimed): boolean {
-  const isUnchecked = httpVersionMajor > 1 && headers['content-length'] === undefined;
+  const isUnchecked =
+    httpVersionMajor > 1 &&
+    headers['content-length'] === undefined &&
+    !/[/+]json\b/i.test(headers['content-type'] ?? '');
   return announcesBody(headers) && (uploadRead !== undefined || !readableEnded || isUnchecked);
 }
 

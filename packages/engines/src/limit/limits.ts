@@ -11,10 +11,10 @@ export class Limits<Line extends { close(reason: unknown): void }> {
   /** Those that have callers, by the key of their meter. */
   readonly lines: Map<string, Line> = new Map();
   /**
-   * For that amount asking again was late as well, or in vain, and as much was not granted in time since. An engine that is always so delays all windows alike, and would otherwise let
+   * Asking the engine again was late as well, or in vain, and nothing was granted in time since. One that is always so delays all windows alike, and would otherwise let
    * nothing pass.
    */
-  slowFrom: number = Number.POSITIVE_INFINITY;
+  isSlow = false;
   /** How many lines are waiting for so long that they look for a reset meanwhile. */
   looking = 0;
   /** Until when, by name; the oldest first. */

@@ -26,3 +26,18 @@ test('a call whose second count fails is not said to be uncounted', () =>
     };
     await expect(shared.limit('x', { max: 2, windowMs: 9000 }).take()).rejects.toMatchObject({ outcome: 'unknown' });
   }));
+
+test('a late grant is counted anew each time, when smaller ones were quick in between', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spendWithin!.bind(meters);
+    const delays: number[] = [];
+    meters.spendWithin = (name, amount, quota) =>
+      spend(name, amount, quota).finally(() => pause(env, delays.pop() ?? 0));
+    const limit = shared.limit('x', { max: 5, windowMs: 2000 });
+    for (let round = 0; round < 2; round++) {
+      delays.push(1200);
+      expect(await limit.tryTake({ amount: 5 })).toMatchObject({ taken: false });
+      await limit.take();
+      await pause(env, 3000);
+    }
+  }));

@@ -12,7 +12,7 @@ export interface Answer extends Spent {
   readonly askedAt: number;
 }
 
-type Common = Pick<Limits<never>, 'slowFrom' | 'looking' | 'questions'>;
+type Common = Pick<Limits<never>, 'isSlow' | 'looking' | 'questions'>;
 
 /** As many times have to be kept for a quota. */
 const MAX = 10_000;
@@ -36,6 +36,8 @@ export class Meter {
   readonly #meters: Meters;
   readonly #rule: MeterLimit | Quota;
   readonly #pace: Common;
+  /** Counting anew was refused. The next grant holds however late: a large amount may always be slow, while other limits are quick. */
+  #hasLostCount = false;
 
   constructor(engine: Engine<never>, env: EngineEnv, pace: Common, name: string, options: MeterOptions) {
     const rule = ruleOf(engine, options);
@@ -122,9 +124,11 @@ export class Meter {
       const tookMs = clock.monotonic() - askedAt;
       const isLate = tookMs > Math.max(LATE_MS, LATE_PART * quota.windowMs);
       // A refusal writes nothing, and may be quick where counting is not.
-      if (isAgain && (isLate || waitMs > 0)) pace.slowFrom = Math.min(pace.slowFrom, amount);
-      else if (waitMs === 0 && tookMs <= LATE_MS && amount >= pace.slowFrom) pace.slowFrom = Number.POSITIVE_INFINITY;
-      if (!isLate || waitMs > 0 || amount >= pace.slowFrom) return { askedAt, waitMs };
+      if (isAgain && (isLate || waitMs > 0)) pace.isSlow = true;
+      else if (waitMs === 0 && tookMs <= LATE_MS) pace.isSlow = false;
+      if (isLate && waitMs === 0 && !pace.isSlow && !this.#hasLostCount) continue;
+      this.#hasLostCount = waitMs > 0 && (isAgain || this.#hasLostCount);
+      return { askedAt, waitMs };
     }
   }
 }

@@ -7,7 +7,7 @@ import { pause } from '../world.ts';
 
 /** A pool that answers a hundred a second, from `freeAt` on, and sends all that it is given. */
 function pooled(env: Env, engine: MemoryEngine) {
-  const pool = { freeAt: 0, wayMs: 0, sent: 0, longestMs: 0, statements: 1, answered: 0, questionsMin: 40 };
+  const pool = { freeAt: 0, wayMs: 0, sent: 0, longestMs: 0, statements: 1, onAnswer() {}, questionsMin: 40 };
   const spend = engine.meters.spendWithin!.bind(engine.meters);
   Object.assign(engine.meters, { pool }).spendWithin = async (...all) => {
     pool.sent += 1;
@@ -16,7 +16,7 @@ function pooled(env: Env, engine: MemoryEngine) {
       pool.freeAt = Math.max(pool.freeAt, now) + 10;
       pool.longestMs = Math.max(pool.longestMs, pool.freeAt - now);
       await pause(env, pool.freeAt - now + pool.wayMs);
-      pool.answered += 1;
+      pool.onAnswer();
     }
     return spend(...all);
   };
@@ -99,4 +99,11 @@ test('new names all pass on a pool where each statement waits for half a second'
     const { pool, calls } = pooled(env, engine);
     Object.assign(pool, { statements: 4, wayMs: 500 });
     expect(await calls(1500, 42)).toEqual({ taken: 1500 });
+  }));
+
+test('a silence below timeoutMs fails nobody', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    pool.freeAt = env.clock.monotonic() + 4000;
+    expect(await calls(1000, 14)).toEqual({ taken: 1000 });
   }));

@@ -27,14 +27,13 @@ export class Questions {
   readonly #waiting = new Map<number, Waiter>();
   #lastPlace = 0;
   #underWay = 0;
-  /** Of the pool's answers, so many are in the spans. */
-  #counted: number;
+  /** Somebody who had to wait has lately got no answer. */
+  #overloadedUntil = Number.NEGATIVE_INFINITY;
   #span = { number: 0, answers: 0, answersBefore: 0 };
 
   private constructor(env: EngineEnv, pool: PoolUse | undefined) {
     this.#env = env;
     this.#pool = pool;
-    this.#counted = pool?.answered ?? 0;
   }
 
   /** The same for all engines on one pool. Without one, nothing waits. */
@@ -50,8 +49,7 @@ export class Questions {
   ask<T>(what: string, timeoutMs: number, question: () => Promise<T>): Promise<T> {
     if (this.#pool === undefined) return limited(this.#env, timeoutMs, what, question);
     const send = (): Promise<T> => this.#send(what, timeoutMs, question);
-    // Statements may have been answered since a question has ended.
-    this.#admit();
+    this.#pool.onAnswer = this.#answered;
     if (!this.#hasRoom()) return this.#askInTurn(what, timeoutMs, send);
     this.#underWay += 1;
     return timeoutMs < UNDER_WAY_MS ? limited(this.#env, timeoutMs, what, send) : send();
@@ -67,6 +65,7 @@ export class Questions {
         this.#waiting.set(place, waiter);
       });
       const timer = this.#env.timers.at(end, () => {
+        this.#overloadedUntil = Math.max(this.#overloadedUntil, end + timeoutMs);
         const isUnsent = this.#waiting.get(place) === waiter && this.#waiting.delete(place);
         const message = `${what}: no answer within ${timeoutMs} ms: the server is silent, or more limits are asked than its client can carry`;
         reject(new EngineError('timed-out', message, { outcome: isUnsent ? 'not-applied' : 'unknown' }));
@@ -80,11 +79,16 @@ export class Questions {
     try {
       return await limited(this.#env, Math.max(timeoutMs, UNDER_WAY_MS), what, question);
     } finally {
-      this.#advance();
       this.#underWay -= 1;
       this.#admit();
     }
   }
+
+  readonly #answered = (): void => {
+    this.#advance();
+    this.#span.answers += 1;
+    this.#admit();
+  };
 
   #admit(): void {
     while (this.#waiting.size > 0 && this.#hasRoom()) {
@@ -93,11 +97,13 @@ export class Questions {
     }
   }
 
-  /** The oldest, unless half of his time is over: in an overload each would have his turn just before its end, and nobody an answer. Then the newest (Maurer, "Fail at Scale"). */
+  /** The oldest, unless half of his time is over in an overload: each would have his turn just before its end, and nobody an answer. Then the newest (Maurer, "Fail at Scale"). */
   #next(): Waiter {
     const [oldest] = this.#waiting.values();
     while (!this.#waiting.has(this.#lastPlace)) this.#lastPlace -= 1;
-    const next = this.#env.clock.monotonic() < oldest!.halfTimeAt ? oldest! : this.#waiting.get(this.#lastPlace)!;
+    const now = this.#env.clock.monotonic();
+    const next =
+      now < oldest!.halfTimeAt || now > this.#overloadedUntil ? oldest! : this.#waiting.get(this.#lastPlace)!;
     this.#waiting.delete(next.place);
     return next;
   }
@@ -112,7 +118,5 @@ export class Questions {
     const [last, number] = [this.#span, Math.floor(this.#env.clock.monotonic() / SPAN_MS)];
     if (number !== last.number)
       this.#span = { number, answers: 0, answersBefore: number === last.number + 1 ? last.answers : 0 };
-    this.#span.answers += this.#pool!.answered - this.#counted;
-    this.#counted = this.#pool!.answered;
   }
 }

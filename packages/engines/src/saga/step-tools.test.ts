@@ -151,3 +151,18 @@ test('a once that gets no connection uses up no attempt of its step', () =>
     expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind: 'completed' });
     expect(env.clock.monotonic()).toBeGreaterThan(until);
   }));
+
+test('a once that got no connection does not ask again after its step has ended', () =>
+  simulated(async (shared, env, { leases }) => {
+    const [take, until] = [leases.take.bind(leases), env.clock.monotonic() + 30_000];
+    leases.take = (request) =>
+      request.name.startsWith('once/') && env.clock.monotonic() < until
+        ? Promise.reject(new EngineError('unavailable', 'no connection', { outcome: 'not-applied' }))
+        : take(request);
+    let done = 0;
+    const late = () => pause(env, 8000).then(() => Promise.reject(new Error('too late')));
+    const run: Step['run'] = (_scope, { once }) => Promise.race([once(() => ++done), late()]);
+    await shared.sagas('order', [{ name: 'reserve', attemptsMax: 1, run, compensate() {} }]).run('1', 0);
+    await pause(env, 60_000);
+    expect(done).toBe(0);
+  }));

@@ -58,6 +58,7 @@ async function afterFormer<Tx, T>(
   key: string,
   fn: (tx: Tx) => Promise<T>,
   signal: AbortSignal,
+  hasStepEnded: () => boolean,
 ): Promise<T> {
   let hasBegun = false;
   const work = (tx: Tx): Promise<T> => {
@@ -70,8 +71,10 @@ async function afterFormer<Tx, T>(
     } catch (error) {
       const isHindered = !hasBegun && error instanceof EngineError && HINDRANCES.has(error.code);
       if (!isHindered || place.env.clock.monotonic() - since >= FORMER_MS) throw error;
+      await wait(place.env, LOOK_MS, signal);
+      // What a former holder is still doing is waited for all the same: it may have to be undone.
+      if (hasStepEnded() && (error as EngineError).code !== 'in-progress') throw error;
     }
-    await wait(place.env, LOOK_MS, signal);
   }
 }
 
@@ -122,7 +125,9 @@ export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, not
         return fn(tx);
       };
       try {
-        const doing = isFirst ? afterFormer(place, key, guarded, own.signal) : onceAnew(place, key, guarded);
+        const doing = isFirst
+          ? afterFormer(place, key, guarded, own.signal, () => hasEnded)
+          : onceAnew(place, key, guarded);
         begun.push(doing);
         return await doing;
       } catch (error) {
