@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { brief, SegmentBuilder, scan, type TestRecord } from './segment.fixture.ts';
+import { brief, record, SegmentBuilder, scan, type TestRecord } from './segment.fixture.ts';
 
 const records = fc.array(
   fc.record({
@@ -88,4 +88,11 @@ test('any bytes at all are scanned to an end', () => {
       expect(scan(bytes, last).records).toEqual([]);
     }),
   );
+});
+
+test('a batch that is wiped out is reported also when the next has only the copy of its head', () => {
+  const builder = built([[record(0, 8)], [record(1, 8)]]);
+  const found = scan(builder.bytes().fill(0, builder.offsets[0], builder.offsets[1]! + 1));
+  expect(found.verdict).toMatchObject({ kind: 'corrupt', offset: builder.offsets[0] });
+  expect(brief(found.records)).toEqual(brief([record(1, 8)]));
 });

@@ -26,7 +26,7 @@ import {
   type SegmentIdentity,
   u32,
 } from './batch-reader.ts';
-import { BATCH_MAGIC, SECTOR_BYTES, SEGMENT_HEADER_BYTES } from './layout.ts';
+import { BATCH_MAGIC, HEAD, SECTOR_BYTES, SEGMENT_HEADER_BYTES } from './layout.ts';
 import { countBits, isZero } from './zero-sectors.ts';
 
 export interface RecoveredRecord {
@@ -202,10 +202,14 @@ class Scan {
     return undefined;
   }
 
-  /** The first batch at or behind `from` that was written after the one that is expected now. */
+  /** The first batch at or behind `from` that was written after the one that is expected now, by either copy of its head. */
   #later(from: number): BatchHead | undefined {
-    for (let at = from; at + SECTOR_BYTES <= this.#bytes.length; at += SECTOR_BYTES) {
-      const head = readHead(this.#bytes, at, at, this.#order);
+    const bytes = this.#bytes;
+    for (let at = from; at + HEAD.fixedBytes <= bytes.length; at += 8) {
+      if (u32(bytes, at) !== BATCH_MAGIC) continue;
+      const offset = u32(bytes, at + HEAD.sector) * SECTOR_BYTES;
+      const isInPlace = offset >= from && offset <= at && offset + SECTOR_BYTES <= bytes.length;
+      const head = isInPlace ? readHead(bytes, at, offset, this.#order) : undefined;
       if (head !== undefined && head.sequence > this.#sequence) return head;
     }
     return undefined;
