@@ -27,9 +27,9 @@ export function send(response: ServerResponse, answer: Answer): void {
   response.end(answer.body);
 }
 
-/** `stream`: of HTTP/2. */
+/** `stream`: of HTTP/2. Over HTTP/1 an application may have given that name to something else. */
 export const hasLeft = (response: ServerResponse & { readonly stream?: Readable }): boolean =>
-  (response.stream ?? response).destroyed;
+  response.destroyed || response.stream?.destroyed === true;
 
 /** Once its client has left: Node.js drops what is unread, and over HTTP/2 lets it end as if that were all, which parsers notice only by its length, or in JSON. */
 function mayLackBody({ headers, httpVersionMajor, readableEnded }: IncomingMessage, { uploadRead }: Claimed): boolean {
@@ -112,7 +112,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     if (isSettled) return;
     chunksSeen = chunks.length;
     hadBegun = isAnswered;
-    mayBeCut = request.httpVersionMajor > 1 && !request.readableEnded;
+    mayBeCut ||= request.httpVersionMajor > 1 && !request.readableEnded;
     if (isAnswered && !hasClientLeft(request)) abandon();
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
