@@ -38,7 +38,10 @@ export function metered<Asked extends unknown[], Answer>(
   client: object,
   query: (...asked: Asked) => Promise<Answer>,
 ): { query: (...asked: Asked) => Promise<Answer>; pool: PoolUse } {
-  const pool = uses.get(client) ?? { questionsMin: Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client)) };
+  const pool = uses.get(client) ?? {
+    questionsMin: Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client)),
+    connections: connectionsMax(client),
+  };
   uses.set(client, pool);
   const count = (answer: Answer): Answer => {
     pool.onAnswer?.();

@@ -11,7 +11,7 @@ async function repeated(
   point: 'before' | 'within',
   body: string,
   handle: (request: FastifyRequest) => unknown,
-  isTyped: boolean = body !== '',
+  type: string = body && 'image/png',
 ) {
   await using shared = memory();
   const app = Fastify({ http2: true });
@@ -29,7 +29,7 @@ async function repeated(
   app.post('/', (request) => passing('within', request as never).then(() => handle(request as never)));
   const client = connect(await app.listen({ host: '127.0.0.1', port: 0 }));
   onTestFinished(() => client.close(() => void app.close()));
-  const headers = { ':method': 'POST', 'idempotency-key': 'k', ...(isTyped ? { 'content-type': 'image/png' } : {}) };
+  const headers = { ':method': 'POST', 'idempotency-key': 'k', ...(type ? { 'content-type': type } : {}) };
   const first = client.request(headers).end(body);
   await expect.poll(() => hasLeft, { timeout: 10_000 }).toBe(true);
   for (;;) {
@@ -55,7 +55,15 @@ test('a stream for a client that had left before does not keep its key in progre
 });
 
 test('the answer to a dropped upload of which no header told is not repeated', async () => {
-  expect(await repeated('before', 'photo', store, false)).toMatchObject({ status: 500 });
+  expect(await repeated('before', 'photo', store, '')).toMatchObject({ status: 500 });
+});
+
+test('JSON without a length is handled for the client that has left', async () => {
+  const handle = ({ body, raw }: FastifyRequest) => ({ body, hasLeft: raw.aborted });
+  expect(await repeated('before', '[20]', handle, 'application/json')).toEqual({
+    status: 200,
+    text: '{"body":[20],"hasLeft":true}',
+  });
 });
 
 test.each([

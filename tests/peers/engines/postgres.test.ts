@@ -365,6 +365,23 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await testGrowingQuota(open, async (where) => (await client.query(`select from tidy.${where}`)).rows);
     }));
 
+  test('of two that make a rate at once, only one gets its burst', () =>
+    asked((slow) =>
+      asked(async (client) => {
+        const open = (each: typeof client) => postgres(each, { schema: 'firsts' });
+        await open(client).prepare();
+        const [one, two] = [slow, client].map((each) => open(each).limit('x', { perSecond: 0.001, burst: 3 }));
+        await slow.query('begin');
+        await one!.take({ amount: 2 });
+        const second = two!.tryTake({ amount: 2 });
+        const blocked = 'select from pg_locks where not granted and pg_backend_pid() = any (pg_blocking_pids(pid))';
+        await expect.poll(async () => (await slow.query(blocked)).rows, { timeout: 4000 }).toHaveLength(1);
+        await slow.query('commit');
+        expect(await second).toMatchObject({ taken: false });
+        expect(await two!.left()).toBe(1);
+      }),
+    ));
+
   test('a reset that is slow to commit keeps nobody from what was free before', () =>
     asked((slow) =>
       asked(async (client) => {

@@ -38,3 +38,31 @@ test.each<[string, string | null, (response: ServerResponse) => void]>([
     expect((await fetch(url, { method: 'POST', headers })).headers.get(name)).toBe(value);
   server.closeAllConnections();
 });
+
+test("a client is seen to have left with its upload, though the response has a `stream` of the application's", async () => {
+  await using shared = memory();
+  const [client, stored] = [new AbortController(), [] as string[]];
+  await using server = createServer((request, response) => {
+    Object.assign(response, { stream() {} });
+    // As Express 4 leaves what no parser has read.
+    Object.assign(request, { body: {} });
+    const sender = async (): Promise<string> => {
+      if (client.signal.aborted) return 'ann';
+      client.abort();
+      await once(response, 'close');
+      return 'ann';
+    };
+    idempotency(shared, { sender })(request, response, async () => {
+      stored.push((await request.toArray().catch(() => [])).join(''));
+      response.end();
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const headers = { 'idempotency-key': 'k', 'content-type': 'multipart/form-data; boundary=b' };
+  const asked = { method: 'POST', headers, body: 'photo' };
+  await fetch(url, { ...asked, signal: client.signal }).catch(() => {});
+  await expect.poll(async () => (await fetch(url, asked)).status, { timeout: 10_000 }).toBe(200);
+  expect(stored).toEqual(['photo']);
+  server.closeAllConnections();
+});

@@ -7,13 +7,23 @@ import { pause } from '../world.ts';
 
 /** A pool that answers a hundred a second, from `freeAt` on, and sends all that it is given. */
 function pooled(env: Env, engine: MemoryEngine) {
-  const pool = { freeAt: 0, wayMs: 0, sent: 0, longestMs: 0, statements: 1, onAnswer() {}, questionsMin: 40 };
+  const pool = {
+    freeAt: 0,
+    eachMs: 10,
+    wayMs: 0,
+    sent: 0,
+    longestMs: 0,
+    statements: 1,
+    onAnswer() {},
+    questionsMin: 40,
+    connections: 10,
+  };
   const spend = engine.meters.spendWithin!.bind(engine.meters);
   Object.assign(engine.meters, { pool }).spendWithin = async (...all) => {
     pool.sent += 1;
     for (let i = 0; i < pool.statements; i++) {
       const now = env.clock.monotonic();
-      pool.freeAt = Math.max(pool.freeAt, now) + 10;
+      pool.freeAt = Math.max(pool.freeAt, now) + pool.eachMs;
       pool.longestMs = Math.max(pool.longestMs, pool.freeAt - now);
       await pause(env, pool.freeAt - now + pool.wayMs);
       pool.onAnswer();
@@ -106,4 +116,23 @@ test('a silence below timeoutMs fails nobody', () =>
     const { pool, calls } = pooled(env, engine);
     pool.freeAt = env.clock.monotonic() + 4000;
     expect(await calls(1000, 14)).toEqual({ taken: 1000 });
+  }));
+
+test.each([0, 170, 420])('a burst of new names passes behind other work, begun at %i ms', (beganMs) =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    Object.assign(pool, { statements: 4, eachMs: 5, wayMs: 650 });
+    await pause(env, beganMs);
+    expect(await calls(100, 0)).toEqual({ taken: 100 });
+  }),
+);
+
+test('little piles up in a pool that suddenly becomes slow', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    pool.eachMs = 0.5;
+    await calls(2000, 1);
+    pool.eachMs = 20;
+    await calls(2000, 1);
+    expect(pool.longestMs).toBeLessThan(3500);
   }));

@@ -6,9 +6,10 @@ import { Instant } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import type { PoolUse } from '../ports.ts';
 import { type EngineEnv, limited } from '../world.ts';
+import { Capacity } from './capacity.ts';
 
-/** As many may be under way as statements were answered in so long. Less than the second after which a quota counts anew, and the four of a new name fit into the usual time limit. */
-const SPAN_MS = 750;
+/** Beyond its minimum a pool is given more only as it answers: so little piles up in one that has just become slow. */
+const ADMITTED_BY_ANSWER = 3;
 /** So long at least an unanswered question counts as under way: the pool still has it. Not for ever, since it may be on the one connection that is silent. */
 const UNDER_WAY_MS = 5000;
 
@@ -23,17 +24,18 @@ interface Waiter {
 export class Questions {
   readonly #env: EngineEnv;
   readonly #pool: PoolUse | undefined;
+  readonly #capacity: Capacity;
   /** By their places, which grow from the oldest to the newest. */
   readonly #waiting = new Map<number, Waiter>();
   #lastPlace = 0;
   #underWay = 0;
   /** Somebody who had to wait has lately got no answer. */
   #overloadedUntil = Number.NEGATIVE_INFINITY;
-  #span = { number: 0, answers: 0, answersBefore: 0 };
 
   private constructor(env: EngineEnv, pool: PoolUse | undefined) {
     this.#env = env;
     this.#pool = pool;
+    this.#capacity = new Capacity(pool?.connections);
   }
 
   /** The same for all engines on one pool. Without one, nothing waits. */
@@ -50,7 +52,7 @@ export class Questions {
     if (this.#pool === undefined) return limited(this.#env, timeoutMs, what, question);
     const send = (): Promise<T> => this.#send(what, timeoutMs, question);
     this.#pool.onAnswer = this.#answered;
-    if (!this.#hasRoom()) return this.#askInTurn(what, timeoutMs, send);
+    if (this.#underWay >= this.#pool.questionsMin) return this.#askInTurn(what, timeoutMs, send);
     this.#underWay += 1;
     return timeoutMs < UNDER_WAY_MS ? limited(this.#env, timeoutMs, what, send) : send();
   }
@@ -80,18 +82,17 @@ export class Questions {
       return await limited(this.#env, Math.max(timeoutMs, UNDER_WAY_MS), what, question);
     } finally {
       this.#underWay -= 1;
-      this.#admit();
+      this.#admit(1);
     }
   }
 
   readonly #answered = (): void => {
-    this.#advance();
-    this.#span.answers += 1;
-    this.#admit();
+    this.#capacity.answered(this.#env.clock.monotonic());
+    this.#admit(ADMITTED_BY_ANSWER);
   };
 
-  #admit(): void {
-    while (this.#waiting.size > 0 && this.#hasRoom()) {
+  #admit(most: number): void {
+    for (let i = 0; i < most && this.#waiting.size > 0 && this.#hasRoom(); i++) {
       this.#underWay += 1;
       this.#next().proceed();
     }
@@ -109,14 +110,6 @@ export class Questions {
   }
 
   #hasRoom(): boolean {
-    if (this.#underWay < this.#pool!.questionsMin) return true;
-    this.#advance();
-    return this.#underWay < Math.max(this.#span.answers, this.#span.answersBefore);
-  }
-
-  #advance(): void {
-    const [last, number] = [this.#span, Math.floor(this.#env.clock.monotonic() / SPAN_MS)];
-    if (number !== last.number)
-      this.#span = { number, answers: 0, answersBefore: number === last.number + 1 ? last.answers : 0 };
+    return this.#underWay < this.#pool!.questionsMin || this.#underWay < this.#capacity.at(this.#env.clock.monotonic());
   }
 }

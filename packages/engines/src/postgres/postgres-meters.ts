@@ -11,7 +11,6 @@ interface Statements {
   /** What succeeds most often, in a statement that is quickly planned. Changes nothing otherwise. */
   readonly take: string;
   readonly spend: string;
-  readonly insert: string;
   readonly correct: string;
   readonly unused: UnusedNames;
 }
@@ -57,7 +56,7 @@ export class PostgresMeters implements Meters {
   readonly #tables: Pick<Tables, 'meter' | 'quota'>;
   readonly #random: () => number;
   readonly #rate: Statements;
-  readonly #quota: Statements;
+  readonly #quota: Statements & { readonly insert: string };
   /** Rows that are being removed as unused are passed over like those that are being taken. This waits until they are gone. */
   readonly #afterSweep: string;
   /** By name: a place that is free, or will be before the others. Each process goes its own way round, so that they seldom meet. */
@@ -76,10 +75,13 @@ export class PostgresMeters implements Meters {
       take: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${forgetful} as taken`,
       spend: `with spent as (
   update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${forgetful}
+), made as (
+  insert into ${meter} (name, tat) select $1, clock_timestamp() + $2::float8 * interval '1 millisecond'
+  where not exists (select from ${meter} where name = $1) on conflict do nothing returning ${forgetful}
 )
-select true as spent, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
-union all select false, greatest(1, ${wait})::float8 from ${meter} where name = $1 and not exists (select from spent)`,
-      insert: `insert into ${meter} (name, tat) values ($1, ${A_WHILE_AGO}) on conflict do nothing`,
+select true as spent, false as made, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
+union all select true, true, 0 from made
+union all select false, false, greatest(1, ${wait})::float8 from ${meter} where name = $1 and not exists (select from spent)`,
       unused: unusedIn(query, meter, 'tat'),
       correct: `update ${meter} set tat = ${END('$2')} where name = $1 and tat > ${END('2 * $2')}`,
     };
@@ -116,14 +118,12 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
       return { waitMs: 0 };
     const ask = async (): Promise<{ isSpent: boolean; waitMs: number } | undefined> => {
       const [row] = await this.#query(this.#rate.spend, [name, costMs, burstMs, ahead]);
+      if (row?.['made'] === true) this.#rate.unused.addedNow(name);
       return row && { isSpent: row['spent'] === true, waitMs: Number(row['wait']) };
     };
-    let answer = await ask();
-    if (answer === undefined) {
-      await this.#query(this.#rate.insert, [name]);
-      answer = await ask();
-      this.#rate.unused.addedNow(name);
-    } else if (answer.waitMs > costMs + burstMs + 1) {
+    // No row: another has made it at the same moment.
+    let answer = (await ask()) ?? (await ask());
+    if (answer !== undefined && answer.waitMs > costMs + burstMs + 1) {
       await this.#query(this.#rate.correct, [name, burstMs]);
       answer = await ask();
     }
