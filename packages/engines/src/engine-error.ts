@@ -76,7 +76,8 @@ export function messageOf(error: unknown): string {
   const { message, errors, code } = (error ?? {}) as { message?: unknown; errors?: unknown; code?: unknown };
   if (typeof message === 'string' && message !== '') return message;
   if (Array.isArray(errors) && errors.length > 0) return errors.map(messageOf).join(', ');
-  return String(code ?? error);
+  const text = String(code ?? error);
+  return text === '[object ErrorEvent]' ? 'its WebSocket has failed' : text;
 }
 
 /** For `leaseLost`, from a guard. */

@@ -52,3 +52,9 @@ test('work that gives such a part has been done all the same: that is one warnin
     'what step ask gives is a Map',
   ]);
 });
+
+test('a Set in what toJSON gives is refused', async () => {
+  await using shared = memory();
+  const body = { order: { toJSON: () => ({ items: new Set(['tea']) }) } };
+  await expect(shared.outbox().send(undefined as never, { key: 'a', body })).rejects.toThrow(/order.items .* is a Set/);
+});

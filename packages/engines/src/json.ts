@@ -26,14 +26,18 @@ export function lossIn(what: string, value: unknown, text: string): string | und
 
 /** The first part that `matches`, as JSON comes to them, and the way to it. `value` has been written as JSON, so it has no circle. */
 export function partOf(
-  value: unknown,
+  given: unknown,
   matches: (part: unknown) => boolean,
+  key: string = '',
 ): { readonly part: unknown; readonly path: string } | undefined {
-  if (typeof (value as { toJSON?: unknown } | null | undefined)?.toJSON === 'function') return undefined;
+  const toJSON = (given as { toJSON?: unknown } | null | undefined)?.toJSON;
+  // That of a Buffer is a long list of numbers.
+  if (typeof toJSON === 'function' && ArrayBuffer.isView(given)) return undefined;
+  const value: unknown = typeof toJSON === 'function' ? toJSON.call(given, key) : given;
   if (matches(value)) return { part: value, path: '' };
   if (typeof value !== 'object' || value === null) return undefined;
   for (const [name, each] of Object.entries(value)) {
-    const found = partOf(each, matches);
+    const found = partOf(each, matches, name);
     if (found !== undefined) return { ...found, path: (Array.isArray(value) ? `[${name}]` : `.${name}`) + found.path };
   }
   return undefined;

@@ -33,15 +33,25 @@ const QUESTIONS_MIN_MAX = 40;
 
 const uses = new WeakMap<object, PoolUse>();
 
+/** A quick pool may become slow with all that it was given. Where its queue is long with other work, limits may have half of it. */
+function useOf(client: object): PoolUse {
+  const questionsMin = Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client));
+  const most = Math.max(4 * questionsMin, 2 * (connectionsMax(client) ?? 0));
+  return { questionsMin, questionsMax: () => Math.max(most, waitingIn(client) / 2) };
+}
+
+/** For a connection; 0 where it does not say. */
+function waitingIn(client: unknown): number {
+  const { pool, waitingCount } = client as Pool;
+  return waitingCount ?? (pool ?? (client as Pool))._connectionQueue?.length ?? 0;
+}
+
 /** For the limits on that client: `query`, with its answers counted. */
 export function metered<Asked extends unknown[], Answer>(
   client: object,
   query: (...asked: Asked) => Promise<Answer>,
 ): { query: (...asked: Asked) => Promise<Answer>; pool: PoolUse } {
-  const pool = uses.get(client) ?? {
-    questionsMin: Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client)),
-    connections: connectionsMax(client),
-  };
+  const pool = uses.get(client) ?? useOf(client);
   uses.set(client, pool);
   const count = (answer: Answer): Answer => {
     pool.onAnswer?.();
@@ -55,9 +65,9 @@ export const hasOnlyOne = (client: unknown): boolean => connectionsMax(client) =
 
 /** Why nothing can be asked over that client at this moment, as far as it says. */
 export function obstacleOf(client: unknown): string | undefined {
-  const { pool, idleCount, waitingCount } = client as Pool;
-  const { _freeConnections: free, _connectionQueue: queue } = pool ?? (client as Pool);
-  if (!((waitingCount ?? queue?.length ?? 0) > 0) || (idleCount ?? free?.length ?? 0) > 0) return undefined;
+  const { pool, idleCount } = client as Pool;
+  const { _freeConnections: free } = pool ?? (client as Pool);
+  if (waitingIn(client) === 0 || (idleCount ?? free?.length ?? 0) > 0) return undefined;
   return `the application's own pool had none of its ${connectionsMax(client)} connections free: unless the server is silent, let it have more than there are long transactions at a time, or begin these with held.guard(tx)`;
 }
 

@@ -9,6 +9,7 @@ import {
 } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
+import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
@@ -191,6 +192,8 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await expectRestAfterDeletion(shared, () => pool.query('delete from by_hand.quorate_outbox where why is not null'));
     await pool.end();
   });
+
+  test('to remove what was delivered, no backlog is read', () => expectRemovalAroundBacklog(settings(server.port)));
 
   test('once does not keep a connection that only reads', async () => {
     await prepare('failover');

@@ -4,26 +4,23 @@ const SLOT_MS = 50;
 /** Less than the second after which a quota counts anew, and the four statements of a new one fit into the usual time limit. */
 const SLOTS = 15;
 const SLOTS_LATEST = 5;
+/** Answers that say nothing of a pace: the connections of a usual pool may give them together, however slow they are. */
+const AT_ONCE = 10;
 
 export class Capacity {
-  readonly #connections: number;
   /** Answers, the newest first. */
   readonly #slots: number[] = new Array<number>(SLOTS).fill(0);
   #newest = Number.NEGATIVE_INFINITY;
-
-  constructor(connections: number = Number.POSITIVE_INFINITY) {
-    this.#connections = connections;
-  }
 
   answered(now: number): void {
     this.#advance(now);
     this.#slots[0]! += 1;
   }
 
-  /** What has waited behind other work is answered in a row, at the pool's true pace. One answer for each connection may come at once on the slowest pool, too. */
+  /** What has waited behind other work is answered in a row, at the pool's true pace. */
   at(now: number): number {
     this.#advance(now);
-    return Math.max(this.#within(SLOTS), (this.#within(SLOTS_LATEST) - this.#connections) * (SLOTS / SLOTS_LATEST));
+    return Math.max(this.#within(SLOTS), (this.#within(SLOTS_LATEST) - AT_ONCE) * (SLOTS / SLOTS_LATEST));
   }
 
   #within(slots: number): number {

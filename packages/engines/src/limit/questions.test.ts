@@ -2,6 +2,7 @@ import type { Env } from '@quorate/env';
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import type { MemoryEngine } from '../memory/index.ts';
+import { metered } from '../pool.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -15,8 +16,7 @@ function pooled(env: Env, engine: MemoryEngine) {
     longestMs: 0,
     statements: 1,
     onAnswer() {},
-    questionsMin: 40,
-    connections: 10,
+    ...metered({}, async () => {}).pool,
   };
   const spend = engine.meters.spendWithin!.bind(engine.meters);
   Object.assign(engine.meters, { pool }).spendWithin = async (...all) => {
@@ -136,3 +136,18 @@ test('little piles up in a pool that suddenly becomes slow', () =>
     await calls(2000, 1);
     expect(pool.longestMs).toBeLessThan(3500);
   }));
+
+test('a quick pool is given no more of a batch than a slow one could bear', () =>
+  simulated(async (_, env, engine) => {
+    const { pool, calls } = pooled(env, engine);
+    pool.eachMs = 1;
+    const batch = calls(3000, 0);
+    await pause(env, 1000);
+    expect(pool.longestMs).toBeLessThanOrEqual(161 * pool.eachMs);
+    expect(await batch).toEqual({ taken: 3000 });
+  }));
+
+test('limits may have half of a queue that is long with other work', () => {
+  const clients = [{ waitingCount: 1000 }, { pool: { _connectionQueue: { length: 1000 } } }, { waitingCount: 150 }];
+  expect(clients.map((client) => metered(client, async () => {}).pool.questionsMax!())).toEqual([500, 500, 160]);
+});

@@ -24,7 +24,7 @@ interface Waiter {
 export class Questions {
   readonly #env: EngineEnv;
   readonly #pool: PoolUse | undefined;
-  readonly #capacity: Capacity;
+  readonly #capacity = new Capacity();
   /** By their places, which grow from the oldest to the newest. */
   readonly #waiting = new Map<number, Waiter>();
   #lastPlace = 0;
@@ -35,7 +35,6 @@ export class Questions {
   private constructor(env: EngineEnv, pool: PoolUse | undefined) {
     this.#env = env;
     this.#pool = pool;
-    this.#capacity = new Capacity(pool?.connections);
   }
 
   /** The same for all engines on one pool. Without one, nothing waits. */
@@ -110,6 +109,8 @@ export class Questions {
   }
 
   #hasRoom(): boolean {
-    return this.#underWay < this.#pool!.questionsMin || this.#underWay < this.#capacity.at(this.#env.clock.monotonic());
+    if (this.#underWay < this.#pool!.questionsMin) return true;
+    const most = this.#pool!.questionsMax?.() ?? Number.POSITIVE_INFINITY;
+    return this.#underWay < Math.min(most, this.#capacity.at(this.#env.clock.monotonic()));
   }
 }

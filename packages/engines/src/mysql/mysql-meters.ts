@@ -159,7 +159,7 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
 
   async reset(name: string): Promise<void> {
     const { meter, quota } = this.#tables;
-    await this.#query(`update ${meter} set tat = 0 where name = ?`, [bytes(name)]);
+    await this.#query(`update ${meter} set tat = ${A_WHILE_AGO} where name = ?`, [bytes(name)]);
     const taken = `where name = ? and free_at > ${NOW}`;
     const [row] = (await this.#query(`select count(*) as taken from ${quota} ${taken}`, [bytes(name)])).rows;
     const count = Number(row?.['taken'] ?? 0);

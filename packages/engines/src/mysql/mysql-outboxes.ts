@@ -45,6 +45,13 @@ export const outboxStatements = ({ outbox, number }: MysqlOutboxParts<never>['ta
 /** In one statement. */
 const ROWS_MAX = 250;
 
+/** Tables of those numbers, each `wanted` at its `place` among all, from 1. */
+function* listsOf(numbers: readonly number[]): Generator<string> {
+  const selects = numbers.map((wanted, at) => `select ${at + 1} as place, ${wanted} as wanted`);
+  for (let at = 0; at < selects.length; at += ROWS_MAX)
+    yield `(${selects.slice(at, at + ROWS_MAX).join(' union all ')}) list`;
+}
+
 const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
   id: String(id),
   key: String(word),
@@ -140,24 +147,32 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
     about: (rows: string) => string,
     values?: readonly unknown[],
   ): Promise<Row[]> {
-    const selects = rows.map(({ seq }, at) => `select ${at + 1} as place, ${Number(seq)} as wanted`);
     const answers: Row[] = [];
-    for (let at = 0; at < selects.length; at += ROWS_MAX) {
-      const list = selects.slice(at, at + ROWS_MAX).join(' union all ');
-      const joined = `(${list}) list straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
+    for (const list of listsOf(rows.map(({ seq }) => Number(seq)))) {
+      const joined = `${list} straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
       answers.push(...(await ask(unchecked(about(joined)), values)).rows);
     }
     return answers;
   }
 
-  /** By their range: for a long list of them a server reads all that waits. */
+  /** By their range, or one by one where a backlog lies between them. For `pos in (…)` a server reads all that waits. */
   async #at(outbox: string, positions: readonly number[]): Promise<readonly Row[]> {
     const { tables, ask } = this.#parts;
     const wanted = new Set(positions);
-    const sorted = positions.toSorted((a, b) => a - b);
-    const among = `select seq, pos, id from ${tables.outbox} force index (next) where name = ? and pos between ? and ? ${ALL}`;
-    const { rows } = await ask(among, [bytes(outbox), sorted[0] ?? 0, sorted.at(-1) ?? 0]);
-    return rows.filter(({ pos }) => wanted.has(Number(pos)));
+    const sorted = [...wanted].sort((a, b) => a - b);
+    const [first, last] = [sorted[0] ?? 0, sorted.at(-1) ?? 0];
+    const table = `${tables.outbox} force index (next)`;
+    if (last - first <= 4 * sorted.length) {
+      const among = `select seq, pos, id from ${table} where name = ? and pos between ? and ? ${ALL}`;
+      const { rows } = await ask(among, [bytes(outbox), first, last]);
+      return rows.filter(({ pos }) => wanted.has(Number(pos)));
+    }
+    const found: Row[] = [];
+    for (const list of listsOf(sorted)) {
+      const each = `select seq, pos, id from ${list} straight_join ${table} on name = ? and pos = wanted ${ALL}`;
+      found.push(...(await ask(unchecked(each), [bytes(outbox)])).rows);
+    }
+    return found;
   }
 
   async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {

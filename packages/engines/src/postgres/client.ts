@@ -41,6 +41,9 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   // It has a `query` too, and would answer each statement with a syntax error.
   if (typeof query === 'function' && 'escapeId' in client)
     throw invalid(`${what} is one of MySQL: hand it to mysql() of quorate/engines/mysql`);
+  // Neon's: its `unsafe` sends nothing.
+  if (typeof client === 'function' && typeof query === 'function' && 'transaction' in client && !('begin' in client))
+    throw invalid(`${what} asks over HTTP, where no transaction stays open: hand over the Pool of its package`);
   if (typeof unsafe === 'function') {
     const options = prepares ? [{ prepare: true }] : [];
     const ask: Query = async (text, params) =>

@@ -184,7 +184,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
 
   async reset(name: string): Promise<void> {
     const { meter, quota } = this.#tables;
-    await this.#query(`update ${meter} set tat = default where name = $1`, [name]);
+    await this.#query(`update ${meter} set tat = ${A_WHILE_AGO} where name = $1`, [name]);
     // Not those that are free: who wants one meanwhile would pass over them.
     await this.#query(`update ${quota} set free_at = ${A_WHILE_AGO} where name = $1 and free_at > clock_timestamp()`, [
       name,
