@@ -58,3 +58,10 @@ test('a Set in what toJSON gives is refused', async () => {
   const body = { order: { toJSON: () => ({ items: new Set(['tea']) }) } };
   await expect(shared.outbox().send(undefined as never, { key: 'a', body })).rejects.toThrow(/order.items .* is a Set/);
 });
+
+test('an answer whose toJSON works only once is kept', async () => {
+  await using shared = memory();
+  const parts = [{ fields: {} }];
+  await shared.once('x', () => ({ toJSON: () => parts.pop()!.fields }));
+  expect(await shared.once('x', () => 'again')).toEqual({});
+});

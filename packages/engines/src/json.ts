@@ -30,10 +30,7 @@ export function partOf(
   matches: (part: unknown) => boolean,
   key: string = '',
 ): { readonly part: unknown; readonly path: string } | undefined {
-  const toJSON = (given as { toJSON?: unknown } | null | undefined)?.toJSON;
-  // That of a Buffer is a long list of numbers.
-  if (typeof toJSON === 'function' && ArrayBuffer.isView(given)) return undefined;
-  const value: unknown = typeof toJSON === 'function' ? toJSON.call(given, key) : given;
+  const value = asWritten(given, key);
   if (matches(value)) return { part: value, path: '' };
   if (typeof value !== 'object' || value === null) return undefined;
   for (const [name, each] of Object.entries(value)) {
@@ -41,6 +38,17 @@ export function partOf(
     if (found !== undefined) return { ...found, path: (Array.isArray(value) ? `[${name}]` : `.${name}`) + found.path };
   }
   return undefined;
+}
+
+/** Undefined for a Buffer, which is a long list of numbers, and where `toJSON` bears no second call. */
+function asWritten(value: unknown, key: string): unknown {
+  const toJSON = (value as { toJSON?: unknown } | null | undefined)?.toJSON;
+  if (typeof toJSON !== 'function') return value;
+  try {
+    return ArrayBuffer.isView(value) ? undefined : toJSON.call(value, key);
+  } catch {
+    return undefined;
+  }
 }
 
 const EMPTIED = new Set(['Map', 'Set', 'RegExp', 'Promise', 'ArrayBuffer', 'Blob', 'Headers', 'URLSearchParams']);

@@ -6,7 +6,7 @@ interface PgPool {
   readonly idleCount?: number;
   readonly waitingCount?: number;
   /** Of postgres.js too. */
-  readonly options?: { readonly max?: number };
+  readonly options?: { readonly max?: number; readonly max_pipeline?: number };
 }
 
 interface MysqlPool {
@@ -34,9 +34,11 @@ const QUESTIONS_MIN_MAX = 40;
 const uses = new WeakMap<object, PoolUse>();
 
 /** A quick pool may become slow with all that it was given. Where its queue is long with other work, limits may have half of it. */
-function useOf(client: object): PoolUse {
+function useOf(client: object, prepares: boolean): PoolUse {
   const questionsMin = Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client));
-  const most = Math.max(4 * questionsMin, 2 * (connectionsMax(client) ?? 0));
+  // postgres.js sends prepared statements without waiting for those before.
+  const each = Math.max(2, prepares ? ((client as Pool).options?.max_pipeline ?? 0) : 0);
+  const most = Math.max(4 * questionsMin, each * (connectionsMax(client) ?? 0));
   return { questionsMin, questionsMax: () => Math.max(most, waitingIn(client) / 2) };
 }
 
@@ -50,8 +52,9 @@ function waitingIn(client: unknown): number {
 export function metered<Asked extends unknown[], Answer>(
   client: object,
   query: (...asked: Asked) => Promise<Answer>,
+  prepares: boolean = false,
 ): { query: (...asked: Asked) => Promise<Answer>; pool: PoolUse } {
-  const pool = uses.get(client) ?? useOf(client);
+  const pool = uses.get(client) ?? useOf(client, prepares);
   uses.set(client, pool);
   const count = (answer: Answer): Answer => {
     pool.onAnswer?.();

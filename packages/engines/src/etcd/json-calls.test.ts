@@ -9,6 +9,7 @@ test.each([
   [2, 'OK: HTTP status code 200; transport: missing content-type field', 'unavailable'],
   [13, 'stream terminated by RST_STREAM', 'unavailable'],
   [2, 'context canceled', 'unavailable'],
+  [15, 'etcdserver: corrupt cluster', 'unavailable'],
   [3, 'etcdserver: key is not provided', 'refused'],
 ])('what etcd says with the code %i, "%s", is %s', (grpcCode, message, code) => {
   expect(translated(new Refusal(grpcCode, message))).toMatchObject({ code });

@@ -27,9 +27,17 @@ export const Code = {
   outOfRange: 11,
   internal: 13,
   unavailable: 14,
+  dataLoss: 15,
   unauthenticated: 16,
 } as const;
-const PASSING: readonly number[] = [Code.cancelled, Code.deadlineExceeded, Code.resourceExhausted, Code.unavailable];
+/** `dataLoss`: the alarm CORRUPT, until an operator disarms it. */
+const PASSING: readonly number[] = [
+  Code.cancelled,
+  Code.deadlineExceeded,
+  Code.resourceExhausted,
+  Code.unavailable,
+  Code.dataLoss,
+];
 /** A member that stops, or whose leader does, says these with any code. */
 const STOPPING =
   /is closing|server stopped|raft: stopped|context canceled|context deadline exceeded|proposal dropped|not a primary lessor/;

@@ -40,6 +40,7 @@ const QUIET_MS = 60_000;
 
 export class JsonKeyspace implements Keyspace {
   readonly #calls: JsonCalls;
+  #isFindingWay = false;
 
   constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
     this.#calls = new JsonCalls(endpoints, credentials, tls);
@@ -89,8 +90,7 @@ export class JsonKeyspace implements Keyspace {
   async *changes(within: string, from: bigint, signal: AbortSignal): AsyncGenerator<ChangeBatch | undefined> {
     const range = { key: base64(within), range_end: endOf(within).toString('base64') };
     const request = { create_request: { ...range, start_revision: String(from) } };
-    for await (const line of this.#calls.follow('/v3/watch', request, QUIET_MS, signal)) {
-      const { result } = JSON.parse(line) as WireWatch;
+    for await (const { result } of this.#watch(request, range.key, signal)) {
       if (result === undefined || result.canceled === true) {
         if (result?.compact_revision !== undefined) yield undefined;
         return;
@@ -103,6 +103,27 @@ export class JsonKeyspace implements Keyspace {
       // The header has the newest revision, also while older ones come, a thousand at a time.
       if (changes.length > 0) yield { revision: BigInt(events.at(-1)!.kv.mod_revision), changes };
     }
+  }
+
+  /** Only an ordinary call finds another member, and logs in anew: so a watch that could not begin reads `key`, for the sake of the next. */
+  async *#watch(request: object, key: string, signal: AbortSignal): AsyncGenerator<WireWatch> {
+    let hasBegun = false;
+    try {
+      for await (const line of this.#calls.follow('/v3/watch', request, QUIET_MS, signal)) {
+        const answer = JSON.parse(line) as WireWatch;
+        hasBegun ||= answer.result !== undefined && answer.result.canceled !== true;
+        yield answer;
+      }
+    } finally {
+      if (!hasBegun && !signal.aborted) void this.#findWay(key);
+    }
+  }
+
+  async #findWay(key: string): Promise<void> {
+    if (this.#isFindingWay) return;
+    this.#isFindingWay = true;
+    await this.#calls.ask('/v3/kv/range', { key, count_only: true }).catch(() => {});
+    this.#isFindingWay = false;
   }
 }
 

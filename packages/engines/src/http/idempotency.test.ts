@@ -22,11 +22,3 @@ test('restify gets no promise, after which it would go on a second time', () => 
   let calls = 0;
   expect([idempotency(memory())({ method: 'GET', getRoute() {} }, {}, () => calls++), calls]).toEqual([undefined, 1]);
 });
-
-test('h3, which goes by the promise alone, is told of an error there', async () => {
-  const request = { method: 'POST', originalUrl: '/', headers: { 'idempotency-key': 'k', 'content-length': '2' } };
-  const told: unknown[] = [];
-  const answering = idempotency(memory())(request, {}, (error: unknown) => told.push(error));
-  await expect(answering).rejects.toMatchObject({ status: 415 });
-  expect(told).toMatchObject([{ status: 415 }]);
-});

@@ -42,31 +42,12 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   };
   // Adapters wait for `next` only when there are three parameters, which Fastify refuses of an async function.
   const middleware: IdempotencyMiddleware = (first, second, third) => {
-    if (mayBeH3(first, second)) return rejecting((next) => answer(first, second, next), third);
     const answering = answer(first, second, third);
     // restify goes on when a promise resolves, whatever was answered.
     return typeof Object(first).getRoute === 'function' ? void answering.catch(third) : answering;
   };
   // Otherwise Fastify applies it to nothing but what is registered within.
   return Object.assign(middleware, { [Symbol.for('skip-override')]: true });
-}
-
-/** Or connect and its like, which look at no promise. */
-const mayBeH3 = (request: unknown, response: unknown): boolean =>
-  'originalUrl' in Object(request) && !('send' in Object(response));
-
-/** h3 goes on when the promise resolves, whatever `next` was told. */
-function rejecting(answer: (next: Next) => Promise<unknown>, next: Next): Promise<unknown> {
-  let failure: unknown;
-  const answering: Promise<unknown> = answer((error) => {
-    failure = error;
-    next(error);
-  }).then(() => {
-    if (failure === undefined) return;
-    answering.catch(() => {});
-    throw failure;
-  });
-  return answering;
 }
 
 /** Those of `register(plugin, options)` count too. Others than ours may be among them: a loader gives the same to all plugins. */

@@ -151,3 +151,9 @@ test('limits may have half of a queue that is long with other work', () => {
   const clients = [{ waitingCount: 1000 }, { pool: { _connectionQueue: { length: 1000 } } }, { waitingCount: 150 }];
   expect(clients.map((client) => metered(client, async () => {}).pool.questionsMax!())).toEqual([500, 500, 160]);
 });
+
+test('prepared statements may fill the pipelines of postgres.js', () => {
+  const most = (prepares: boolean): number =>
+    metered({ options: { max: 4, max_pipeline: 100 } }, async () => {}, prepares).pool.questionsMax!();
+  expect([most(true), most(false)]).toEqual([400, 64]);
+});

@@ -21,6 +21,10 @@ export const microseconds = (ms: number): number => Math.ceil(ms * 1000);
 /** With `sql_safe_updates` MariaDB takes a list of rows for a change without a key. To MySQL this is a comment. */
 export const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
 
+/** By old statistics a server takes a join that reads few rows for one above its `max_join_size`. */
+export const SELECT_BY_KEYS =
+  '/*M! set statement sql_big_selects = 1 for */ select /*+ set_var(sql_big_selects = 1) */';
+
 /** For each `select` of many rows: without a limit of its own, the session's `sql_select_limit` cuts it short in silence. */
 export const ALL = 'limit 18446744073709551615';
 

@@ -12,7 +12,7 @@ import type {
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
 import { broughtBack, untilDone } from './client.ts';
-import { ALL, bytes, unchecked } from './expressions.ts';
+import { ALL, bytes, SELECT_BY_KEYS, unchecked } from './expressions.ts';
 import { ZERO_IF_WITHIN } from './within.ts';
 
 type Row = Readonly<Record<string, unknown>>;
@@ -169,8 +169,8 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
     }
     const found: Row[] = [];
     for (const list of listsOf(sorted)) {
-      const each = `select seq, pos, id from ${list} straight_join ${table} on name = ? and pos = wanted ${ALL}`;
-      found.push(...(await ask(unchecked(each), [bytes(outbox)])).rows);
+      const each = `${SELECT_BY_KEYS} seq, pos, id from ${list} straight_join ${table} on name = ? and pos = wanted ${ALL}`;
+      found.push(...(await ask(each, [bytes(outbox)])).rows);
     }
     return found;
   }

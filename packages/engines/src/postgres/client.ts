@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { certificateFault } from '../certificates.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { warnOfVersion3 } from './unsafe-clients.ts';
 
 /** `pg.Pool`, `pg.Client` and what `pool.connect()` gives. */
 export interface PgClient {
@@ -87,8 +88,8 @@ const asking = (client: PostgresClient, ask: Query): Query =>
     ? (text, params) => asked(() => untilDone(() => ask(atPrimary(text), params)))
     : (text, params) => asked(() => ask(atPrimary(text), params));
 
-/** Somebody else has changed the same row, which `repeatable read` and `serializable` do not forgive; or both waited for each other; or the connection has discarded its plans, and the pool that one. */
-const UNDONE = new Set<unknown>(['40001', '40P01', '26000']);
+/** Somebody else has changed the same row, which `repeatable read` and `serializable` do not forgive; or both waited for each other; or the connection has discarded its plans, or was left in a transaction that has failed, and the pool has dropped it. */
+const UNDONE = new Set<unknown>(['40001', '40P01', '26000', '25P02']);
 /** Of those who meet at a row one wins each time: among eight, one in a hundred loses ten times. */
 const ATTEMPTS_MAX = 100;
 
@@ -135,6 +136,7 @@ export const IS_WITHIN = 'select now() <> statement_timestamp() as within';
 export function queryWithin(tx: PostgresClient): Query {
   const query = queryOf(tx, 'tx');
   if (isShared(tx)) throw outside();
+  warnOfVersion3(tx);
   const isReserved = 'unsafe' in tx && !('savepoint' in tx);
   return async (text, params) => {
     // `begin` may be on its way. What is written outside stays, whatever is said afterwards.

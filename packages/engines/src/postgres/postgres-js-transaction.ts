@@ -2,6 +2,7 @@
 import { EngineError } from '../engine-error.ts';
 import { type Ask, Loan } from '../lent.ts';
 import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
+import { ownTransactions } from './unsafe-clients.ts';
 
 export interface PostgresJs extends PostgresJsClient {
   readonly options?: { readonly max_pipeline?: number; readonly max?: number };
@@ -115,11 +116,11 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
           throw error;
         }
       };
-      const lent = parameters.map((each) => (typeof each === 'function' ? within(each as Scope) : each));
-      (own(...lent) as Promise<unknown>).then(resolve, reject);
+      const scoped = parameters.map((each) => (typeof each === 'function' ? within(each as Scope) : each));
+      (own(...scoped) as Promise<unknown>).then(resolve, reject);
     });
   };
-  return new Proxy(sql, {
+  const lent = new Proxy(sql, {
     apply: (target, _, parameters) => guarded(loan, (target as Ask)(...parameters)),
     get(target, property) {
       const own = Reflect.get(target, property) as Ask;
@@ -131,6 +132,8 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
       return (...parameters: unknown[]) => guarded(loan, own.apply(target, parameters));
     },
   });
+  ownTransactions.add(lent);
+  return lent;
 }
 
 /** The client's own need not be awaited; `once` rejects in any case. */

@@ -29,6 +29,7 @@ import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
 import { createdBy, migrationOf, schemaOf, tablesIn } from './schema.ts';
 import { owning, type PostgresSubscriber, subscribeBy } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
+import { warnOfOpenTransactions } from './unsafe-clients.ts';
 
 const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, env: true };
 
@@ -73,6 +74,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     checkKnown('postgres', options, OPTIONS);
     const { schema, prepares = false, subscriber, env = ownEnv() } = options;
     const query = queryOf(client, 'client', prepares);
+    warnOfOpenTransactions(client);
     const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client) ? FORGETFUL : DURABLE);
     const hasEnds = hasEndsIn(tables);
     const records = new PostgresRecords(query, tables, hasEnds);
@@ -90,7 +92,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.leases = new PostgresLeases(query, tables, line, client);
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
-    const limits = metered(client, query);
+    const limits = metered(client, query, prepares);
     this.meters = new PostgresMeters(
       limits.query,
       tables,

@@ -238,3 +238,8 @@ test('a subscriber with callbacks is refused to who listens', async () => {
     'subscriber answers by callbacks',
   );
 });
+
+test.each(['ASK', 'MOVED'])('a cluster that gives up with %s while its slot moves is unavailable', async (code) => {
+  const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(`${code} 1 127.0.0.1:1`))), masters: [] };
+  await expect(redis(cluster).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+});

@@ -44,7 +44,7 @@ export function runOf(client: RedisClient): Run {
   };
   const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
-    const told = translated(error);
+    const told = translated(error, 'masters' in client);
     // The Sentinel client of `redis` does not tell of its connections.
     const mayBeRepeated = breaks !== faults.breaks || ('getSentinelNode' in client && told.retryable);
     if (!mayBeRepeated) return told;
@@ -212,7 +212,8 @@ const LOST_BY_PROXY =
 const READ_ONLY =
   "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
-export function translated(error: unknown): EngineError {
+/** `followsSlots`: the client is a cluster of `redis`, which passes a redirection on when it has followed too many. */
+export function translated(error: unknown, followsSlots: boolean = false): EngineError {
   if (error instanceof EngineError) return error;
   const { name, constructor } = (error ?? {}) as Partial<Error>;
   const message = messageOf(error);
@@ -223,7 +224,8 @@ export function translated(error: unknown): EngineError {
   if (code === undefined) return new EngineError('unavailable', `Redis: ${message}`, details);
   if (code === 'READONLY')
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
-  if (PASSING.has(code) || message.startsWith('ERR max number of clients'))
+  const isMoving = code === 'ASK' || (code === 'MOVED' && followsSlots);
+  if (PASSING.has(code) || isMoving || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
   if (CLUSTER_CHANGED.test(message) || LOST_BY_PROXY.test(message))
     return new EngineError('unavailable', `Redis: ${message}`, details);

@@ -1,0 +1,44 @@
+/** Warnings of clients whose statements may run in another transaction than is meant. They are the application's, so only it can mend that. */
+import { hasOnlyOne } from '../pool.ts';
+
+interface Connection {
+  /** Otherwise its commit may be on the way. */
+  readonly readyForQuery?: boolean;
+  getTransactionStatus?(): unknown;
+}
+
+interface Pool {
+  on?(event: 'acquire', listener: (connection: Connection | undefined) => void): unknown;
+}
+
+const warn = (message: string): void => process.emitWarning(message, { code: 'QUORATE_POOL' });
+
+const watched = new WeakSet<object>();
+
+/** Once for each `pg.Pool`. Tests leave a transaction open on purpose, on a pool of one. */
+export function warnOfOpenTransactions(client: object): void {
+  if (!('totalCount' in client) || hasOnlyOne(client) || watched.has(client)) return;
+  watched.add(client);
+  let hasWarned = false;
+  (client as Pool).on?.('acquire', (connection) => {
+    if (hasWarned || connection?.readyForQuery !== true || connection.getTransactionStatus?.() !== 'T') return;
+    hasWarned = true;
+    warn(
+      "a connection has come back to the pool within a transaction: locks and all else that is written on it may be rolled back later. End such connections: pool.on('release', (_, c) => { if (c.getTransactionStatus() !== 'I') c.end(); })",
+    );
+  });
+}
+
+/** Transactions of postgres.js that `once` has begun: they send nothing after their end. */
+export const ownTransactions: WeakSet<object> = new WeakSet();
+
+let hasWarnedOfVersion3 = false;
+
+export function warnOfVersion3(tx: object): void {
+  const isVersion3 = 'savepoint' in tx && 'prepare' in tx && !('batch' in tx || 'begin' in tx);
+  if (!isVersion3 || hasWarnedOfVersion3 || ownTransactions.has(tx)) return;
+  hasWarnedOfVersion3 = true;
+  warn(
+    'after a lost connection, the tx of sql.begin() in postgres.js 3 goes on outside of its transaction, where guard, once and send protect nothing: take its version 4, or pg',
+  );
+}

@@ -1,0 +1,58 @@
+import { postgres } from '@quorate/engines/postgres';
+import pg from 'pg';
+import postgresJs from 'postgres';
+import postgresJs3 from 'postgres-3';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+
+const programs = postgresPrograms();
+if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
+
+describe.skipIf(programs === undefined)('clients that mix up transactions', () => {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!, []);
+  });
+  afterAll(() => server?.stop());
+  const settings = () => ({ host: server.host, port: server.port, user: 'postgres' });
+
+  function warnings() {
+    const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => spy.mockRestore());
+    return spy;
+  }
+
+  test('a connection in a failed transaction is passed over, and one in an open one is warned of', async () => {
+    const [pool, warn] = [new pg.Pool(settings()), warnings()];
+    onTestFinished(() => pool.end());
+    const shared = postgres(pool);
+    await shared.prepare();
+    const connection = await pool.connect();
+    await expect(connection.query('begin; select 1 / 0')).rejects.toThrow('zero');
+    connection.release();
+    expect(await shared.locks()).toEqual([]);
+    expect(warn).not.toHaveBeenCalled();
+    await pool.query('begin');
+    await shared.locks();
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within a transaction'), {
+      code: 'QUORATE_POOL',
+    });
+  });
+
+  test("only the application's own transaction of postgres.js 3 is warned of", async () => {
+    const warn = warnings();
+    const counts: number[] = [];
+    for (const connect of [postgresJs, postgresJs3 as unknown as typeof postgresJs]) {
+      const sql = connect({ ...settings(), onnotice() {} });
+      onTestFinished(() => sql.end());
+      const shared = postgres(sql);
+      await shared.prepare();
+      const [outbox, message] = [shared.outbox(), { key: 'k', body: 1 }];
+      await shared.once(`order ${counts.length}`, (tx) => outbox.send(tx, message));
+      counts.push(warn.mock.calls.length);
+      await sql.begin((tx) => outbox.send(tx, message));
+      counts.push(warn.mock.calls.length);
+    }
+    expect(counts).toEqual([0, 0, 0, 1]);
+  });
+});
