@@ -6,7 +6,7 @@ interface PgPool {
   readonly idleCount?: number;
   readonly waitingCount?: number;
   /** Of postgres.js too. */
-  readonly options?: { readonly max?: number; readonly max_pipeline?: number };
+  readonly options?: { readonly max?: number; readonly max_pipeline?: number; readonly prepare?: boolean };
 }
 
 interface MysqlPool {
@@ -37,7 +37,8 @@ const uses = new WeakMap<object, PoolUse>();
 function useOf(client: object, prepares: boolean): PoolUse {
   const questionsMin = Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client));
   // postgres.js sends prepared statements without waiting for those before.
-  const each = Math.max(2, prepares ? ((client as Pool).options?.max_pipeline ?? 0) : 0);
+  const { max_pipeline = 0, prepare } = (client as Pool).options ?? {};
+  const each = Math.max(2, prepares && prepare !== false ? max_pipeline : 0);
   const most = Math.max(4 * questionsMin, each * (connectionsMax(client) ?? 0));
   return { questionsMin, questionsMax: () => Math.max(most, waitingIn(client) / 2) };
 }

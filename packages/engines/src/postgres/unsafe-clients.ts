@@ -24,7 +24,7 @@ export function warnOfOpenTransactions(client: object): void {
     if (hasWarned || connection?.readyForQuery !== true || connection.getTransactionStatus?.() !== 'T') return;
     hasWarned = true;
     warn(
-      "a connection has come back to the pool within a transaction: locks and all else that is written on it may be rolled back later. End such connections: pool.on('release', (_, c) => { if (c.getTransactionStatus() !== 'I') c.end(); })",
+      "a connection has come back to the pool within a transaction: locks and all else that is written on it may be rolled back later. Roll back before release(): the manual's page on servers has a listener that does",
     );
   });
 }
@@ -35,10 +35,10 @@ export const ownTransactions: WeakSet<object> = new WeakSet();
 let hasWarnedOfVersion3 = false;
 
 export function warnOfVersion3(tx: object): void {
-  const isVersion3 = 'savepoint' in tx && 'prepare' in tx && !('batch' in tx || 'begin' in tx);
+  const isVersion3 = 'unsafe' in tx && ('prepare' in tx || 'release' in tx) && !('batch' in tx || 'begin' in tx);
   if (!isVersion3 || hasWarnedOfVersion3 || ownTransactions.has(tx)) return;
   hasWarnedOfVersion3 = true;
   warn(
-    'after a lost connection, the tx of sql.begin() in postgres.js 3 goes on outside of its transaction, where guard, once and send protect nothing: take its version 4, or pg',
+    'after a lost connection, what sql.begin() or sql.reserve() gives in postgres.js 3 goes on outside of its transaction, where guard, once and send protect nothing: take its version 4, or pg',
   );
 }

@@ -1,0 +1,11 @@
+import { expect, test, vi } from 'vitest';
+import { warnOfVersion3 } from './unsafe-clients.ts';
+
+test('a reserved connection of postgres.js 3 is warned of, and none of pg or of version 4', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfVersion3({ query() {}, release() {} });
+  warnOfVersion3({ unsafe() {}, release() {}, batch() {} });
+  expect(warn).not.toHaveBeenCalled();
+  warnOfVersion3({ unsafe() {}, release() {} });
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('sql.reserve()'), { code: 'QUORATE_POOL' });
+});
