@@ -178,13 +178,21 @@ export const onceCases: readonly EngineCase[] = [
         const { shared } = client!;
         if (shared.engine.records.expire === undefined) return;
         const options = { keepMs: subject.ttlMs };
-        // The case may be run again on the same store.
-        const id = drawId(subject.env);
+        let id = '';
         let count = 0;
         const ask = (): Promise<number> => shared.once(`token ${id}`, () => ++count, options);
         const begin = (): Promise<unknown> => shared.claim(`request ${id}`, 'a', subject.ttlMs, options.keepMs);
-        await ((await begin()) as Claim).keep('reply');
-        expectEqual([await ask(), await ask(), await begin()], [1, 1, 'reply'], 'the answers meanwhile');
+        let meanwhile: unknown[] = [];
+        // Calls that outlast keepMs, on a slow server, prove nothing.
+        for (let attempt = 0; attempt < 3; attempt++) {
+          [id, count] = [drawId(subject.env), 0];
+          const began = subject.env.clock.monotonic();
+          await ((await begin()) as Claim).keep('reply');
+          meanwhile = [await ask(), await ask(), await begin()];
+          if (subject.env.clock.monotonic() - began < options.keepMs) break;
+          if (typeof meanwhile[2] === 'object') await (meanwhile[2] as Claim).drop();
+        }
+        expectEqual(meanwhile, [1, 1, 'reply'], 'the answers meanwhile');
         // Some engines count in seconds, and look once in a while.
         await pause(subject.env, 2 * subject.ttlMs);
         const claim = (await begin()) as Claim;
