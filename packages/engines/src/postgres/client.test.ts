@@ -251,3 +251,8 @@ test.each([
   const prepared = postgres({ query: () => Promise.reject(Object.assign(new Error(message), fields)) }).prepare();
   await expect(prepared).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(said) });
 });
+
+test('the event of a WebSocket, which has no words, is given some', async () => {
+  const client = { query: () => Promise.reject({ [Symbol.toStringTag]: 'ErrorEvent' }) };
+  await expect(postgres(client).locks()).rejects.toThrow('its WebSocket has failed');
+});

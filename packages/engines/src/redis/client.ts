@@ -44,7 +44,7 @@ export function runOf(client: RedisClient): Run {
   };
   const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
-    const told = translated(error, 'masters' in client);
+    const told = translated(error, isCluster(client));
     // The Sentinel client of `redis` does not tell of its connections.
     const mayBeRepeated = breaks !== faults.breaks || ('getSentinelNode' in client && told.retryable);
     if (!mayBeRepeated) return told;
@@ -118,11 +118,12 @@ function pointToMaster(client: RedisClient, key: string): void {
   if (cluster.masters !== undefined) cluster.renameNX?.(key, key).catch(() => {});
 }
 
+const isCluster = (client: RedisClient): boolean =>
+  (client as { isCluster?: unknown }).isCluster === true || 'masters' in client;
+
 /** Several: a cluster of ioredis or of `redis`, a pool, or the Sentinel client of `redis`, which repeats a command behind later ones. */
 export function connectionsOf(client: RedisClient): 'one' | 'several' {
-  const isSeveral =
-    (client as { isCluster?: unknown }).isCluster === true ||
-    ['masters', 'totalClients', 'getSentinelNode'].some((sign) => sign in client);
+  const isSeveral = isCluster(client) || ['totalClients', 'getSentinelNode'].some((sign) => sign in client);
   return isSeveral ? 'several' : 'one';
 }
 
@@ -182,9 +183,7 @@ function besideAutoPipelines(client: IoredisClient): IoredisClient {
       const one = cluster.pipeline().call(command, ...args);
       const [error, answer] = (await one.exec())[0]!;
       if (error === null) return answer;
-      // A pipeline follows a slot to no node that the client has not met yet.
-      if (!/^(ASK|MOVED) /.test(messageOf(error))) throw error;
-      throw new EngineError('unavailable', `Redis: ${messageOf(error)}`, { cause: error, outcome: 'not-applied' });
+      throw error;
     },
   };
 }
@@ -212,7 +211,7 @@ const LOST_BY_PROXY =
 const READ_ONLY =
   "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
-/** `followsSlots`: the client is a cluster of `redis`, which passes a redirection on when it has followed too many. */
+/** `followsSlots`: the client is one for clusters. It passes a redirection on after too many, or from a pipeline when it has not met that node yet. */
 export function translated(error: unknown, followsSlots: boolean = false): EngineError {
   if (error instanceof EngineError) return error;
   const { name, constructor } = (error ?? {}) as Partial<Error>;
