@@ -11,10 +11,16 @@ export async function expectRemovalAroundBacklog(settings: PoolOptions): Promise
   const first = async (sql: string): Promise<RowDataPacket> => (await pool.query<RowDataPacket[]>(sql))[0][0]!;
   const reads = async (): Promise<number> => Number((await first("show status like 'Handler_read_next'"))['Value']);
   const positions = Array.from({ length: 5000 }, (_, i) => i + 1);
-  const rows = positions.map((position) => ['o', String(position), 'k', '1', position]);
-  await pool.query('insert into around.quorate_outbox (name, id, word, body, pos) values ?', [rows]);
+  const rows = positions.map((position) => ['o', String(position), 'k', '1']);
+  await pool.query('insert into around.quorate_outbox (name, id, word, body) values ?', [rows]);
+  // By these statistics all have one position.
+  await pool.query('alter table around.quorate_outbox stats_auto_recalc = 0');
+  await pool.query('analyze table around.quorate_outbox');
+  await pool.query('update around.quorate_outbox set pos = seq');
+  await pool.query('set max_join_size = 100000');
   const before = await reads();
   await outboxStoreOf(shared).remove('o', [5000, ...positions.slice(0, 299)]);
+  await pool.query('set max_join_size = default');
   expect((await reads()) - before).toBeLessThan(1000);
   const left = await first('select count(*) as count, min(pos) as low, max(pos) as high from around.quorate_outbox');
   expect(left).toEqual({ count: 4700, low: 300, high: 4999 });

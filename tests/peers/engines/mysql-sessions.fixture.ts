@@ -1,7 +1,7 @@
 /** What an application has set for its sessions, and expects of its transactions, stays so. */
 import { mysql } from '@quorate/engines/mysql';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { outboxStoreOf } from './outbox-store.fixture.ts';
 
 export function testSessions(port: () => number): void {
@@ -20,6 +20,19 @@ export function testSessions(port: () => number): void {
     });
     return { pool, tx, shared: mysql(pool) };
   };
+
+  test('a connection that has come back within a transaction is warned of, once', async () => {
+    const { pool, shared } = await opened('left_open');
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await shared.once('a', () => 1);
+    await shared.engine.records.put('a', Uint8Array.of(1), 0n);
+    expect(warn).not.toHaveBeenCalled();
+    await pool.query('begin');
+    for (const key of ['b', 'c']) await shared.engine.records.put(key, Uint8Array.of(1), 0n);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within a transaction'), {
+      code: 'QUORATE_POOL',
+    });
+  });
 
   test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
     const { leases } = (await opened('stale')).shared.engine;

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import postgresJs from 'postgres';
@@ -38,6 +39,37 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
       code: 'QUORATE_POOL',
     });
   });
+
+  test('once works on a connection that was left in a failed transaction', async () => {
+    const pool = new pg.Pool({ ...settings(), max: 1 });
+    onTestFinished(() => pool.end());
+    const shared = postgres(pool);
+    await shared.prepare();
+    const connection = await pool.connect();
+    await expect(connection.query('begin; select 1 / 0')).rejects.toThrow('zero');
+    connection.release();
+    expect(await shared.once('after a failure', () => 'first')).toBe('first');
+    expect(await shared.once('after a failure', () => 'second')).toBe('first');
+  });
+
+  test.each(['answered', 'on its way'])(
+    "with the manual's listener, no lock falls into a transaction whose begin was %s",
+    async (state) => {
+      const manual = await readFile(new URL('../../../docs/engines/servers.md', import.meta.url), 'utf8');
+      const pool = new pg.Pool({ ...settings(), max: 1 });
+      onTestFinished(() => pool.end());
+      new Function('pool', /pool\.on\('release'[^`]+/.exec(manual)![0])(pool);
+      const shared = postgres(pool);
+      await shared.prepare();
+      const connection = await pool.connect();
+      const begun = connection.query('begin');
+      if (state === 'answered') await begun;
+      connection.release();
+      await using held = await shared.lock(state).take();
+      await pool.query('rollback');
+      expect(await shared.locks(state)).toMatchObject([{ token: held.token }]);
+    },
+  );
 
   test("only the application's own transaction of postgres.js 3 is warned of", async () => {
     const warn = warnings();

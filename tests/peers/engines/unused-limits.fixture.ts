@@ -8,20 +8,25 @@ interface Tables {
   names(table: string): Promise<readonly unknown[]>;
 }
 
-/** Of three customers, the one goes who has not been seen for an hour and whose window is over. `open`: one more instance. */
+/** Of four customers, the one goes who has not been seen for an hour and whose window is over; not the one who was just reset. `open`: one more instance. */
 export async function testUnusedLimits<Tx>(open: () => Coordinator<Tx>, { age, names }: Tables): Promise<void> {
   const limitsOf = (name: string, windowMs: number, shared = open()) => [
     shared.limit(name, { max: 3, windowMs }),
     shared.limit(name, { perSecond: 1000 / windowMs, burst: 3 }),
   ];
-  const [gone, daily] = [limitsOf('gone', 1000), limitsOf('daily', 86_400_000)];
-  for (const limit of [...gone, ...daily]) await limit.take();
+  const [gone, daily, reset] = [
+    limitsOf('gone', 1000),
+    limitsOf('daily', 86_400_000),
+    limitsOf('forgiven', 86_400_000),
+  ];
+  for (const limit of [...gone, ...daily, ...reset]) await limit.take();
   await age('quorate_quota', 'free_at');
   await age('quorate_meter', 'tat');
+  for (const limit of reset) await limit.reset();
   // Who adds a name has those after it looked at.
   for (const limit of limitsOf('another', 1000)) await limit.take();
   for (const table of ['quorate_quota', 'quorate_meter'])
-    await expect.poll(() => names(table), { timeout: 20_000 }).toHaveLength(2);
+    await expect.poll(() => names(table), { timeout: 20_000 }).toHaveLength(3);
   for (const limit of daily) expect(await limit.left()).toBe(2);
   for (const limit of gone) expect(await limit.tryTake({ amount: 3 })).toMatchObject({ taken: true });
 }

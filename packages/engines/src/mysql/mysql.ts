@@ -40,6 +40,7 @@ import {
 import { ALL, bytes, either, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
+import { warningOfOpenTransactions } from './open-transactions.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions } from './transactions.ts';
@@ -348,7 +349,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     const tables = tablesIn(database);
     this.#database = database;
     this.#tables = tables;
-    const query = queryOf(client, 'client');
+    const query = warningOfOpenTransactions(client, queryOf(client, 'client'));
     this.#query = query;
     this.#statements = statementsOf(database, tables);
     this.migration = [...this.#statements, fillingOf(tables)].map((statement) => `${statement};\n`).join('');

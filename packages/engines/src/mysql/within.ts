@@ -4,7 +4,7 @@ import { isControl } from '../lent.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
 import { either } from './expressions.ts';
 
-const IN_TRANSACTION = 1;
+export const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;
 const NO_SUCH_SAVEPOINT = 1305;
 const OUT_OF_RANGE = 1690;

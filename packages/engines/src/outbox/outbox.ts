@@ -31,7 +31,7 @@ const RELAY: Names<RelayOptions> = {
   pollMs: true,
   ttlMs: true,
 };
-const PARKED: Names<ParkedOptions> = { limit: true };
+const PARKED: Names<ParkedOptions> = { limit: true, timeoutMs: true };
 
 export type { Deliver, Delivery, Message } from './delivery.ts';
 
@@ -57,6 +57,8 @@ export interface RelayOptions {
 export interface ParkedOptions {
   /** At most so many. Default 100. */
   readonly limit?: number;
+  /** How long the engine may take. Default 5,000. */
+  readonly timeoutMs?: number;
 }
 
 /** A message that nobody took. */
@@ -79,8 +81,6 @@ export class Outbox<Tx = never, M = unknown> {
   readonly name: string;
   readonly #place: Place<Tx>;
   readonly #store: OutboxStore<Tx>;
-  /** For questions; what is written in the caller's transaction takes its time. */
-  readonly #inTime: OutboxStore<never>;
   readonly #bells: Bells;
 
   constructor(place: Place<Tx>, name: string) {
@@ -93,7 +93,6 @@ export class Outbox<Tx = never, M = unknown> {
       throw new EngineError('unsupported', message);
     }
     this.#store = outboxes;
-    this.#inTime = inTime(place.env, outboxes as unknown as OutboxStore<never>);
     const key = engine as unknown as Engine<never>;
     this.#bells = bells.get(key) ?? new Bells();
     bells.set(key, this.#bells);
@@ -147,10 +146,11 @@ export class Outbox<Tx = never, M = unknown> {
   /** What nobody took, the oldest first. */
   async parked(options: ParkedOptions = {}): Promise<readonly ParkedMessage<M>[]> {
     checkKnown('outbox.parked', options, PARKED);
-    const { limit = 100 } = options;
+    const { limit = 100, timeoutMs } = options;
+    if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
     if (!Number.isSafeInteger(checkAbove('limit', limit, 0)))
       throw invalid(`limit must be a whole number, not ${limit}`);
-    const found = await this.#inTime.parked(this.name, limit);
+    const found = await this.#inTime(timeoutMs).parked(this.name, limit);
     return found.map((each) => ({ ...each, body: JSON.parse(each.body) as M }));
   }
 
@@ -165,9 +165,14 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   async #unpark(key: string, drops: boolean): Promise<number> {
-    const count = await this.#inTime.unpark(this.name, checkName(key, 'key'), drops);
+    const count = await this.#inTime().unpark(this.name, checkName(key, 'key'), drops);
     this.#bells.ring(this.name);
     return count;
+  }
+
+  /** For questions; what is written in the caller's transaction takes its time. */
+  #inTime(timeoutMs?: number): OutboxStore<never> {
+    return inTime(this.#place.env, this.#store as unknown as OutboxStore<never>, timeoutMs);
   }
 }
 

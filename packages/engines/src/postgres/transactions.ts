@@ -6,10 +6,12 @@ import { anotherTransaction, type Pinned, type Transactions } from '../once/tran
 import { type EngineEnv, limited } from '../world.ts';
 import {
   asked,
+  codeOf,
   expectCommitted,
   isInTransaction,
   type PgClient,
   type PostgresClient,
+  type Query,
   queryOf,
   queryWithin,
   saysReadOnly,
@@ -121,6 +123,16 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   }
 }
 
+/** Whoever had the connection before may have left it in a transaction that has failed, of which nothing can be kept. */
+async function begin(query: Query): Promise<void> {
+  try {
+    await query('begin');
+  } catch (error) {
+    if (codeOf(Object(error).cause) !== '25P02') throw error;
+    await query('rollback; begin');
+  }
+}
+
 async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
   const client = await asked(() => pool.connect());
   const query = queryOf(client, 'client');
@@ -133,7 +145,7 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClie
   client.on('error', note);
   let broken: unknown;
   try {
-    await query('begin');
+    await begin(query);
     const result = await work(lend(loan, client, ['query'])).finally(loan.end);
     expectCommitted(await asked(() => client.query('commit')));
     return result;

@@ -52,12 +52,18 @@ test('a question that is never answered ends in time, and settings and instances
       cut.cache('a', () => 1, { freshMs: 1000 }).forget('x'),
     ];
     const ended = Promise.allSettled(calls);
+    const patient = cut
+      .outbox()
+      .parked({ timeoutMs: 9000 })
+      .catch(() => env.clock.monotonic());
     await pause(env, 6000);
+    const soonest = env.clock.monotonic() + 2900;
     isSilent = false;
     for (const end of await ended) expect(end).toMatchObject({ status: 'rejected', reason: { code: 'timed-out' } });
     await there.set({ discount: 5 });
     await other.register('web', 2);
     await pause(env, 15_000);
+    expect(await patient).toBeGreaterThan(soonest);
     expect(here.values).toEqual({ discount: 5 });
     expect([seen.all.length, seenThere.all.length]).toEqual([2, 2]);
     await registered.end();

@@ -112,3 +112,11 @@ test('the message of an error names the host, and not the path', async () => {
   const deliver = webhookTarget({ url: 'https://shop.example/hooks/token', secret, fetch });
   await expect(deliver(message)).rejects.toThrow(/request to shop.example failed$/);
 });
+
+test('options beside the receiver are warned of', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }]);
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('attemptsMax: not used'), {
+    code: 'QUORATE_OPTIONS',
+  });
+});

@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
-import { checkFunction, checkKnown, type Names } from '../arguments.ts';
+import { checkFunction, checkKnown, type Names, warnOfSurplus } from '../arguments.ts';
 import { EngineError, invalid, shownAddress } from '../engine-error.ts';
 import type { Deliver, Delivery } from '../outbox/delivery.ts';
 import { ownEnv } from '../own-env.ts';
@@ -35,6 +35,8 @@ const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true 
 export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
 ): Deliver<M> {
+  // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
+  warnOfSurplus(arguments[1], 'webhookTarget() takes a receiver only, and relay() the options');
   // What is wrong with the only receiver is said now.
   if (typeof to !== 'function') checked(to);
   return async (delivery) => {

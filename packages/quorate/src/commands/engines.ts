@@ -37,7 +37,7 @@ interface Listing {
   readonly description: string;
   readonly argument: readonly [name: string, description: string];
   readonly examples: readonly string[];
-  ask(shared: Coordinator<never>, argument: string | undefined): Promise<Listed>;
+  ask(shared: Coordinator<never>, argument: string | undefined, timeoutMs: number): Promise<Listed>;
 }
 
 /** To the second, which is what people can use. */
@@ -71,9 +71,10 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
   const url = parseEngineUrl(flags.engine);
   if (url.password !== '') warnOfCommandLine(flags.engine, 'QUORATE_ENGINE');
   try {
-    const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs: flags.timeout * 1000 });
+    const timeoutMs = flags.timeout * 1000;
+    const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs });
     try {
-      const { rows, objects } = await within(flags.timeout, listing.ask(engine.shared, argument));
+      const { rows, objects } = await within(flags.timeout, listing.ask(engine.shared, argument, timeoutMs));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(columns(rows.map((row) => row.map(shown))));
     } finally {
@@ -142,7 +143,7 @@ const outbox: Listing = {
   description: 'show how many messages wait to be delivered, and what nobody took',
   argument: ['name', 'of one outbox: the messages that nobody took, and why'],
   examples: ['quorate outbox --engine postgres://app@db.example/shop', 'quorate outbox webhooks'],
-  async ask(shared, only) {
+  async ask(shared, only, timeoutMs) {
     if (only === undefined)
       return listed(['NAME', 'WAITING', 'PARKED', 'SINCE'], await shared.outboxes(), (each) => {
         const since = each.since === undefined ? undefined : new Date(each.since);
@@ -150,7 +151,7 @@ const outbox: Listing = {
       });
     const limit = (await shared.outboxes()).find(({ name }) => name === only)?.parked ?? 0;
     // What is in a message is nobody's business here.
-    const parked = (await shared.outbox(only).parked({ limit: Math.max(1, limit) })).map(
+    const parked = (await shared.outbox(only).parked({ limit: Math.max(1, limit), timeoutMs })).map(
       ({ id, key, why, holdsKey }) => ({
         id,
         key,

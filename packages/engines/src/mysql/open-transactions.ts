@@ -1,0 +1,20 @@
+import { hasOnlyOne } from '../pool.ts';
+import type { MysqlClient, Query } from './client.ts';
+import { IN_TRANSACTION } from './within.ts';
+
+const warned = new WeakSet<object>();
+
+/** `query`, with a warning for the first write that a pool has not committed. Tests leave a transaction open on purpose, on a pool of one. */
+export function warningOfOpenTransactions(client: MysqlClient, query: Query): Query {
+  if (!('getConnection' in client) || hasOnlyOne(client)) return query;
+  return async (sql, values) => {
+    const result = await query(sql, values);
+    if (((result.serverStatus ?? 0) & IN_TRANSACTION) === 0 || warned.has(client)) return result;
+    warned.add(client);
+    process.emitWarning(
+      'a connection has come back to the pool within a transaction, or with autocommit off: locks and all else that is written on it may be rolled back later. Roll back before release()',
+      { code: 'QUORATE_POOL' },
+    );
+    return result;
+  };
+}
