@@ -48,7 +48,7 @@ async function connectTo(to: Options | Options['endpoints'], others?: Omit<Optio
   const given = Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : name));
   const unknown = objectionToNames(given, Object.keys(OPTIONS));
   if (unknown !== undefined) throw new CoreError('invalid-request', unknown);
-  shared ??= createNodeEnv();
+  shared ??= createNodeEnv({ restsWhenIdle: true });
   const { tls, ...rest } = options as Options;
   const login = rest.user === undefined ? loginFrom(process.env) : undefined;
   const credentials = await credentialsOf(tls);

@@ -97,22 +97,34 @@ const WINDOW_MS = 500;
 export class NodeEventLoop implements EventLoop, Disposable {
   readonly #clock: Clock;
   readonly #platform: Intervals;
-  readonly #probe: ReturnType<typeof setInterval>;
-  #expectedAt: number;
-  #windowEndsAt: number;
+  readonly #probed: (() => void) | undefined;
+  readonly #isIdle: (() => boolean) | undefined;
+  #probe: ReturnType<typeof setInterval> | undefined;
+  #isDisposed = false;
+  #expectedAt = 0;
+  #windowEndsAt = 0;
   #worstMs = 0;
   #worstBeforeMs = 0;
 
-  /** `probed` is called after each probe: every 100 ms, unless the loop is blocked. */
-  constructor(clock: Clock, platform: Intervals = globalThis, probed?: () => void) {
+  /** `probed` is called after each probe: every 100 ms, unless the loop is blocked. Once `isIdle` says so, there is none until `wake`. */
+  constructor(clock: Clock, platform: Intervals = globalThis, probed?: () => void, isIdle?: () => boolean) {
     this.#clock = clock;
     this.#platform = platform;
-    const now = clock.monotonic();
+    this.#probed = probed;
+    this.#isIdle = isIdle;
+    this.wake();
+  }
+
+  wake(): void {
+    if (this.#probe !== undefined || this.#isDisposed) return;
+    const now = this.#clock.monotonic();
     this.#expectedAt = now + PROBE_INTERVAL_MS;
     this.#windowEndsAt = now + WINDOW_MS;
-    this.#probe = platform.setInterval(() => {
+    this.#probe = this.#platform.setInterval(() => {
+      // Before the clock is read: a test runner may have taken the globals away.
+      if (this.#isIdle?.()) return this.#rest();
       this.#observe();
-      probed?.();
+      this.#probed?.();
     }, PROBE_INTERVAL_MS);
     this.#probe.unref();
   }
@@ -133,7 +145,16 @@ export class NodeEventLoop implements EventLoop, Disposable {
     this.#expectedAt = now + PROBE_INTERVAL_MS;
   }
 
+  #rest(): void {
+    this.#platform.clearInterval(this.#probe);
+    this.#probe = undefined;
+    this.#expectedAt = Number.POSITIVE_INFINITY;
+    this.#worstMs = 0;
+    this.#worstBeforeMs = 0;
+  }
+
   [Symbol.dispose](): void {
+    this.#isDisposed = true;
     this.#platform.clearInterval(this.#probe);
   }
 }

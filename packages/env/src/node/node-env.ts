@@ -19,6 +19,8 @@ export interface NodeEnvOptions {
   readonly highWaterBytes?: number;
   /** Durable writes that take longer than this do not run on the event loop's thread; 0 never. Default 0.5. */
   readonly slowSyncMs?: number;
+  /** For one that nobody disposes: the event loop is probed only while a timer waits, so that nothing of it runs otherwise. Default false. */
+  readonly restsWhenIdle?: boolean;
 }
 
 /** Disposing it stops its probe; what else it opened (sockets, files, timers) has its own end. */
@@ -34,11 +36,12 @@ export interface NodeEnv extends Env, Disposable {
 export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
   const clock = new NodeClock();
   const turn = new Turn();
-  const timers = new NodeTimers(clock);
-  const loop = new NodeEventLoop(clock, native, () => {
+  const timers: NodeTimers = new NodeTimers(clock, () => loop.wake());
+  const probed = (): void => {
     countSleep();
     timers.catchUp();
-  });
+  };
+  const loop = new NodeEventLoop(clock, native, probed, () => options.restsWhenIdle === true && timers.size === 0);
   const disk = new NodeDisk({
     mode: new SyncMode(options.slowSyncMs ?? 0.5),
     now: () => clock.monotonic(),

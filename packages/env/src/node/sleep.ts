@@ -9,6 +9,8 @@ type Milliseconds = () => number;
 
 /** The wall clock is set in small steps all the time, and some runtimes round the monotonic one. */
 const ODD_MS = 10;
+/** When nobody has looked for so long, a glance does. */
+const UNWATCHED_MS = 1000;
 /** Of `os.uptime`, at its finest. */
 const STEP_MS = process.platform === 'linux' ? 10 : process.platform === 'win32' ? 20 : 1000;
 /** Bun, Deno, and Node.js where it cannot read /proc/uptime, give whole seconds. That can change while a process runs, so each reading is taken for what it is. */
@@ -53,8 +55,9 @@ export class SleepWatch {
 
   /** What was slept since it was last asked, as far as the wall clock gives it away. Cheap. */
   glance(): number {
-    const wallAheadMs = Date.now() - this.#monotonic();
-    if (Math.abs(wallAheadMs - this.#wallAheadMs) > ODD_MS) return this.look();
+    const now = this.#monotonic();
+    const wallAheadMs = Date.now() - now;
+    if (Math.abs(wallAheadMs - this.#wallAheadMs) > ODD_MS || now - this.#knownAt > UNWATCHED_MS) return this.look();
     this.#wallAheadMs = wallAheadMs;
     return 0;
   }

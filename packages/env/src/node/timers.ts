@@ -18,6 +18,7 @@ const FORGOTTEN_MS = 100;
  */
 export class NodeTimers implements Timers {
   readonly #clock: Clock;
+  readonly #onFirst: (() => void) | undefined;
   readonly #heap: Timer[] = [];
   #handle: ReturnType<typeof setTimeout> | undefined;
   #armedBy: typeof setTimeout = setTimeout;
@@ -28,13 +29,16 @@ export class NodeTimers implements Timers {
   /** Tells the platform's timer that counts from those that could not be cleared. */
   #arming = 0;
 
-  constructor(clock: Clock) {
+  /** `onFirst` is called when a timer is set and no other waits. */
+  constructor(clock: Clock, onFirst?: () => void) {
+    this.#onFirst = onFirst;
     this.#clock = clock;
   }
 
   at(when: Instant, fn: () => void): Disposable {
     if (!(when >= Number.NEGATIVE_INFINITY)) throw new RangeError(`timer: the instant must be a number, got ${when}`);
     const timer = new Timer(this, when, this.#sequence++, fn);
+    if (this.#heap.length === 0) this.#onFirst?.();
     this.#push(timer);
     if (when < this.#armedFor || this.#armedBy !== setTimeout) this.#arm();
     return timer;
