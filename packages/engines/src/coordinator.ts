@@ -245,7 +245,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /**
    * For the end of the process, as in a handler of SIGTERM: who waits is sent away, who holds something is asked to stop by its signal, and what is still held after `timeoutMs`
    * is given back, for which a silent engine gets 5 seconds more. After an outage, or with hardly any time, a lease or an instance may be left to expire.
-   * The application's client stays open.
+   * The application's client stays open. Work that calls it, as a job or a delivery, must not await it: it waits for that work.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);

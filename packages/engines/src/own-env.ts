@@ -7,7 +7,7 @@ let env: EngineEnv | undefined;
 /** Time and chance of this process: what every engine uses unless it is given another. */
 export function ownEnv(): EngineEnv {
   if (env === undefined) {
-    env = createNodeEnv();
+    env = createNodeEnv({ restsWhenIdle: true });
     bindToProcess(env);
   }
   return env;

@@ -106,6 +106,13 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect([loads, await postgres(pool).locks('cache/')]).toMatchObject([1, [{ name: 'cache/rebuild' }]]);
   });
 
+  test('the time is exact where floats are rounded', async () => {
+    const before = Date.now();
+    const now = await new PostgresEngine(open({ options: '-c extra_float_digits=-10' })).now();
+    expect(now).toBeGreaterThanOrEqual(before);
+    expect(now).toBeLessThan(Date.now() + 1);
+  });
+
   test('who owns a schema, and may create none, can prepare it', async () => {
     await open().query(`create user owner; create schema "it's" authorization owner`);
     const shared = postgres(open({ user: 'owner', database: 'postgres' }), { schema: "it's" });

@@ -34,11 +34,13 @@ export const JAVA_FLAGS = [
 /** One server, which keeps everything on disk. */
 export class ZooKeeperServer extends OwnServer {
   #classes = '';
+  #flags: readonly string[] = [];
 
-  /** `more`: settings of its own. */
-  static async start(classes: string, more: object = {}): Promise<ZooKeeperServer> {
+  /** `more`: settings of its own. `flags`: of Java. */
+  static async start(classes: string, more: object = {}, ...flags: string[]): Promise<ZooKeeperServer> {
     const server = new ZooKeeperServer(await OwnServer.place('zookeeper'));
     server.#classes = classes;
+    server.#flags = flags;
     const settings = {
       dataDir: join(server.directory, 'data'),
       ...{ clientPort: server.port, clientPortAddress: server.host, 'admin.enableServer': false },
@@ -54,7 +56,9 @@ export class ZooKeeperServer extends OwnServer {
   /** Also after `kill`. */
   async begin(): Promise<void> {
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
-    this.launch(program('java')!, [...JAVA_FLAGS, '-cp', this.#classes, main, 'zoo.cfg'], { stdio: 'ignore' });
+    this.launch(program('java')!, [...JAVA_FLAGS, ...this.#flags, '-cp', this.#classes, main, 'zoo.cfg'], {
+      stdio: 'ignore',
+    });
     for (let attempt = 0; attempt < 600; attempt++) {
       if ((await this.#status()).includes('Mode:')) return;
       await new Promise((resolve) => setTimeout(resolve, 50));

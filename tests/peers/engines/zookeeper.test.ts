@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { TcpLink } from '@quorate/engines/conformance';
 import { zookeeper } from '@quorate/engines/zookeeper';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { testNoHerd } from './herd.fixture.ts';
 import { ZooKeeperServer, zookeeperClasses } from './zookeeper-server.fixture.ts';
@@ -118,8 +118,20 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     const { records } = zookeeper({ endpoints: endpoints() }).engine;
     const large = records.put('large', new Uint8Array(1_200_000), 0n);
     const small = records.put('beside large', value, 0n);
-    await expect(large).rejects.toThrow('more than 1 MB');
+    await expect(large).rejects.toThrow('more than 1048575 bytes');
     expect(await small).toMatchObject({ stored: true });
+  });
+
+  test('requestMaxBytes tells a request that is too large from a connection that breaks', async () => {
+    const narrow = await ZooKeeperServer.start(classes!, {}, '-Djute.maxbuffer=200000');
+    onTestFinished(() => narrow.stop());
+    const recordsOf = (requestMaxBytes: number) =>
+      zookeeper({ endpoints: [`127.0.0.1:${narrow.port}`], requestMaxBytes }).engine.records;
+    const records = recordsOf(200_000);
+    const ends = await Promise.allSettled([records.put('a', new Uint8Array(300_000), 0n), records.put('b', value, 0n)]);
+    expect(ends).toMatchObject([{ reason: { code: 'refused' } }, { value: { stored: true } }]);
+    const cut = recordsOf(8_000_000).put('c', new Uint8Array(1_200_000), 0n);
+    await expect(cut).rejects.toMatchObject({ code: 'unavailable' });
   });
 
   test('what was made with a digest is closed to others', async () => {

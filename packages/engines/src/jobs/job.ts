@@ -6,7 +6,7 @@ import { withBreath } from '../breath.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
-import { isWithin, outsideAll, runWithin } from '../lock/scopes.ts';
+import { outsideAll, runWithin } from '../lock/scopes.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
@@ -35,6 +35,7 @@ import {
   withPause,
 } from './job-record.ts';
 import type { JobOptions, JobTurn, JobWork } from './options.ts';
+import { awaitRun } from './run-waits.ts';
 import type { Room } from './running.ts';
 import { tellEnd } from './tell-end.ts';
 
@@ -198,11 +199,10 @@ export class Job<Tx = never> implements AsyncDisposable {
     await this.#pausing;
   }
 
-  /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end. */
+  /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end, and within that of a job which this work is stopping. */
   async stop(): Promise<void> {
     this.#stop.abort(new EngineError('closed', `${this.name} was stopped on this instance`));
-    const isOwn = this.#running !== undefined && isWithin(this.#place.lines, this.#running);
-    if (!isOwn) await this.#ended;
+    await (this.#running === undefined ? this.#ended : awaitRun(this.#running, this.#ended));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

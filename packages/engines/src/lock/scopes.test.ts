@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { Held } from '../index.ts';
 import { memory } from '../memory/index.ts';
 import { Lines } from './line.ts';
-import { isWithin, runAndRelease } from './scopes.ts';
+import { allAround, runAndRelease } from './scopes.ts';
 
 test('work that plans its own next round does not keep the rounds before it', async () => {
   await using shared = memory();
@@ -17,7 +17,7 @@ test('work that plans its own next round does not keep the rounds before it', as
   const round = async (): Promise<void> =>
     runAndRelease(lines, await shared.lock('poll').take(), (held) => {
       if (rounds.push(held) < 3) void round();
-      else tell([outer, ...rounds].map((each) => isWithin(lines, each)));
+      else tell([outer, ...rounds].map((each) => allAround().includes(each)));
     });
   const seen = await runAndRelease(lines, outer, () => round().then(() => kept));
   expect(seen).toEqual([true, false, false, true]);

@@ -67,11 +67,12 @@ export function whileAwaited<T>(fn: () => Promise<T>): Promise<T> {
   });
 }
 
-/** Whether this code runs within `held`, whether or not that is lost by now. */
-export function isWithin<Tx>(lines: Lines, held: Held<Tx>): boolean {
+/** All that this code runs within, on whichever engine, whether or not it is lost by now. */
+export function allAround(): readonly object[] {
+  const found: object[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer)
-    if (scope.lines === lines && scope.held === (held as unknown)) return true;
-  return false;
+    if (scope.held !== undefined) found.push(scope.held);
+  return found;
 }
 
 /** What this code runs within and still has, the innermost first, of those that are called so. Nothing after `close`, of which everybody is to be told. */

@@ -27,5 +27,8 @@ export function beginning(column: string, prefix: string): [string, string[]] {
 export const LEFT = (time: string): string =>
   `greatest(0, extract(epoch from greatest(${time}, clock_timestamp()) - clock_timestamp()) * 1000)::float8`;
 
+/** Since 1970, as text: a float would be rounded as `extra_float_digits` says. */
+export const MICROSECONDS = (time: string): string => `(extract(epoch from ${time}) * 1e6)::bigint::text`;
+
 /** Tells one transaction of a connection from the next. */
-export const BEGUN = `(extract(epoch from now()) * 1e6)::bigint::text`;
+export const BEGUN: string = MICROSECONDS('now()');

@@ -12,6 +12,7 @@ import type {
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
 import { codeOf, isNull, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
+import { MICROSECONDS } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 const messageOf = (row: Row): OutboxMessage => ({
@@ -84,7 +85,7 @@ select exists (select from held) as may, exists (select from parked) as found`;
     this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
 where name = $1 and why is not null order by pos limit $2::int`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
-  extract(epoch from min(sent_at))::float8 * 1000 as since
+  ${MICROSECONDS('min(sent_at)')} as since
 from ${outbox} group by name order by name`;
     // Those behind what was held were numbered and not read: they are numbered again.
     this.#unpark = `with aside as materialized (
@@ -174,7 +175,7 @@ select count(*)::int as count from aside`;
       name: row['name'] as string,
       waiting: Number(row['waiting']),
       parked: Number(row['parked']),
-      since: Math.floor(Number(row['since'])),
+      since: Math.floor(Number(row['since']) / 1000),
     }));
   }
 

@@ -20,7 +20,7 @@ import {
   queryOf,
   queryWithin,
 } from './client.ts';
-import { DURABLE, FORGETFUL } from './expressions.ts';
+import { DURABLE, FORGETFUL, MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './postgres-leases.ts';
 import { PostgresLine } from './postgres-line.ts';
 import { PostgresMeters } from './postgres-meters.ts';
@@ -110,8 +110,8 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
   }
 
   async now(): Promise<number> {
-    const [row] = await this.#query(`select extract(epoch from clock_timestamp())::float8 * 1000 as now`);
-    return Number(row?.['now']);
+    const [row] = await this.#query(`select ${MICROSECONDS('clock_timestamp()')} as now`);
+    return Number(row?.['now']) / 1000;
   }
 
   /** Asks first: who may not create tables may still find that all are there, and so may everybody on a server that only reads. */

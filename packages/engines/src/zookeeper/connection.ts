@@ -19,6 +19,8 @@ export interface Access {
   readonly digest: string | undefined;
   /** Undefined: in plain text. */
   readonly tls: ConnectionOptions | undefined;
+  /** To more than their `jute.maxbuffer` servers say nothing, but cut the connection. */
+  readonly requestMaxBytes: number;
 }
 
 /** What a session is known by. `id` 0n: a new one is wanted, or this one is over. */
@@ -49,8 +51,6 @@ interface Waiting {
 const NOTIFICATION = -1;
 const AUTH = -4;
 const CONNECT_MS = 1500;
-/** To more than their `jute.maxbuffer`, which is this one unless somebody raised it, servers say nothing but cut the connection. */
-const LARGE_BYTES = 0xfffff;
 
 export class Connection {
   /** Rings with the path of a node whose watch was triggered, once. */
@@ -67,7 +67,7 @@ export class Connection {
   /** While an answer is waited for. Not the socket's own: each further question would put that off. */
   #silence: NodeJS.Timeout | undefined;
 
-  private constructor(address: Address, { tls, book }: Access) {
+  private constructor(address: Address, { tls, book, requestMaxBytes }: Access) {
     const { lookup } = book;
     this.#socket =
       tls === undefined
@@ -90,7 +90,7 @@ export class Connection {
       const { code, message, cause } = this.#failure;
       const lost = new EngineError(code, message, { cause });
       for (const waiting of this.#waiting.splice(0))
-        waiting.reject((waiting.bytes ?? 0) > LARGE_BYTES ? tooLarge(message) : lost);
+        waiting.reject((waiting.bytes ?? 0) > requestMaxBytes ? tooLarge(message, requestMaxBytes) : lost);
     };
     this.#socket.on('error', (error) => fail(messageOf(error), tls && certificateFault('ZooKeeper', where, error)));
     this.#socket.on('close', () => fail('the connection has ended'));
@@ -214,7 +214,9 @@ export class Connection {
   }
 }
 
-function tooLarge(message: string): EngineError {
-  const advice = 'keep less in one record, or raise the jute.maxbuffer of the servers';
-  return new EngineError('refused', `${message} at a request of more than 1 MB: ${advice}`, { outcome: 'unknown' });
+function tooLarge(message: string, maxBytes: number): EngineError {
+  const advice = 'keep less in one record, or raise the jute.maxbuffer of the servers and say it as requestMaxBytes';
+  return new EngineError('refused', `${message} at a request of more than ${maxBytes} bytes: ${advice}`, {
+    outcome: 'unknown',
+  });
 }

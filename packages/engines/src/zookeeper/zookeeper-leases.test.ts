@@ -27,7 +27,7 @@ function waitingBehindOther() {
   };
   const used: number[] = [];
   const sessions = { on: (ms: number, work: (own: unknown) => unknown) => used.push(ms) && work(session) };
-  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => state.nowMs } as never);
+  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => state.nowMs } as never, 1_000_000);
   return {
     nodes,
     state,
@@ -123,7 +123,7 @@ test('a session gets no more paths than a server can read back when it has ended
   const { sessions, state } = waitingBehindOther();
   // Ten digits, as a server writes them.
   state.count = 1e9;
-  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never);
+  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never, 1_000_000);
   const name = '請'.repeat(170);
   const take = (n: number) => leases.take({ name, attempt: String(n).padStart(24, '0'), ttlMs: 1000, waits: true });
   const outcomes = await Promise.allSettled(Array.from({ length: 700 }, (_, n) => take(n)));
@@ -139,7 +139,7 @@ test('a session gets no more paths than a server can read back when it has ended
 test('who does not wait gets a lock of whose release a follower has not heard yet', async () => {
   const { nodes, session, sessions } = waitingBehindOther();
   session.sync = async () => void nodes.delete('other-0');
-  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never);
+  const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never, 1_000_000);
   expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: false })).toMatchObject({ kind: 'taken' });
 });
 

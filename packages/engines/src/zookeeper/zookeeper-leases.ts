@@ -30,8 +30,6 @@ const RENEW_PART = 6;
 const SWEEP_MS = 500;
 /** For questions about names of others. */
 const ASKING_MS = 10_000;
-/** When a session ends, the paths of all its nodes are one entry of the servers' log. With one beyond `jute.maxbuffer`, 1 MB, they may start no more (ZOOKEEPER-4306). */
-const PATHS_BYTES_MAX = 1_000_000;
 const LOOKS_AT_ONCE = 200;
 /** The count of a queue that is never empty ends at 2³¹: from there on numbers come twice, or with a minus. */
 const NUMBERS_MAX = 2_000_000_000;
@@ -45,6 +43,8 @@ export class ZooKeeperLeases implements Leases {
   readonly #sessions: Sessions;
   readonly #prefix: string;
   readonly #clock: Clock;
+  /** When a session ends, the paths of all its nodes are one entry of the servers' log. With one beyond `jute.maxbuffer` they may start no more (ZOOKEEPER-4306). */
+  readonly #pathsMaxBytes: number;
   /** By their tokens. */
   readonly #places = new Map<bigint, Place>();
   /**
@@ -62,7 +62,8 @@ export class ZooKeeperLeases implements Leases {
   /** Of the paths of nodes that are being made. */
   #comingBytes = 0;
 
-  constructor(sessions: Sessions, prefix: string, clock: Clock) {
+  constructor(sessions: Sessions, prefix: string, clock: Clock, pathsMaxBytes: number) {
+    this.#pathsMaxBytes = pathsMaxBytes;
     this.#sessions = sessions;
     this.#prefix = prefix;
     this.#clock = clock;
@@ -135,8 +136,8 @@ export class ZooKeeperLeases implements Leases {
     const bytes = this.#line(request.name).length + NODE_BYTES;
     let all = this.#comingBytes + bytes;
     for (const place of this.#places.values()) if (place.session === session) all += place.path.length + LENGTH_BYTES;
-    if (all > PATHS_BYTES_MAX) {
-      const message = `ZooKeeper: the names that this process holds or waits for with one ttlMs have 1 MB, beyond which its servers may start no more: hold fewer at a time, or give shorter names`;
+    if (all > this.#pathsMaxBytes) {
+      const message = `ZooKeeper: the names that this process holds or waits for with one ttlMs have ${this.#pathsMaxBytes} bytes, beyond which its servers may start no more: hold fewer at a time, or give shorter names`;
       throw new EngineError('refused', message);
     }
     this.#comingBytes += bytes;

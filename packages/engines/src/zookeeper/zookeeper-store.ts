@@ -14,6 +14,7 @@ export interface Place {
   readonly sessions: Sessions;
   /** For what a server may answer by cutting the connection, with all that is under way on it. */
   readonly ofLarge: Sessions;
+  readonly largeBytes: number;
   readonly leases: ZooKeeperLeases;
   readonly prefix: string;
   /** 24 hex digits. */
@@ -26,11 +27,9 @@ const SESSION_MS = 10_000;
 const ASKED_AT_ONCE = 500;
 const ID_BYTES = 12;
 const NOTHING = new Uint8Array(0);
-/** Leaves room for paths within the usual `jute.maxbuffer`. */
-const LARGE_BYTES = 1_000_000;
 
-const sessionsFor = ({ sessions, ofLarge }: Place, value: Uint8Array = NOTHING): Sessions =>
-  value.length > LARGE_BYTES ? ofLarge : sessions;
+const sessionsFor = ({ sessions, ofLarge, largeBytes }: Place, value: Uint8Array = NOTHING): Sessions =>
+  value.length > largeBytes ? ofLarge : sessions;
 
 /** Carries out all changes, or none: then it is undefined. `parent`: of what is created, made when it is missing. */
 async function write(

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls';
 import { AddressBook } from '../address-book.ts';
-import { checkAbove, checkKnown, type Names } from '../arguments.ts';
+import { checkAbove, checkFrom, checkKnown, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { invalid, shown, shownAddress } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
@@ -15,6 +15,9 @@ import { ZooKeeperLogs, ZooKeeperRecords } from './zookeeper-store.ts';
 const TELLS_PART = 0.3;
 /** A lease needs most of its session's time, a question only a moment. */
 const [LEASES_IDLE_PART, DATA_IDLE_PART] = [0.25, 0.8];
+const USUAL_MAX_BYTES = 0xfffff;
+/** Of a request, for its paths. Leaves a million of the usual size. */
+const SPARE_BYTES = USUAL_MAX_BYTES - 1_000_000;
 
 const OPTIONS: Names<ZooKeeperOptions> = {
   endpoints: true,
@@ -22,6 +25,7 @@ const OPTIONS: Names<ZooKeeperOptions> = {
   tls: true,
   prefix: true,
   ttlMinMs: true,
+  requestMaxBytes: true,
   env: true,
 };
 
@@ -36,6 +40,8 @@ export interface ZooKeeperOptions {
   readonly prefix?: string;
   /** The servers' `minSessionTimeout`, if it is not 4 seconds: two ticks of 2 seconds. */
   readonly ttlMinMs?: number;
+  /** The servers' `jute.maxbuffer`, if it is not 1,048,575. At least 65,535. */
+  readonly requestMaxBytes?: number;
   readonly env?: EngineEnv;
 }
 
@@ -55,12 +61,15 @@ export class ZooKeeperEngine implements Engine {
       throw invalid(`prefix must be a path such as /quorate, of letters, digits, _ and -, not ${shown(prefix)}`);
     if (digest !== undefined && !/^[^:]+:./.test(digest)) throw invalid('digest must be name:password');
     checkAbove('ttlMinMs', ttlMinMs, 0);
+    const requestMaxBytes = checkFrom('requestMaxBytes', options.requestMaxBytes ?? USUAL_MAX_BYTES, 0xffff);
+    const largeBytes = Math.min(requestMaxBytes, USUAL_MAX_BYTES) - SPARE_BYTES;
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'hint', ttlMinMs };
     const access = {
       addresses: addressesIn(endpoints),
       book: new AddressBook(),
       digest,
       tls,
+      requestMaxBytes,
       prefix,
       seen: { zxid: 0n },
     };
@@ -73,8 +82,8 @@ export class ZooKeeperEngine implements Engine {
       sessions(DATA_IDLE_PART),
     ];
     this.#sessions = [ofLeases, ofData, ofLarge];
-    const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock);
-    const place = { sessions: ofData, ofLarge, leases, prefix, drawId: () => drawId(env) };
+    const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock, largeBytes);
+    const place = { sessions: ofData, ofLarge, largeBytes, leases, prefix, drawId: () => drawId(env) };
     this.leases = leases;
     this.records = new ZooKeeperRecords(place);
     this.logs = new ZooKeeperLogs(place);

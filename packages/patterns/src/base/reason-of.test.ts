@@ -13,6 +13,7 @@ test.each<[string, unknown, string]>([
   ['an error without a message', new TypeError(), 'TypeError'],
   ['only a code', { code: 'ETIMEDOUT' }, 'ETIMEDOUT'],
   ['an object', { status: 402 }, '{"status":402}'],
+  ['a response', new Response(null, { status: 402 }), 'status 402'],
   ['text', 'no paper', 'no paper'],
   ['nothing', undefined, 'undefined'],
   ['null', null, 'null'],

@@ -18,6 +18,7 @@ export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
       text = errors.map((each) => reasonOf(each, depth - 1)).join(', ');
     if (text === '') text = String(code ?? (error instanceof Error ? error.name : error));
     if (text === '[object Object]') text = JSON.stringify(error);
+    if (text === '[object Response]') text = `status ${Object(error).status}`;
     // It is written into journals and tables, which refuse what is too large.
     if (text.length > 10_000) text = `${text.slice(0, 10_000)}…`;
     if (cause === undefined || cause === null || depth === 0) return text;
