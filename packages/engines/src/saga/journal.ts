@@ -95,15 +95,14 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     return (await this.#insist(`writing ${key}`, () => records.put(key, encode(value), 0n, this.#held))).stored;
   }
 
+  /** One write in each attempt: one that was given up must not go on at its late answer, and remove what has been noted since. */
   async forget(key: string): Promise<void> {
-    let revision = 0n;
-    await this.#insist(`removing ${key}`, async () => {
-      for (;;) {
-        const answer = await this.#engine.records.put(key, undefined, revision, this.#held);
-        if (answer.stored || answer.revision === 0n) return;
-        revision = answer.revision;
-      }
-    });
+    const { records } = this.#engine;
+    for (let revision = 0n; ; ) {
+      const answer = await this.#insist(`removing ${key}`, () => records.put(key, undefined, revision, this.#held));
+      if (answer.stored || answer.revision === 0n) return;
+      revision = answer.revision;
+    }
   }
 
   /** As long as the lease lasts nobody else goes on with a saga, so this one must not give up. */

@@ -77,3 +77,42 @@ test('a late note that a saga is stuck does not outlast a verdict', () =>
     ]);
     expect(await there.stuck()).toMatchObject([{ step: 'ship' }]);
   }));
+
+test.each([0, 50])(
+  'a step that is said to be done %i ms after a plain retry counts when that has failed, and for no other',
+  (apartMs) =>
+    simulated(async (shared, env) => {
+      const run = (): Promise<never> => pause(env, 100).then(() => Promise.reject(new Error('no answer')));
+      const sagas = shared.sagas(
+        's',
+        ['pay', 'ship'].map((name) => ({ name, attemptsMax: 2, run })),
+      );
+      await sagas.run('1', 0);
+      const plain = sagas.retry('1');
+      await pause(env, apartMs);
+      const say = () => sagas.retry('1', { kind: 'applied', result: 'by hand' });
+      expect(await Promise.all([plain, say(), say()])).toMatchObject([
+        { step: 'pay' },
+        { step: 'ship' },
+        { step: 'ship' },
+      ]);
+    }),
+);
+
+test('a removal whose answer comes after it was given up takes no later note away', () =>
+  simulated(async (shared, env, { records }) => {
+    const run = ({ input }: { input: number }): Promise<never> =>
+      pause(env, input).then(() => Promise.reject(new Error('no')));
+    const sagas = shared.sagas('s', [{ name: 'ship', attemptsMax: 1, run }]);
+    await sagas.run('1', 0);
+    const keepingThePlace = sagas.run('2', 60_000);
+    const put = records.put.bind(records);
+    records.put = (key, ...rest) => {
+      if (!key.includes('/stuck/')) return put(key, ...rest);
+      records.put = put;
+      return put(key, ...rest).finally(() => pause(env, 7000));
+    };
+    await sagas.retry('1');
+    await keepingThePlace;
+    expect(await sagas.stuck()).toMatchObject([{ id: '1' }, { id: '2' }]);
+  }));

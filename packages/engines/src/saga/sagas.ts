@@ -55,7 +55,7 @@ export interface StuckSaga {
 
 type StuckAt = Partial<Pick<StuckSaga, 'step' | 'direction'>>;
 
-/** What has become of the step that a saga is stuck at, when somebody has found out, or has done it by hand. With `step` or `direction` it counts only while it is stuck there. */
+/** What has become of the step that a saga is stuck at, when somebody has found out, or has done it by hand. With `step` or `direction` it counts only while it is stuck there. While that step is being tried again, `applied` counts should it get stuck there anew, and `not-applied` does not. */
 export type StepVerdict<R> = StuckAt &
   ({ readonly kind: 'applied'; readonly result: R } | { readonly kind: 'not-applied'; readonly why: string });
 
@@ -213,6 +213,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     if (verdict !== undefined) checkVerdict(verdict);
     const { keys } = this.#parts;
     const said = verdict && fingerprintOf([id, verdict]);
+    let deferred: StepVerdict<R> | undefined;
     const ended = await this.#places.working(async (worker) => {
       const log = keys.log(id);
       const { journal } = worker;
@@ -232,15 +233,17 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         const world = { log: { read, append }, pause: async (): Promise<void> => {} };
         return verdict === undefined ? resumeSaga(world, log) : settleSaga(plan, world, log, verdict);
       };
-      const latest = records.at(-1)!;
+      const latest = records.findLast((record) => record.kind === 'stuck');
       const meant = (said && this.#unconfirmed.get(said)) || verdict;
-      const isMeant = latest.kind === 'stuck' && isAt(latest, meant);
+      const isMeant = latest !== undefined && isAt(latest, meant);
       if (isMeant && said !== undefined) this.#unconfirmed.set(said, latest);
       try {
         // Of one that is not stuck somebody takes care already.
-        const isMine = isMeant && (await worker.adoptOne(id, resume));
+        const isMine = isMeant && latest === records.at(-1) && (await worker.adoptOne(id, resume));
         const end = isMine ? await this.#endAt(worker, id) : undefined;
         if (end !== undefined) return end;
+        if (isMeant && !isMine && verdict?.kind === 'applied')
+          deferred = { ...verdict, step: latest.step, direction: latest.direction };
         for (;;) {
           // That it was stuck stays written for a moment after another has let it go on.
           const last = (await journal.read(log)).at(-1);
@@ -253,8 +256,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         throw mayGoOn(id, error);
       }
     });
+    const isDue = deferred !== undefined && ended.kind === 'stuck' && isAt(ended, deferred);
+    const end = isDue ? await this.retry(id, deferred) : ended;
     if (said !== undefined) this.#unconfirmed.delete(said);
-    return ended;
+    return end;
   }
 
   #checkId(id: string): void {
