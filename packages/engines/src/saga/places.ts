@@ -9,6 +9,9 @@ import { StrangeEdition } from './steps.ts';
 import { type SagaParts, SagaWorker } from './worker.ts';
 
 const NUMBERS_MAX = 10_000;
+/** Tried in order: so an instance that starts anew beside few others finds what it has left. */
+const FIRST_NUMBERS = 8;
+const LOOK_AGAIN_MS = 5000;
 /** A place for which there is no work is given back after that. */
 const IDLE_MS = 1000;
 
@@ -25,6 +28,7 @@ export class SagaPlaces<Tx, I, R> {
   readonly #avoided = new Set<number>();
   /** Editions, and other reasons: each may stop any number of sagas. */
   readonly #warned = new Set<string>();
+  readonly #lookingAgain = new Set<SagaWorker<Tx, I, R>>();
 
   constructor(parts: SagaParts<Tx, I, R>, lockOptions: LockOptions) {
     this.#parts = parts;
@@ -36,7 +40,10 @@ export class SagaPlaces<Tx, I, R> {
     this.#uses += 1;
     try {
       const worker = await this.#ownWorker();
-      return await worker.needed(work(worker));
+      return await worker.needed(work(worker)).catch((error: unknown) => {
+        void this.#lookAgain(worker);
+        throw error;
+      });
     } finally {
       this.#used();
     }
@@ -52,8 +59,7 @@ export class SagaPlaces<Tx, I, R> {
     }
     for (const number of numbers) {
       const worker = await this.#take(number);
-      const leave = (): Promise<void> | undefined => worker?.leave();
-      if (worker !== undefined) void this.#adopt(worker).then(leave, leave);
+      if (worker !== undefined) void this.#adopt(worker).then(() => worker.leave());
     }
   }
 
@@ -91,14 +97,17 @@ export class SagaPlaces<Tx, I, R> {
     }
   }
 
-  /** With the lowest number that is free. */
+  /** With a low number that is free. Where many are taken, it is drawn from twice as many each time. */
   async #takePlace(): Promise<SagaWorker<Tx, I, R>> {
-    for (let number = 0; number < NUMBERS_MAX; number++) {
+    const random = this.#parts.place.env.random.stream('engine places');
+    for (let tries = 0; tries < NUMBERS_MAX; tries++) {
+      const among = Math.min(NUMBERS_MAX - FIRST_NUMBERS, FIRST_NUMBERS * 2 ** (tries - FIRST_NUMBERS));
+      const number = tries < FIRST_NUMBERS ? tries : FIRST_NUMBERS + random.below(among);
       const worker = this.#avoided.has(number) ? undefined : await this.#take(number);
       if (worker === undefined) continue;
       // Whoever was here before may have left something.
       this.#uses += 1;
-      void worker.needed(this.#adopt(worker)).then(this.#used, this.#used);
+      void worker.needed(this.#adopt(worker)).then(this.#used);
       return worker;
     }
     const { name } = this.#parts;
@@ -117,14 +126,27 @@ export class SagaPlaces<Tx, I, R> {
   }
 
   #adopt(worker: SagaWorker<Tx, I, R>): Promise<void> {
-    return outsideAll(() => worker.adopt((id, error) => this.#failed(worker.number, id, error)));
+    const failed = (id: string, error: unknown): void => {
+      this.#failed(worker.number, id, error);
+      if (!this.#strange.has(id)) void this.#lookAgain(worker);
+    };
+    return outsideAll(() => worker.adopt(failed)).catch(() => void this.#lookAgain(worker));
+  }
+
+  /** A failure may have left a saga without a runner, and nobody else gets at it while other sagas keep its place taken. */
+  async #lookAgain(worker: SagaWorker<Tx, I, R>): Promise<void> {
+    if (this.#lookingAgain.has(worker)) return;
+    this.#lookingAgain.add(worker);
+    await rest(this.#parts.place.env, LOOK_AGAIN_MS, worker.signal);
+    this.#lookingAgain.delete(worker);
+    if (!worker.isOver) await this.#adopt(worker);
   }
 
   #failed(number: number, id: string, error: unknown): void {
     // What may pass is found again.
     if (error instanceof EngineError && (error.retryable || ['lease-lost', 'closed'].includes(error.code))) return;
     this.#warn(id, error);
-    // Also what an operator may mend, such as a right that is missing, waits for whoever takes the place next.
+    // Also for a right that is missing: whoever takes the place next may have it.
     this.#avoided.add(number);
     if (!(error instanceof EngineError) || error.code === 'mismatch') this.#strange.add(id);
   }

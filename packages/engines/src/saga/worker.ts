@@ -67,6 +67,11 @@ export class SagaWorker<Tx, I, R> {
     this.#journal = new SagaJournal(parts.place.engine, parts.place.env, held, parts.pace);
   }
 
+  /** Aborts when the place is lost, left, or to be left. */
+  get signal(): AbortSignal {
+    return this.#held.signal;
+  }
+
   get isOver(): boolean {
     return this.#held.signal.aborted;
   }
@@ -161,7 +166,7 @@ export class SagaWorker<Tx, I, R> {
     return running;
   }
 
-  /** Goes on with all that is open here. `failed`: told what cannot be gone on with. */
+  /** Goes on with all that is open here, and does not run. `failed`: told what cannot be gone on with. */
   async adopt(failed: (id: string, error: unknown) => void): Promise<void> {
     const ids = (await this.#journal.list(this.#open(''))).values();
     const { env } = this.#parts.place;
@@ -170,6 +175,7 @@ export class SagaWorker<Tx, I, R> {
       for (const id of ids) {
         if (this.isOver) return;
         while (this.#beginning.has(id)) await this.#beginning.get(id)!.catch(() => {});
+        if (this.#running.has(id)) continue;
         const ended = new AbortController();
         // Since it was listed, it may have turned out to be another's.
         const run = async (): Promise<Ended<R> | undefined> => {
