@@ -34,6 +34,14 @@ export function testSessions(port: () => number): void {
     });
   });
 
+  test('so it is when it has come back and goes to once', async () => {
+    const { pool, shared } = await opened('left_open');
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await pool.query('begin');
+    await shared.once('next', () => 1);
+    expect(warn).toHaveBeenCalledOnce();
+  });
+
   test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
     const { leases } = (await opened('stale')).shared.engine;
     // Its statements began a minute ago.

@@ -122,6 +122,17 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect(await small).toMatchObject({ stored: true });
   });
 
+  test('a log that is too large to be removed fails alone', async () => {
+    const [{ logs, records }, log] = [zookeeper({ endpoints: endpoints() }).engine, 'x'.repeat(50_000)];
+    for (let position = 0n; position < 22n; position++) await logs.append(log, position, value);
+    let end: unknown;
+    void Promise.allSettled([logs.remove!(log)]).then(([only]) => {
+      end = only;
+    });
+    for (let i = 0; end === undefined; i++) await records.put(`beside a log ${i}`, value, 0n);
+    expect(end).toMatchObject({ reason: { code: 'refused' } });
+  });
+
   test('requestMaxBytes tells a request that is too large from a connection that breaks', async () => {
     const narrow = await ZooKeeperServer.start(classes!, {}, '-Djute.maxbuffer=200000');
     onTestFinished(() => narrow.stop());

@@ -108,3 +108,8 @@ test('an error within the client is not blamed on its serializers', async () => 
   const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
   await expect(kafkaTarget({ send }, { topic: 'a' })(delivery)).rejects.toThrow(/\(reading 'host'\)$/);
 });
+
+test("Confluent's producer is refused at the start", () => {
+  const producer = { async send() {}, sendBatch() {}, dependentAdmin() {} };
+  expect(() => kafkaTarget(producer, { topic: 'orders' })).toThrow('a function of your own');
+});

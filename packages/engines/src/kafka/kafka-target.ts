@@ -49,6 +49,9 @@ export function kafkaTarget<M = unknown>(
 ): Deliver<M> {
   if (typeof producer?.send !== 'function')
     throw invalid(`producer must be a Producer of @platformatic/kafka or of KafkaJS, not ${shown(producer)}`);
+  // It has the shape of KafkaJS, and rejects each `send` that says `acks`.
+  if ('dependentAdmin' in producer)
+    throw invalid('producer is one of @confluentinc/kafka-javascript: give relay() a function of your own that sends');
   checkKnown('kafkaTarget', options, OPTIONS);
   const { topic } = options ?? {};
   if (typeof topic !== 'string' || topic === '') throw invalid(`topic must be the name of one, not ${shown(topic)}`);

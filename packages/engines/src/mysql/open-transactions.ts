@@ -4,7 +4,7 @@ import { IN_TRANSACTION } from './within.ts';
 
 const warned = new WeakSet<object>();
 
-/** `query`, with a warning for the first write that a pool has not committed. Tests leave a transaction open on purpose, on a pool of one. */
+/** `query`, with a warning for the first answer that shows an open transaction in a pool. Tests leave a transaction open on purpose, on a pool of one. */
 export function warningOfOpenTransactions(client: MysqlClient, query: Query): Query {
   if (!('getConnection' in client) || hasOnlyOne(client)) return query;
   return async (sql, values) => {
@@ -12,7 +12,7 @@ export function warningOfOpenTransactions(client: MysqlClient, query: Query): Qu
     if (((result.serverStatus ?? 0) & IN_TRANSACTION) === 0 || warned.has(client)) return result;
     warned.add(client);
     process.emitWarning(
-      'a connection has come back to the pool within a transaction, or with autocommit off: locks and all else that is written on it may be rolled back later. Roll back before release()',
+      'a connection has come back to the pool within a transaction, or with autocommit off: locks and all else that is written on it may be rolled back later, and what it had written may be committed. Roll back before release()',
       { code: 'QUORATE_POOL' },
     );
     return result;

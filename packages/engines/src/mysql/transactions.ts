@@ -8,6 +8,7 @@ import { anotherTransaction, type Claimed, type Pinned, type Transactions } from
 import type { Stored } from '../ports.ts';
 import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, saysReadOnly, undoneBy } from './client.ts';
 import { bytes, either, GROWN } from './expressions.ts';
+import { warningOfOpenTransactions } from './open-transactions.ts';
 import { storedIn } from './stored.ts';
 import { lacksSavepoint, queryWithin } from './within.ts';
 
@@ -64,7 +65,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     let isEnded = false;
     let onlyReads = false;
     try {
-      await query('set autocommit = 0');
+      await warningOfOpenTransactions(this.client, query)('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
       const result = await work(tx).finally(loan.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {

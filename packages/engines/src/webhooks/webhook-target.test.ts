@@ -120,3 +120,8 @@ test('options beside the receiver are warned of', () => {
     code: 'QUORATE_OPTIONS',
   });
 });
+
+test('a failure without words is told as what it may be', async () => {
+  const fetch = (): Promise<never> => Promise.reject(new TypeError('fetch failed', { cause: new Error() }));
+  await expect(webhookTarget({ url: 'https://shop.example/', secret, fetch })(message)).rejects.toThrow('407');
+});

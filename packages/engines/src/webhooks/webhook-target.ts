@@ -65,7 +65,8 @@ export function webhookTarget<M = unknown>(
     } catch (cause) {
       // node-fetch repeats the address, whose path may be a secret.
       const why = reasonOf(cause).replaceAll(href, host);
-      throw new EngineError('unavailable', `${host} did not take the message: ${why}`, { cause });
+      const hint = why === 'fetch failed: Error' ? ', which is all that fetch says of the status 407' : '';
+      throw new EngineError('unavailable', `${host} did not take the message: ${why}${hint}`, { cause });
     }
     if (status >= 200 && status < 300) return;
     const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };

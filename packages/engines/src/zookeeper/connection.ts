@@ -215,7 +215,8 @@ export class Connection {
 }
 
 function tooLarge(message: string, maxBytes: number): EngineError {
-  const advice = 'keep less in one record, or raise the jute.maxbuffer of the servers and say it as requestMaxBytes';
+  const advice =
+    'keep less in one record or log, or raise the jute.maxbuffer of the servers and say it as requestMaxBytes';
   return new EngineError('refused', `${message} at a request of more than ${maxBytes} bytes: ${advice}`, {
     outcome: 'unknown',
   });

@@ -26,6 +26,8 @@ const SESSION_MS = 10_000;
 /** Renewals wait behind them. */
 const ASKED_AT_ONCE = 500;
 const ID_BYTES = 12;
+/** Of one within a request, beside its path. */
+const DELETE_BYTES = 17;
 const NOTHING = new Uint8Array(0);
 
 const sessionsFor = ({ sessions, ofLarge, largeBytes }: Place, value: Uint8Array = NOTHING): Sessions =>
@@ -179,14 +181,17 @@ export class ZooKeeperLogs implements Logs {
 
   remove(log: string, under?: Fence): Promise<void> {
     const path = this.#pathOf(log);
-    return this.#place.sessions.on(SESSION_MS, async (session) => {
+    const { sessions, ofLarge, largeBytes } = this.#place;
+    return sessions.on(SESSION_MS, async (session) => {
       for (let isGone = false; !isGone; ) {
         await session.sync();
         const entries = await session.children(path);
         const paths = entries === undefined ? [] : [...entries.map((entry) => `${path}/${entry}`), path];
         const changes = paths.map((each) => ({ op: 'delete', path: each, version: -1 }) as const);
+        const remove = (by: Session): Promise<bigint | undefined> => write(this.#place, by, changes, path, under);
+        const isLarge = paths.reduce((sum, each) => sum + each.length + DELETE_BYTES, 0) > largeBytes;
         // Refused when something was appended meanwhile.
-        isGone = (await write(this.#place, session, changes, path, under)) !== undefined;
+        isGone = (await (isLarge ? ofLarge.on(SESSION_MS, remove) : remove(session))) !== undefined;
       }
     });
   }
