@@ -78,3 +78,26 @@ test('it does not go back either when `now` is faked in its place, as by Sinon',
   using _faked = vi.spyOn(performance, 'now').mockReturnValue(0);
   expect(clock.monotonic()).toBeGreaterThanOrEqual(before);
 });
+
+test('time and timers go on after clearAllTimers, which sets the faked clock back', () => {
+  vi.useFakeTimers();
+  using env = createNodeEnv();
+  const fired: number[] = [];
+  const after = (ms: number) => env.timers.at(Instant.add(env.clock.monotonic(), ms), () => fired.push(ms));
+  vi.advanceTimersByTime(60_000);
+  after(1000);
+  vi.clearAllTimers();
+  after(2000);
+  vi.advanceTimersByTime(3000);
+  expect(fired).toEqual([1000, 2000]);
+});
+
+test('time counts that nobody has read, before the fake is taken back and after', async () => {
+  const clock = new NodeClock();
+  vi.useFakeTimers();
+  const before = clock.monotonic();
+  vi.advanceTimersByTime(60_000);
+  vi.useRealTimers();
+  await new Promise((resolve) => setTimeout(resolve, 60));
+  expect(clock.monotonic() - before).toBeGreaterThan(60_050);
+});

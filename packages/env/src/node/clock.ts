@@ -40,13 +40,21 @@ export function countFaked(ms: number): void {
   if (ms > 0 && performance.now === platformNow && faked === undefined) aheadMs += ms;
 }
 
-/** What a test has put in the place of the platform's `now`, what is added to it, and the last instant that was given out. */
+/** What a test has put in the place of the platform's `now`, and what is added to it. */
 interface Faked {
   readonly now: () => number;
+  /** Those of Vitest, Jest and Sinon have: they began at zero, and can still be read when they have been taken away. */
+  readonly hasClock: boolean;
   readonly aheadMs: number;
-  lastMs: number;
+  /** At its last reading, and the platform's time then. */
+  shownMs: number;
+  readAtMs: number;
 }
 let faked: Faked | undefined;
+let beginnings = 0;
+
+/** How often faked time has begun anew, without the timers that were set before. */
+export const fakedBeginnings = (): number => beginnings;
 
 /**
  * The monotonic time of this process. Faked timers begin at zero again, and the platform's time comes back with them gone: neither takes the instants back, since a
@@ -60,19 +68,28 @@ export function monotonicNow(): Instant {
 }
 
 function fakedNow(now: () => number): number {
+  const realMs = platformNow.call(platform);
   if (now === platformNow) {
-    aheadMs = Math.max(0, (faked?.lastMs ?? 0) - platform.now());
+    aheadMs = Math.max(0, endOf(faked!) - faked!.readAtMs);
     faked = undefined;
-    return platform.now() + aheadMs;
+    return realMs + aheadMs;
   }
-  if (faked?.now !== now) {
-    const lastMs = faked?.lastMs ?? platformNow.call(platform) + aheadMs;
-    // Those of Vitest, Jest and Sinon have a `clock`, and began at zero: they may have been advanced since.
-    const beganMs = 'clock' in performance ? 0 : performance.now();
-    faked = { now, aheadMs: lastMs - beganMs, lastMs };
+  const shownMs = performance.now();
+  // `clearAllTimers()` sets its clock back to zero.
+  if (faked?.now !== now || shownMs < faked.shownMs) {
+    const lastMs = faked === undefined ? realMs + aheadMs : endOf(faked);
+    const hasClock = 'clock' in performance;
+    faked = { now, hasClock, aheadMs: lastMs - (hasClock ? 0 : shownMs), shownMs, readAtMs: realMs };
+    beginnings += 1;
   }
-  faked.lastMs = Math.max(faked.lastMs, performance.now() + faked.aheadMs);
-  return faked.lastMs;
+  faked.shownMs = shownMs;
+  faked.readAtMs = realMs;
+  return shownMs + faked.aheadMs;
+}
+
+/** It may have been advanced since it was last read. */
+function endOf({ now, hasClock, shownMs, aheadMs }: Faked): number {
+  return aheadMs + (hasClock && now() > shownMs ? now() : shownMs);
 }
 
 export class NodeClock implements Clock {

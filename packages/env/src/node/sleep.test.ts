@@ -39,6 +39,12 @@ describe('what the machine slept', () => {
     }
   });
 
+  test('is found by a glance, whatever the wall clock says, when nobody has looked for a while', () => {
+    const sleep = watch();
+    Object.assign(time, { sleptMs: HOUR_MS, setMs: -HOUR_MS, monotonicMs: time.monotonicMs + 200 });
+    expect(sleep.glance()).toBeGreaterThanOrEqual(HOUR_MS);
+  });
+
   test('is found by a look also when the wall clock was set back as far', () => {
     const sleep = watch();
     time.sleptMs += HOUR_MS;

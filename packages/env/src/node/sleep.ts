@@ -10,7 +10,7 @@ type Milliseconds = () => number;
 /** The wall clock is set in small steps all the time, and some runtimes round the monotonic one. */
 const ODD_MS = 10;
 /** When nobody has looked for so long, a glance does. */
-const UNWATCHED_MS = 1000;
+const UNWATCHED_MS = 150;
 /** Of `os.uptime`, at its finest. */
 const STEP_MS = process.platform === 'linux' ? 10 : process.platform === 'win32' ? 20 : 1000;
 /** Bun, Deno, and Node.js where it cannot read /proc/uptime, give whole seconds. That can change while a process runs, so each reading is taken for what it is. */
