@@ -12,6 +12,7 @@ test.each([
   ['MySQL: denied (1142)', { sqlState: '42000' }, 0],
   ['MySQL: before the handshake (4998)', { sqlState: '' }, 1],
   ['MySQL: expired (1820)', { sqlState: 'HY000', errno: 1820 }, 0],
+  ['Redis: The client is closed: call connect() on it first', {}, 1],
   ['Redis: NOPERM', {}, 0],
 ])('"%s" with %o ends an election that has worked after %i minutes', (message, cause, minutes) =>
   simulated(async (_shared, env, engine) => {

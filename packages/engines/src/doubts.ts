@@ -12,6 +12,8 @@ const UNCERTAIN: readonly RegExp[] = [
   // The state of an object, an operator, the system, a defect.
   /^PostgreSQL: .*\((?:55|57|58|XX)\w{3}\)$/s,
   /^Redis: ERR (?!.*(?:script|unknown command|ACL|permission|size|length|too (?:big|large)))/is,
+  // Between `destroy()` and `connect()`.
+  /^Redis: .*: call connect\(\) on it first$/,
   /^ZooKeeper: refused with code/,
   // While it reads its log it goes by earlier texts of a policy.
   /^Consul: .*permission denied/is,

@@ -81,3 +81,19 @@ test('users may be switched off, and on again, under a running application', asy
 test('a write that meets the quota may have been applied', () => {
   expect(translated(new Refusal(8, 'mvcc: database space exceeded')).outcome).toBe('unknown');
 });
+
+test('a token that gets no answer is replaced', async () => {
+  let logins = 0;
+  await using server = createServer(({ url, headers }, response) => {
+    if (url === '/v3/auth/authenticate') logins += 1;
+    if (headers.authorization !== '1') response.end(JSON.stringify({ header: {}, token: String(logins) }));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const calls = new JsonCalls([`127.0.0.1:${(server.address() as AddressInfo).port}`], {
+    username: 'a',
+    password: 'b',
+  });
+  await expect(calls.ask('/v3/kv/range', {}, { patienceMs: 100 })).rejects.toMatchObject({ retryable: true });
+  expect(await calls.ask('/v3/kv/range', {})).toMatchObject({ token: '2' });
+  server.closeAllConnections();
+});

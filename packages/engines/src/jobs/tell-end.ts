@@ -1,10 +1,13 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
+import { isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
 import { type EngineEnv, wait } from '../world.ts';
 
 /** Until the end of a run is written down, another instance may take it for cut off. */
 const TELL_AGAIN_MS = 400;
 const ATTEMPTS_MIN = 4;
+/** About a minute. */
+const DENIALS_MAX = 150;
 
 interface Telling {
   write(): Promise<unknown>;
@@ -18,6 +21,7 @@ interface Telling {
 export async function tellEnd(env: EngineEnv, closed: AbortSignal, telling: Telling): Promise<void> {
   let last: EngineError | undefined;
   let hasTold = false;
+  let denials = 0;
   const giveUp = {
     handleEvent(): void {
       if (!hasTold) telling.givenUp(last ?? new EngineError('timed-out', 'no answer before close() ended'));
@@ -30,7 +34,8 @@ export async function tellEnd(env: EngineEnv, closed: AbortSignal, telling: Tell
       try {
         return void (await telling.write());
       } catch (error) {
-        if (!(error instanceof EngineError && error.retryable)) throw error;
+        if (!(error instanceof EngineError)) throw error;
+        if (!error.retryable && !(isDenied(error) && ++denials < DENIALS_MAX)) throw error;
         last = error;
       }
       if (attempt >= ATTEMPTS_MIN && (closed.aborted || telling.isLate())) return giveUp.handleEvent();

@@ -13,6 +13,7 @@ test.each([
 
 test.each([
   ['a table that is missing', 1146, '42S02', 'not-prepared', false],
+  ['a database that is missing', 1049, '42000', 'not-prepared', false],
   ['a table of another user', 1142, '42000', 'refused', false],
   ['a server that only reads', 1290, 'HY000', 'unavailable', true],
   ['a database that only reads', 3989, 'HY000', 'unavailable', true],

@@ -171,7 +171,13 @@ function translated(error: unknown, values: readonly unknown[]): EngineError {
   // What is no answer of the server is a connection that broke, or was never made.
   if (typeof sqlState !== 'string')
     return new EngineError('unavailable', `MySQL: ${message}${adviceOnSize(values)}`, details);
-  if (errno === 1146 || errno === 1049)
+  if (errno === 1049)
+    return new EngineError(
+      'not-prepared',
+      `${message}: create it, if the client's address names it; for one given as { database }, call prepare() once`,
+      details,
+    );
+  if (errno === 1146)
     return new EngineError(
       'not-prepared',
       `${message}: call prepare() once, or run the text of migration; where connections change their database, say { database }`,

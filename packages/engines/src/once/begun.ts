@@ -6,9 +6,9 @@ import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { prolong } from '../prolong.ts';
-import { limited, pause } from '../world.ts';
+import { limited } from '../world.ts';
 import { begunBy, encodeAnswer, inProgress } from './answers.ts';
-import { againMs, mayPass, tellLate } from './late.ts';
+import { mayPass, tellInTime, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
 /** Some 25 looks in ten minutes. */
@@ -46,7 +46,7 @@ export class Begun<Tx> {
       await this.#ask(() => writing);
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
-      if (!isLate && !mayPass(error)) throw error;
+      if (!isLate && !mayPass(error) && this.#revision === 0n) throw error;
       this.#takeBack(writing, error as EngineError);
       const message = `${name}: the engine has taken longer than ttlMs to begin it`;
       throw isLate ? new EngineError('unavailable', message, { outcome: 'not-applied', cause: error }) : error;
@@ -54,19 +54,9 @@ export class Begun<Tx> {
   }
 
   /** `answer` undefined: nothing was done. When the engine is away for as long as the lease lasts it rejects, and goes on trying. */
-  async end(answer: Uint8Array | undefined): Promise<void> {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return void (await this.#ask(() => this.#replace(answer)));
-      } catch (error) {
-        if (!mayPass(error)) throw error;
-        if (this.#held.isOver) {
-          void this.#later(answer);
-          throw error;
-        }
-      }
-      await pause(this.#place.env, againMs(attempt));
-    }
+  end(answer: Uint8Array | undefined): Promise<void> {
+    const tell = (): Promise<boolean> => this.#ask(() => this.#replace(answer));
+    return tellInTime(this.#place, this.#held, tell, () => void this.#later(answer));
   }
 
   /** A write of which nobody knows the outcome may show long after it was given up, as when its commit waits for a standby. So it is looked for until it does, ever more seldom. */

@@ -1,15 +1,16 @@
 /** Who does the work for a key, where that is no transaction of the engine: a lease says that it is in progress, and a record under that lease keeps the answer. */
 import { sameBytes } from '@quorate/patterns/integrity';
 import { checkAbove } from '../arguments.ts';
+import { isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import type { Engine, Fence, Records, Stored } from '../ports.ts';
-import { limited, pause } from '../world.ts';
+import { limited } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { Begun } from './begun.ts';
-import { againMs, mayPass, tellLate } from './late.ts';
+import { tellInTime, tellLate } from './late.ts';
 
 /** For an answer to be kept, unless its lease is longer. An engine that is full renews the lease, and takes no answer. */
 const KEEPING_MS = 10_000;
@@ -140,7 +141,7 @@ function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Ar
       try {
         await end(encodeAnswer(fingerprint, reply));
       } catch (error) {
-        if (instead === undefined || held.isOver) throw error;
+        if (instead === undefined || held.isOver || isDenied(error)) throw error;
         await end(encodeAnswer(fingerprint, instead));
         throw error;
       } finally {
@@ -176,18 +177,9 @@ async function keep<Tx>(
     if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
   };
   const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await tell();
-    } catch (error) {
-      if (!mayPass(error)) throw error;
-      if (held.isOver) {
-        const { untold } = ownOf(place);
-        untold.add(held.name);
-        void tellLate(place, tell).then(() => untold.delete(held.name));
-        throw error;
-      }
-    }
-    await pause(env, againMs(attempt));
-  }
+  await tellInTime(place, held, tell, () => {
+    const { untold } = ownOf(place);
+    untold.add(held.name);
+    void tellLate(place, tell).then(() => untold.delete(held.name));
+  });
 }

@@ -1,15 +1,41 @@
+import { isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
+import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
-import { rest } from '../world.ts';
+import { pause, rest } from '../world.ts';
 
 const AGAIN_MS = 1000;
 /** Ten minutes. */
 const ATTEMPTS_MAX = 600;
+/** Then its caller hears of a right that is missing. */
+const DENIED_MS = 5000;
 
 /** Between two attempts to keep an answer while its lease lasts: short for as long as a caller commonly waits. */
-export const againMs = (attempt: number): number => (attempt < 200 ? 50 : AGAIN_MS);
+const againMs = (attempt: number): number => (attempt < 200 ? 50 : AGAIN_MS);
 
 export const mayPass = (error: unknown): boolean => error instanceof EngineError && error.retryable;
+
+/** For as long as `held` lasts. When it gives up on what may still pass, it calls `later`, and rejects. */
+export async function tellInTime<Tx>(
+  { env }: Place<Tx>,
+  held: Held<Tx>,
+  tell: () => Promise<unknown>,
+  later: () => void,
+): Promise<void> {
+  const since = env.clock.monotonic();
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return void (await tell());
+    } catch (error) {
+      if (!mayPass(error) && !isDenied(error)) throw error;
+      if (held.isOver || (isDenied(error) && env.clock.monotonic() - since > DENIED_MS)) {
+        later();
+        throw error;
+      }
+    }
+    await pause(env, againMs(attempt));
+  }
+}
 
 /** For what an engine that was away has to hear, when no caller waits for that any more. Never rejects. */
 export async function tellLate<Tx>({ env, lines }: Place<Tx>, tell: () => Promise<unknown>): Promise<void> {
@@ -17,7 +43,7 @@ export async function tellLate<Tx>({ env, lines }: Place<Tx>, tell: () => Promis
     try {
       return void (await tell());
     } catch (error) {
-      if (!mayPass(error)) return;
+      if (!mayPass(error) && !isDenied(error)) return;
     }
     await rest(env, AGAIN_MS, lines.closing);
   }

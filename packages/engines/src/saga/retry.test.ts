@@ -116,3 +116,13 @@ test('a removal whose answer comes after it was given up takes no later note awa
     await keepingThePlace;
     expect(await sagas.stuck()).toMatchObject([{ id: '1' }, { id: '2' }]);
   }));
+
+test('a note that arrives after the saga was let go on does not make it stuck', () =>
+  simulated(async (shared, env, { records }) => {
+    const sagas = shared.sagas('s', (await stuck(shared, env)).steps);
+    const note = (await records.get('saga/s/stuck/1'))!;
+    const retried = sagas.retry('1');
+    await pause(env, 500);
+    await records.put('saga/s/stuck/1', note.value, 0n);
+    expect([await sagas.stuck(), await sagas.run('1', 0)]).toEqual([[], await retried]);
+  }));

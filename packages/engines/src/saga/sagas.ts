@@ -142,8 +142,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     try {
       return await whileAwaited(() => this.#lookFor(end, signal));
     } catch (error) {
-      const isCutOff = error instanceof EngineError && (error.retryable || error.code === 'closed');
-      throw mayHaveBegun && isCutOff ? mayGoOn(id, error) : error;
+      const isCallers = error === signal?.reason && Object(error).code !== 'closed';
+      throw mayHaveBegun && !isCallers ? mayGoOn(id, error) : error;
     }
   }
 
@@ -198,12 +198,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const prefix = this.#parts.keys.stuck('');
     return readEach(await records.list(prefix), async ({ key }) => {
       const id = key.slice(prefix.length);
-      const stored = await records.get(key);
-      // Who let it go on may have died before this was removed.
-      const hasEnded = (await records.get(this.#parts.keys.ended(id))) !== undefined;
-      if (stored === undefined || hasEnded) return undefined;
-      const { step, direction, why } = decode<StuckSaga>(stored.value);
-      return { id, step, direction, why };
+      const at = await this.#stuckAt(id);
+      return at && { id, ...at };
     });
   }
 
@@ -270,18 +266,30 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async #endOf(id: string): Promise<Ended<R> | undefined> {
     const { keys } = this.#parts;
     const records = this.#records;
-    const stored = (await records.get(keys.ended(id))) ?? (await records.get(keys.stuck(id)));
-    if (stored === undefined) return undefined;
+    const stored = await records.get(keys.ended(id));
+    if (stored === undefined) {
+      const at = (await records.get(keys.stuck(id))) && (await this.#stuckAt(id));
+      return at && { kind: 'stuck', ...at };
+    }
     const end = decode<KeptEnd<R>>(stored.value);
     if (end.kind !== 'completed') return end;
-    const results = end.results ?? (await this.#resultsIn(keys.log(id)));
+    const results = end.results ?? (await this.#resultsOf(id));
     return { ...end, results: new Map(results.map(([step, result]) => [step, result as R])) };
   }
 
-  async #resultsIn(log: string): Promise<readonly (readonly [string, R])[]> {
+  /** By its journal. The note of it may be old: who let it go on has died, or a write that was given up has arrived after all. */
+  async #stuckAt(id: string): Promise<Omit<StuckSaga, 'id'> | undefined> {
+    const last = (await this.#journalOf(id)).at(-1);
+    return last?.kind === 'stuck' ? { step: last.step, direction: last.direction, why: last.why } : undefined;
+  }
+
+  #journalOf(id: string): Promise<readonly SagaRecord<I, R>[]> {
     const logs = inTime(this.#place.env, this.#place.engine.logs);
-    const journal = await readJournal<I, R>((from, limit) => logs.read(log, from, limit));
-    return journal.flatMap((each) =>
+    return readJournal((from, limit) => logs.read(this.#parts.keys.log(id), from, limit));
+  }
+
+  async #resultsOf(id: string): Promise<readonly (readonly [string, R])[]> {
+    return (await this.#journalOf(id)).flatMap((each) =>
       each.kind === 'done' && each.direction === 'forward' ? [[each.step, each.result] as const] : [],
     );
   }
@@ -302,11 +310,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       return await this.#places.working(async (worker) => {
         const { closed } = this.#place.lines;
         // It waits for one of that id that runs here.
-        const isNew = await orAborted(worker.begin(id, input), closed).catch((error: unknown) =>
-          Promise.reject(closed.aborted ? mayGoOn(id, error) : error),
-        );
-        if (!isNew) return undefined;
-        return this.#endAt(worker, id).catch((error: unknown) => Promise.reject(mayGoOn(id, error)));
+        const isNew = await orAborted(worker.begin(id, input), closed);
+        return isNew ? this.#endAt(worker, id) : undefined;
       });
     } catch (error) {
       // Somebody else goes on with it.

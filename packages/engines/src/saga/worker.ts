@@ -1,5 +1,6 @@
 import { runSaga, type SagaEnd, type SagaPlan, type SagaRecord } from '@quorate/patterns/transactions';
 import { askedPauseMs } from '../asked-pause.ts';
+import { isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
@@ -305,7 +306,7 @@ export class SagaWorker<Tx, I, R> {
     try {
       if (await this.#journal.note(key, { ...end, results })) return true;
     } catch (error) {
-      if (!(error instanceof EngineError && error.code === 'refused')) throw error;
+      if (!isUnfit(error)) throw error;
       await this.#journal.note(key, { kind: end.kind });
     }
     // A runner before may have written either.
@@ -331,10 +332,13 @@ function withAskedPause<I, R>(
   return retryAfterMs > 0 ? { ...record, retryAfterMs } : record;
 }
 
+const isUnfit = (error: unknown): error is EngineError =>
+  error instanceof EngineError && error.code === 'refused' && !isDenied(error);
+
 /** A result that the engine refuses, most often for its size, counts as one that JSON cannot hold: the step was done, and will not be better the next time. */
 function insteadOf<I, R>(record: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
   const isResult = record.kind === 'done' && record.direction === 'forward';
-  if (!(isResult && error instanceof EngineError && error.code === 'refused')) throw error;
+  if (!(isResult && isUnfit(error))) throw error;
   const { step, direction } = record;
   const why = `what step ${step} gives cannot be kept: ${error.message}`;
   return { kind: 'unknown', step, direction, isFinal: true, why };
