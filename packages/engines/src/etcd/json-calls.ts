@@ -64,8 +64,8 @@ export class JsonCalls {
   readonly #endpoints: Endpoints;
   readonly #credentials: EtcdCredentials | undefined;
   #authorization: Promise<string> | undefined;
-  /** Such as etcd gives: so the address is right. */
-  #answers = 0;
+  /** As etcd does: so the address is right. */
+  #hasAnswered = false;
 
   constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
     this.#endpoints = new Endpoints('etcd', endpoints, 'http://127.0.0.1:2379', tls);
@@ -86,7 +86,7 @@ export class JsonCalls {
     const body = JSON.stringify(request);
     for (let attempt = 1; ; attempt++) {
       const headers = await this.#headers();
-      const [authorization, answers] = [this.#authorization, this.#answers];
+      const authorization = this.#authorization;
       const question = {
         method: 'POST',
         path,
@@ -98,9 +98,6 @@ export class JsonCalls {
       try {
         return await this.#answerTo(question);
       } catch (error) {
-        // A cluster that was made from a snapshot says nothing at all to the tokens of the one before.
-        const isSilent = isRepeatable && Object(error).outcome === 'unknown' && this.#answers === answers;
-        if (isSilent && this.#authorization === authorization) this.#authorization = undefined;
         if (!(error instanceof Refusal)) throw error;
         const isLearner = LEARNER.test(error.message);
         if (!isLearner && isExpected(error)) return undefined;
@@ -118,8 +115,8 @@ export class JsonCalls {
   }
 
   async #answerTo(question: Question): Promise<unknown> {
-    const answer = answerIn(await this.#endpoints.ask(question, looksOwn), this.#answers > 0);
-    this.#answers += 1;
+    const answer = answerIn(await this.#endpoints.ask(question, looksOwn), this.#hasAnswered);
+    this.#hasAnswered = true;
     return answer;
   }
 
@@ -141,7 +138,7 @@ export class JsonCalls {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       // It has been switched off under a running application.
-      if (this.#answers > 0 && NO_USERS.test(error.message)) return '';
+      if (this.#hasAnswered && NO_USERS.test(error.message)) return '';
       throw translated(error);
     }
   }

@@ -79,12 +79,12 @@ test('it does not go back either when `now` is faked in its place, as by Sinon',
   expect(clock.monotonic()).toBeGreaterThanOrEqual(before);
 });
 
-test('time and timers go on after clearAllTimers, which sets the faked clock back', () => {
+test.each([0, 60_000])('time and timers go on after clearAllTimers, which sets the faked clock back from %i', (ms) => {
   vi.useFakeTimers();
   using env = createNodeEnv();
   const fired: number[] = [];
   const after = (ms: number) => env.timers.at(Instant.add(env.clock.monotonic(), ms), () => fired.push(ms));
-  vi.advanceTimersByTime(60_000);
+  vi.advanceTimersByTime(ms);
   after(1000);
   vi.clearAllTimers();
   after(2000);
@@ -92,12 +92,26 @@ test('time and timers go on after clearAllTimers, which sets the faked clock bac
   expect(fired).toEqual([1000, 2000]);
 });
 
-test('time counts that nobody has read, before the fake is taken back and after', async () => {
+test('real time counts that nobody has read since the fake was taken back, and no date that was set', async () => {
   const clock = new NodeClock();
   vi.useFakeTimers();
-  const before = clock.monotonic();
   vi.advanceTimersByTime(60_000);
+  vi.setSystemTime(0);
+  const before = clock.monotonic();
+  vi.clearAllTimers();
   vi.useRealTimers();
   await new Promise((resolve) => setTimeout(resolve, 60));
-  expect(clock.monotonic() - before).toBeGreaterThan(60_050);
+  expect(clock.monotonic() - before).toBeGreaterThan(50);
+  expect(clock.monotonic() - before).toBeLessThan(3_600_000);
+});
+
+test('a spy on faked time adds none, also one that gives nothing', () => {
+  const clock = new NodeClock();
+  vi.useFakeTimers();
+  vi.advanceTimersByTime(60_000);
+  const before = clock.monotonic();
+  using spy = vi.spyOn(performance, 'now');
+  expect(clock.monotonic()).toBe(before);
+  spy.mockReturnValue(undefined as never);
+  expect(clock.monotonic()).toBe(before);
 });

@@ -1,3 +1,4 @@
+import { performance as ofModule } from 'node:perf_hooks';
 import { Instant, WallTime } from '@quorate/patterns/base';
 import type { Clock, EventLoop } from '../clock.ts';
 import { native } from './native-timers.ts';
@@ -5,7 +6,10 @@ import { SleepWatch } from './sleep.ts';
 
 type Intervals = Pick<typeof globalThis, 'setInterval' | 'clearInterval'>;
 
-const platform = performance;
+/** That of Vitest, Jest and Sinon: it began at zero, and goes with their timers. */
+export const hasFakeClock = (): boolean => 'clock' in performance;
+
+const platform = hasFakeClock() ? ofModule : performance;
 const platformNow = platform.now;
 /** What is added to the platform's time: faked time that went on faster before, and what the machine slept. */
 let aheadMs = 0;
@@ -42,19 +46,14 @@ export function countFaked(ms: number): void {
 
 /** What a test has put in the place of the platform's `now`, and what is added to it. */
 interface Faked {
-  readonly now: () => number;
-  /** Those of Vitest, Jest and Sinon have: they began at zero, and can still be read when they have been taken away. */
-  readonly hasClock: boolean;
+  /** Its clock, where it has one: a spy may stand before its `now`. */
+  readonly source: unknown;
   readonly aheadMs: number;
   /** At its last reading, and the platform's time then. */
   shownMs: number;
   readAtMs: number;
 }
 let faked: Faked | undefined;
-let beginnings = 0;
-
-/** How often faked time has begun anew, without the timers that were set before. */
-export const fakedBeginnings = (): number => beginnings;
 
 /**
  * The monotonic time of this process. Faked timers begin at zero again, and the platform's time comes back with them gone: neither takes the instants back, since a
@@ -69,27 +68,21 @@ export function monotonicNow(): Instant {
 
 function fakedNow(now: () => number): number {
   const realMs = platformNow.call(platform);
+  const lastMs = faked === undefined ? realMs + aheadMs : faked.shownMs + faked.aheadMs;
   if (now === platformNow) {
-    aheadMs = Math.max(0, endOf(faked!) - faked!.readAtMs);
+    aheadMs = Math.max(0, lastMs - faked!.readAtMs);
     faked = undefined;
     return realMs + aheadMs;
   }
-  const shownMs = performance.now();
+  // A mock may give nothing.
+  const shownMs = performance.now() ?? 0;
+  const source: unknown = Reflect.get(performance, 'clock') ?? now;
   // `clearAllTimers()` sets its clock back to zero.
-  if (faked?.now !== now || shownMs < faked.shownMs) {
-    const lastMs = faked === undefined ? realMs + aheadMs : endOf(faked);
-    const hasClock = 'clock' in performance;
-    faked = { now, hasClock, aheadMs: lastMs - (hasClock ? 0 : shownMs), shownMs, readAtMs: realMs };
-    beginnings += 1;
-  }
+  if (faked === undefined || faked.source !== source || shownMs < faked.shownMs)
+    faked = { source, aheadMs: lastMs - (hasFakeClock() && shownMs > 0 ? 0 : shownMs), shownMs, readAtMs: realMs };
   faked.shownMs = shownMs;
   faked.readAtMs = realMs;
   return shownMs + faked.aheadMs;
-}
-
-/** It may have been advanced since it was last read. */
-function endOf({ now, hasClock, shownMs, aheadMs }: Faked): number {
-  return aheadMs + (hasClock && now() > shownMs ? now() : shownMs);
 }
 
 export class NodeClock implements Clock {

@@ -1,6 +1,6 @@
 import type { Instant } from '@quorate/patterns/base';
 import type { Clock, Timers } from '../clock.ts';
-import { countFaked, fakedBeginnings } from './clock.ts';
+import { countFaked, hasFakeClock } from './clock.ts';
 import { native } from './native-timers.ts';
 
 /** Above this `setTimeout` fires at once. */
@@ -22,7 +22,6 @@ export class NodeTimers implements Timers {
   readonly #heap: Timer[] = [];
   #handle: ReturnType<typeof setTimeout> | undefined;
   #armedBy: typeof setTimeout = setTimeout;
-  #armedIn = fakedBeginnings();
   #armedFor = Number.POSITIVE_INFINITY;
   /** When the platform's timer is to fire. */
   #firesAt = Number.POSITIVE_INFINITY;
@@ -41,8 +40,13 @@ export class NodeTimers implements Timers {
     const timer = new Timer(this, when, this.#sequence++, fn);
     if (this.#heap.length === 0) this.#onFirst?.();
     this.#push(timer);
-    if (when < this.#armedFor || this.#armedBy !== setTimeout || this.#armedIn !== fakedBeginnings()) this.#arm();
+    if (when < this.#armedFor || this.#armedBy !== setTimeout || this.#mayBeCleared) this.#arm();
     return timer;
+  }
+
+  /** By a test's `clearAllTimers()`, of which nobody is told. */
+  get #mayBeCleared(): boolean {
+    return this.#armedBy !== native.setTimeout && this.#handle !== undefined && hasFakeClock();
   }
 
   /** To be called now and then by something that no test can fake: fires what is due although the platform's timer did not. */
@@ -62,7 +66,6 @@ export class NodeTimers implements Timers {
     const first = this.#heap[0];
     this.#disarm();
     this.#armedBy = setTimeout;
-    this.#armedIn = fakedBeginnings();
     if (first === undefined || first.when === Number.POSITIVE_INFINITY) {
       this.#armedFor = Number.POSITIVE_INFINITY;
       return;
