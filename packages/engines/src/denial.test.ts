@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
+import { isDenied } from './denial.ts';
 import { EngineError } from './engine-error.ts';
 import type { Claim } from './once/claims.ts';
 import type { Records } from './ports.ts';
@@ -55,20 +56,27 @@ test('a job is not run again for a right that was away as it ended', () =>
     expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
   }));
 
-test.each(['begun', 'started'])(
-  'a saga that is denied one question after it was %s may go on, and is completed',
-  (after) =>
-    simulated(async (shared, _env, { logs, records }) => {
-      const sagas = shared.sagas('s', [{ name: 'a', run: () => 1, compensate() {} }]);
-      const append = logs.append.bind(logs);
-      logs.append = (log, position, ...rest) => {
-        if (after === 'begun' && position === 0n) vi.spyOn(records, 'get').mockRejectedValueOnce(denied);
-        if (after === 'started' && position === 1n) vi.spyOn(logs, 'append').mockRejectedValueOnce(denied);
-        return append(log, position, ...rest);
-      };
-      await expect(sagas.run('x', 1)).rejects.toMatchObject({ code: 'refused', outcome: 'unknown' });
-      void sagas.recover();
-      expect(await sagas.run('x', 1)).toMatchObject({ kind: 'completed' });
-      await shared.close();
-    }),
-);
+test('nor is the step of a saga', () =>
+  simulated(async (shared, _env, { logs }) => {
+    const run = vi.fn(() => void vi.spyOn(logs, 'append').mockRejectedValueOnce(denied));
+    const end = await shared.sagas('s', [{ name: 'a', run, compensate() {} }]).run('x', 1);
+    expect([end.kind, run.mock.calls.length]).toEqual(['completed', 1]);
+  }));
+
+test('a saga that is refused a question after it was begun may go on', () =>
+  simulated(async (shared, _env, { logs, records }) => {
+    const append = logs.append.bind(logs);
+    logs.append = (...given) => {
+      vi.spyOn(records, 'get').mockRejectedValue(denied);
+      return append(...given);
+    };
+    const running = shared.sagas('s', [{ name: 'a', run() {} }]).run('x', 1);
+    await expect(running).rejects.toMatchObject({ code: 'refused', outcome: 'unknown' });
+  }));
+
+test.each([
+  ['quorate_record', true],
+  ['quorate_expiry', false],
+])('that %s is not found may be for a right: %s', (table, mayBe) => {
+  expect(isDenied(new EngineError('not-prepared', `relation "${table}" does not exist`))).toBe(mayBe);
+});

@@ -5,5 +5,12 @@ const DENIED =
   /permission denied|\(42501\)|\((?:1044|1142|1143|1227)\)|NOPERM|ACL failure|script can't (?:run|access)|^ZooKeeper: not allowed/i;
 
 /** A right is missing, which says nothing against what was to be written. Scripts that revoke all and grant anew take rights away for a moment. */
-export const isDenied = (error: unknown): boolean =>
-  error instanceof EngineError && error.code === 'refused' && DENIED.test(error.message);
+export function isDenied(error: unknown): boolean {
+  if (!(error instanceof EngineError)) return false;
+  // PostgreSQL passes over a schema that the user may not use. Older tables lack that one for good.
+  if (error.code === 'not-prepared') return !error.message.includes('quorate_expiry');
+  return error.code === 'refused' && DENIED.test(error.message);
+}
+
+/** For so long a caller waits for such a right, when his work has been done. */
+export const DENIED_MS = 5000;

@@ -95,7 +95,7 @@ export class ConsulClient {
   /** `patienceMs`: what comes later is of no use. */
   async read(key: string, patienceMs?: number): Promise<ConsulKey | undefined> {
     const outcome = await this.#transact([{ Verb: 'get', Key: key }], patienceMs);
-    return 'keys' in outcome ? outcome.keys[0] : undefined;
+    return 'keys' in outcome ? lastOf(outcome.keys, key) : undefined;
   }
 
   async readAll(prefix: string): Promise<readonly ConsulKey[]> {
@@ -162,4 +162,13 @@ function refusal({ status, text }: Answer): EngineError {
     413: 'keep less in one record, such as the answer of once, or raise that limit of the agent',
   }[status];
   return new EngineError('refused', `${said}: ${advice ?? 'is this the HTTP address of Consul?'}`);
+}
+
+/** Of a transaction that ends with a `get` of that key. One that is absent fails; one that the token may not read is left out. */
+export function lastOf(keys: readonly ConsulKey[], key: string): ConsulKey {
+  if (keys.at(-1)?.Key === key) return keys.at(-1)!;
+  throw new EngineError(
+    'refused',
+    `Consul: it hides ${key}, permission denied: give a token that may write the keys of the prefix`,
+  );
 }

@@ -1,7 +1,7 @@
 /** Records and logs. A write under a lease is one transaction with the question whether its key is still as that lease has left it. */
 import { EngineError, leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
-import type { ConsulClient, ConsulKey, Operation } from './client.ts';
+import { type ConsulClient, type ConsulKey, lastOf, type Operation } from './client.ts';
 import type { ConsulLeases } from './consul-leases.ts';
 
 interface Place {
@@ -51,10 +51,7 @@ export class ConsulRecords implements Records {
   async #readAfter(Key: string, after: Fence): Promise<ConsulKey | undefined> {
     const { client, leases } = this.#place;
     const outcome = await client.transact(guardOf(leases, after), { Verb: 'get', Key });
-    if ('keys' in outcome) {
-      if (outcome.keys.at(-1)?.Key === Key) return outcome.keys.at(-1);
-      throw new EngineError('refused', `Consul hides ${Key}: give a token that may write the keys of the prefix`);
-    }
+    if ('keys' in outcome) return lastOf(outcome.keys, Key);
     if (outcome.failed > 0) return undefined;
     const message = `Consul: the server that answered does not know the lease ${after.name}: ask again`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied' });

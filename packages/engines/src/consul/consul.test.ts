@@ -17,6 +17,7 @@ test.each([
   [200, '<p>Back soon', 'refused', 'is this the HTTP address of Consul?'],
   [403, 'Permission denied', 'refused', 'give a token that may write the keys of the prefix, and sessions'],
   [409, '{"Errors":[{"OpIndex":0,"What":"Permission denied"}]}', 'refused', 'give a token that may write'],
+  [200, '{"Results":[]}', 'refused', 'hides quorate/record/x'],
   [409, '<p>Conflict', 'refused', 'is this the HTTP address of Consul?'],
   [413, 'Request body too large', 'refused', 'Request body too large: keep less in one record'],
   [500, 'No cluster leader', 'unavailable', 'No cluster leader'],
@@ -43,7 +44,7 @@ test.each([
   const server = createServer((_request, response) => response.writeHead(answers[0]![0]).end(answers.shift()![1]));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
-  await records.get('x');
+  await records.list('x');
   await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
   server.close();
 });

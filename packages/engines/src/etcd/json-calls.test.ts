@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { JsonCalls, Refusal, translated } from './json-calls.ts';
 
 test.each([
@@ -82,7 +82,7 @@ test('a write that meets the quota may have been applied', () => {
   expect(translated(new Refusal(8, 'mvcc: database space exceeded')).outcome).toBe('unknown');
 });
 
-test('a token that gets no answer is replaced', async () => {
+test('a token that gets no answer is replaced, but not after a short stall', async () => {
   let logins = 0;
   await using server = createServer(({ url, headers }, response) => {
     if (url === '/v3/auth/authenticate') logins += 1;
@@ -93,7 +93,10 @@ test('a token that gets no answer is replaced', async () => {
     username: 'a',
     password: 'b',
   });
-  await expect(calls.ask('/v3/kv/range', {}, { patienceMs: 100 })).rejects.toMatchObject({ retryable: true });
-  expect(await calls.ask('/v3/kv/range', {})).toMatchObject({ token: '2' });
+  const ask = () => calls.ask('/v3/kv/range', {}, { patienceMs: 100 }).catch(({ outcome }) => outcome);
+  expect([await ask(), await ask(), logins]).toEqual(['unknown', 'unknown', 1]);
+  const now = performance.now.bind(performance);
+  using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 15_000);
+  await expect.poll(ask, { timeout: 10_000 }).toMatchObject({ token: '2' });
   server.closeAllConnections();
 });

@@ -49,6 +49,8 @@ const LEARNER = /rpc not supported for learner/i;
 const NO_USERS = /authentication is not enabled/;
 /** Whoever changes many users may be quicker than a new token. */
 const ATTEMPTS_MAX = 3;
+/** Longer than a usual lease: logins are costly, and those of all instances after a short stall would hold up their renewals. */
+const SILENT_MS = 15_000;
 
 /** What a member refused, with its words. */
 export class Refusal extends Error {
@@ -66,6 +68,7 @@ export class JsonCalls {
   #authorization: Promise<string> | undefined;
   /** As etcd does: so the address is right. */
   #hasAnswered = false;
+  #silentSince: number | undefined;
 
   constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
     this.#endpoints = new Endpoints('etcd', endpoints, 'http://127.0.0.1:2379', tls);
@@ -98,6 +101,8 @@ export class JsonCalls {
       try {
         return await this.#answerTo(question);
       } catch (error) {
+        if (this.#credentials !== undefined && Object(error).outcome === 'unknown')
+          void this.#noteSilence(this.#credentials);
         if (!(error instanceof Refusal)) throw error;
         const isLearner = LEARNER.test(error.message);
         if (!isLearner && isExpected(error)) return undefined;
@@ -117,7 +122,17 @@ export class JsonCalls {
   async #answerTo(question: Question): Promise<unknown> {
     const answer = answerIn(await this.#endpoints.ask(question, looksOwn), this.#hasAnswered);
     this.#hasAnswered = true;
+    this.#silentSince = undefined;
     return answer;
+  }
+
+  /** A cluster that was made from a snapshot says nothing at all to the tokens of the one before. The old token serves until there is a new one. */
+  async #noteSilence(credentials: EtcdCredentials): Promise<void> {
+    this.#silentSince ??= performance.now();
+    if (performance.now() - this.#silentSince < SILENT_MS) return;
+    this.#silentSince = undefined;
+    const token = await this.#authenticate(credentials).catch(() => undefined);
+    if (token !== undefined) this.#authorization = Promise.resolve(token);
   }
 
   async #headers(): Promise<Record<string, string>> {

@@ -1,4 +1,4 @@
-import { isDenied } from '../denial.ts';
+import { DENIED_MS, isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
@@ -7,8 +7,6 @@ import { pause, rest } from '../world.ts';
 const AGAIN_MS = 1000;
 /** Ten minutes. */
 const ATTEMPTS_MAX = 600;
-/** Then its caller hears of a right that is missing. */
-const DENIED_MS = 5000;
 
 /** Between two attempts to keep an answer while its lease lasts: short for as long as a caller commonly waits. */
 const againMs = (attempt: number): number => (attempt < 200 ? 50 : AGAIN_MS);

@@ -1,5 +1,6 @@
 /** What is kept of sagas in the engine: their journals, who runs them, and how they ended. All of it is written under the lease of who runs them. */
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
+import { DENIED_MS, isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Pace } from '../pace.ts';
@@ -107,11 +108,14 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
 
   /** As long as the lease lasts nobody else goes on with a saga, so this one must not give up. */
   async #insist<T>(what: string, call: () => Promise<T>): Promise<T> {
-    for (;;) {
+    for (let denials = 0; ; ) {
       try {
         return await this.#pace.run(() => limited(this.#env, TIMEOUT_MS, what, call));
       } catch (error) {
-        if (!(error instanceof EngineError && error.retryable) || this.#held.isOver) throw error;
+        const mayPass = isDenied(error)
+          ? ++denials < DENIED_MS / AGAIN_MS
+          : error instanceof EngineError && error.retryable;
+        if (!mayPass || this.#held.isOver) throw error;
       }
       await pause(this.#env, AGAIN_MS);
     }

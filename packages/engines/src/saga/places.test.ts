@@ -9,8 +9,8 @@ const sagasOf = (shared: Coordinator, env: EngineEnv) =>
   shared.sagas<number>('s', [{ name: 'a', run: ({ input }) => pause(env, input) }]);
 
 test.each([
-  ['the end of its step', 1000],
-  ['that, and the looks for it', 12_000],
+  ['the end of its step', 7000],
+  ['that, and the looks for it', 20_000],
 ])('a saga goes on beside a long one after the engine has refused %s', (_what, refusedMs) =>
   simulated(async (shared, env, { logs, records }) => {
     const sagas = sagasOf(shared, env);

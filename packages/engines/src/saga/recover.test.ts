@@ -18,7 +18,7 @@ test('a saga goes on once the engine takes again what it has refused while the s
     engine.logs.append = () => Promise.reject(new EngineError('refused', 'permission denied'));
     const other = new Coordinator(engine, env);
     void other.sagas('s', steps).recover();
-    await pause(env, 3000);
+    await pause(env, 12_000);
     engine.logs.append = append;
     await pause(env, 60_000);
     expect(done).toBe(1);
