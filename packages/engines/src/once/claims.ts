@@ -127,7 +127,13 @@ export async function claim<Tx>(
 /** Its caller waits no longer than that. The engine is asked on, and meanwhile the key is in progress. */
 function impatient<Tx>({ env }: Place<Tx>, key: string, claimed: Claim, limitMs: number): Claim {
   const waited = (end: () => Promise<void>): Promise<void> =>
-    limited(env, limitMs, `keeping the answer of ${key}`, end, 'the engine is full or away, and is asked on');
+    limited(
+      env,
+      limitMs,
+      `keeping the answer of ${key}`,
+      end,
+      'the engine is full or away, or this process stood still; it is asked on',
+    );
   return {
     keep: (reply, instead) => waited(() => claimed.keep(reply, instead)),
     drop: () => waited(() => claimed.drop()),
