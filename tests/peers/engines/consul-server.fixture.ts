@@ -11,7 +11,8 @@ export function consulProgram(): string | undefined {
 
 /** A development agent, which is server and client in one and keeps nothing on disk. It speaks to nobody outside this machine. */
 export class ConsulServer extends OwnServer {
-  static async start(path: string): Promise<ConsulServer> {
+  /** `more`: settings of its own. */
+  static async start(path: string, more: object = {}): Promise<ConsulServer> {
     const [http, server, lan, wan] = (await freePorts(4)) as [number, number, number, number];
     const consul = new ConsulServer(await OwnServer.place(path, http));
     const configuration = join(consul.directory, 'consul.json');
@@ -20,6 +21,7 @@ export class ConsulServer extends OwnServer {
       ...{ disable_update_check: true, disable_remote_exec: true, session_ttl_min: '1s' },
       ports: { http, server, serf_lan: lan, serf_wan: wan, dns: -1, grpc: -1 },
       limits: { http_max_conns_per_client: 2000 },
+      ...more,
     };
     await writeFile(configuration, JSON.stringify(settings));
     consul.launch(path, ['agent', '-dev', '-config-file', configuration], { stdio: 'ignore' });

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { consul } from '@quorate/engines/consul';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { ConsulServer, consulProgram } from './consul-server.fixture.ts';
 
@@ -53,6 +53,35 @@ describe.skipIf(path === undefined)('Consul', () => {
     const third = await open().tryTake();
     expect(third).toBeDefined();
     await third?.release();
+  });
+
+  test('what a token may not read is not taken for absent', async () => {
+    const acl = { enabled: true, default_policy: 'allow', tokens: { master: 'master' } };
+    const guarded = await ConsulServer.start(path!, { primary_datacenter: 'dc1', acl });
+    onTestFinished(() => guarded.stop());
+    const make = async (what: string, body: object): Promise<Record<string, string>> => {
+      const request = { method: 'PUT', headers: { 'x-consul-token': 'master' }, body: JSON.stringify(body) };
+      return (await fetch(`${endpoints(guarded.port)[0]}/v1/acl/${what}`, request)).json() as Promise<
+        Record<string, string>
+      >;
+    };
+    const engineThatMay = async (policy: string) => {
+      const Rules = `key_prefix "quorate/" { policy = "${policy}" }`;
+      await expect.poll(() => make('policy', { Name: policy, Rules }), { timeout: 20_000 }).toHaveProperty('ID');
+      const token = (await make('token', { Policies: [{ Name: policy }] }))['SecretID']!;
+      return consul({ endpoints: endpoints(guarded.port), token }).engine;
+    };
+    const [writer, reader, blind] = [
+      await engineThatMay('write'),
+      await engineThatMay('read'),
+      await engineThatMay('deny'),
+    ];
+    await writer.records.put('x', Uint8Array.of(1), 0n);
+    await writer.logs.append('x', 0n, Uint8Array.of(1));
+    expect([await reader.records.list('y'), await reader.logs.read('y', 0n, 9)]).toEqual([[], []]);
+    await expect(blind.records.get('x')).rejects.toThrow(/permission denied/i);
+    await expect(blind.records.list('x')).rejects.toThrow(/permission denied/i);
+    await expect(blind.logs.read('x', 0n, 9)).rejects.toThrow(/permission denied/i);
   });
 
   test('a lock has its true token behind a proxy that sends each request twice', async () => {

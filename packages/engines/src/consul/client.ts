@@ -100,7 +100,10 @@ export class ConsulClient {
 
   async readAll(prefix: string): Promise<readonly ConsulKey[]> {
     const outcome = await this.transact({ Verb: 'get-tree', Key: prefix });
-    return 'keys' in outcome ? outcome.keys : [];
+    if ('keys' in outcome && outcome.keys.length > 0) return outcome.keys;
+    // They may be hidden from the token. A check is refused then.
+    await this.transact({ Verb: 'check-index', Key: prefix, Index: 0 });
+    return [];
   }
 
   /** A session whose keys are gone with it, and free after `delayMs`. It does not depend on the health of the agent's machine, but ends when the agent leaves. */

@@ -107,7 +107,15 @@ export class ConsulLogs implements Logs {
 
   /** Consul gives a whole log or one entry of it. */
   async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
-    const entries = await this.#place.client.readAll(this.#keyOf(log));
+    const first = this.#keyOf(log, 0n);
+    const outcome = await this.#place.client.transact(
+      { Verb: 'get-tree', Key: this.#keyOf(log) },
+      { Verb: 'get', Key: first },
+    );
+    if ('failed' in outcome) return [];
+    // In the same step: a saga whose journal seems empty is forgotten.
+    lastOf(outcome.keys, first);
+    const entries = outcome.keys.slice(0, -1);
     return entries.slice(Number(from), Number(from) + Math.max(0, limit)).map(decoded);
   }
 

@@ -38,7 +38,7 @@ test.each([
   [404, '<p>No session here'],
 ])('%i with %s where Consul has answered before is an outage', async (status, text) => {
   const answers: [number, string][] = [
-    [200, '{"Results":[]}'],
+    [200, '{"Results":[{"KV":{"Key":"x","ModifyIndex":1}}]}'],
     [status, text],
   ];
   const server = createServer((_request, response) => response.writeHead(answers[0]![0]).end(answers.shift()![1]));

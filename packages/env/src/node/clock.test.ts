@@ -115,3 +115,10 @@ test('a spy on faked time adds none, also one that gives nothing', () => {
   spy.mockReturnValue(undefined as never);
   expect(clock.monotonic()).toBe(before);
 });
+
+test('faked time has no fraction of the real one, which sums would round', () => {
+  const clock = new NodeClock();
+  clock.monotonic();
+  vi.useFakeTimers();
+  expect(clock.monotonic() % 1).toBe(0);
+});

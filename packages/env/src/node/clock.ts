@@ -48,6 +48,7 @@ export function countFaked(ms: number): void {
 interface Faked {
   /** Its clock, where it has one: a spy may stand before its `now`. */
   readonly source: unknown;
+  /** Whole, so that a test which advances by just the time of a timer reaches it. */
   readonly aheadMs: number;
   /** At its last reading, and the platform's time then. */
   shownMs: number;
@@ -79,7 +80,12 @@ function fakedNow(now: () => number): number {
   const source: unknown = Reflect.get(performance, 'clock') ?? now;
   // `clearAllTimers()` sets its clock back to zero.
   if (faked === undefined || faked.source !== source || shownMs < faked.shownMs)
-    faked = { source, aheadMs: lastMs - (hasFakeClock() && shownMs > 0 ? 0 : shownMs), shownMs, readAtMs: realMs };
+    faked = {
+      source,
+      aheadMs: Math.ceil(lastMs) - (hasFakeClock() && shownMs > 0 ? 0 : shownMs),
+      shownMs,
+      readAtMs: realMs,
+    };
   faked.shownMs = shownMs;
   faked.readAtMs = realMs;
   return shownMs + faked.aheadMs;
