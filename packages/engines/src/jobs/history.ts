@@ -50,6 +50,8 @@ export async function listJobs(env: EngineEnv, engine: Engine<never>): Promise<r
   const records = inTime(env, engine.records);
   return readEach(await records.list(JOBS), async ({ key }) => {
     const stored = await records.get(key);
+    // As the folders that tools make in Consul.
+    if (stored?.value.length === 0) return undefined;
     const record = stored && decodeRecord(stored.value);
     const isPaused = record?.isPaused === true;
     return { name: key.slice(JOBS.length), runs: historyOf(record), ...(isPaused && { isPaused }) };

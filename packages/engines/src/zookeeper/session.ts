@@ -298,7 +298,10 @@ export class Session {
     }
     if (2 * refusals.length > addresses.length) throw refusals[0];
     const { message } = failure as Error;
-    throw new EngineError('unavailable', message, { outcome: 'not-applied', cause: failure });
+    const hint = /has ended|EPIPE|ECONNRESET/.test(message)
+      ? ', as when it has no quorum, or its maxClientCnxns from this address'
+      : '';
+    throw new EngineError('unavailable', message + hint, { outcome: 'not-applied', cause: failure });
   }
 
   #accept(connection: Connection, ticket: Ticket): void {
