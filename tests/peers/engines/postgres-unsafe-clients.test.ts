@@ -17,6 +17,16 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
   afterAll(() => server?.stop());
   const settings = () => ({ host: server.host, port: server.port, user: 'postgres' });
 
+  async function withFailedTransaction(pool: pg.Pool) {
+    onTestFinished(() => pool.end());
+    const shared = postgres(pool);
+    await shared.prepare();
+    const connection = await pool.connect();
+    await expect(connection.query('begin; select 1 / 0')).rejects.toThrow('zero');
+    connection.release();
+    return shared;
+  }
+
   function warnings() {
     const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => spy.mockRestore());
@@ -25,12 +35,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
 
   test('a connection in a failed transaction is passed over, and one in an open one is warned of', async () => {
     const [pool, warn] = [new pg.Pool(settings()), warnings()];
-    onTestFinished(() => pool.end());
-    const shared = postgres(pool);
-    await shared.prepare();
-    const connection = await pool.connect();
-    await expect(connection.query('begin; select 1 / 0')).rejects.toThrow('zero');
-    connection.release();
+    const shared = await withFailedTransaction(pool);
     expect(await shared.locks()).toEqual([]);
     expect(warn).not.toHaveBeenCalled();
     await pool.query('begin');
@@ -42,12 +47,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
 
   test('once works on a connection that was left in a failed transaction', async () => {
     const pool = new pg.Pool({ ...settings(), max: 1 });
-    onTestFinished(() => pool.end());
-    const shared = postgres(pool);
-    await shared.prepare();
-    const connection = await pool.connect();
-    await expect(connection.query('begin; select 1 / 0')).rejects.toThrow('zero');
-    connection.release();
+    const shared = await withFailedTransaction(pool);
     expect(await shared.once('after a failure', () => 'first')).toBe('first');
     expect(await shared.once('after a failure', () => 'second')).toBe('first');
   });
