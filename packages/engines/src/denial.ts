@@ -7,7 +7,7 @@ const DENIED =
 /** A right is missing, which says nothing against what was to be written. Scripts that revoke all and grant anew take rights away for a moment. */
 export function isDenied(error: unknown): boolean {
   if (!(error instanceof EngineError)) return false;
-  // PostgreSQL passes over a schema that the user may not use. Older tables lack that one for good.
+  // PostgreSQL passes over a schema that the user may not use. A missing `quorate_expiry` speaks of older tables, and stays.
   if (error.code === 'not-prepared') return !error.message.includes('quorate_expiry');
   return error.code === 'refused' && DENIED.test(error.message);
 }

@@ -113,7 +113,7 @@ export class ConsulLogs implements Logs {
       { Verb: 'get', Key: first },
     );
     if ('failed' in outcome) return [];
-    // In the same step: a saga whose journal seems empty is forgotten.
+    // Throws where it is hidden: a saga whose journal seems empty would be forgotten.
     lastOf(outcome.keys, first);
     const entries = outcome.keys.slice(0, -1);
     return entries.slice(Number(from), Number(from) + Math.max(0, limit)).map(decoded);

@@ -241,7 +241,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         if (isMeant && !isMine && verdict?.kind === 'applied')
           deferred = { ...verdict, step: latest.step, direction: latest.direction };
         for (;;) {
-          // That it was stuck stays written for a moment after another has let it go on.
+          // `run` may join a call of this process that is just ending as stuck, though another has let it go on.
           const last = (await journal.read(log)).at(-1);
           const found = await this.run(id, begun.input);
           if (found.kind !== 'stuck' || last?.kind === 'stuck') return found;
