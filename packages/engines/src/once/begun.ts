@@ -2,6 +2,7 @@
  * Work that is never begun twice: a record says so before it begins, with the answer for those who come should it never end. Nobody but its writer changes that record, so
  * the real answer can take its place however late, and needs no lease.
  */
+import { sameBytes } from '@quorate/patterns/integrity';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
@@ -21,6 +22,8 @@ export class Begun<Tx> {
   readonly #since: number;
   readonly #keepMs: number | undefined;
   #revision = 0n;
+  /** The key may be another's from then on: attempts that were given up, and are answered late, must not set its time. */
+  #isReplaced = false;
 
   constructor(place: Place<Tx>, held: Held<Tx>, keepMs: number | undefined) {
     this.#place = place;
@@ -39,7 +42,7 @@ export class Begun<Tx> {
       // A proxy has let a replica say that there is none.
       if (!stored && begunBy(await records.get(name)) !== token) throw inProgress(name);
       this.#revision = revision;
-      if (this.#keepMs !== undefined) await records.expire!(name, this.#keepMs);
+      await this.#expire();
     };
     const writing = write();
     try {
@@ -91,17 +94,24 @@ export class Begun<Tx> {
     const { name, token } = this.#held;
     const { records } = this.#place.engine;
     const isOld = this.#place.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
-    if (isOld) await prolong(records, name, this.#revision, this.#keepMs!);
-    let isOfAnother = false;
+    if (isOld && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
+    let ended: Uint8Array | undefined;
     // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
     while (!(await records.put(name, answer, this.#revision)).stored) {
       const stored = await records.get(name);
-      isOfAnother = stored !== undefined && begunBy(stored) !== token;
-      if (isOfAnother) break;
+      ended = begunBy(stored) === token ? undefined : stored?.value;
+      if (ended !== undefined) break;
       this.#revision = stored?.revision ?? 0n;
     }
-    if (answer !== undefined && this.#keepMs !== undefined) await records.expire!(name, this.#keepMs);
-    return isOfAnother || this.#revision !== 0n;
+    if (answer !== undefined && sameBytes(ended ?? answer, answer)) await this.#expire();
+    const wasThere = ended !== undefined || this.#revision !== 0n;
+    this.#isReplaced ||= wasThere;
+    return wasThere;
+  }
+
+  async #expire(): Promise<void> {
+    if (this.#keepMs === undefined || this.#isReplaced) return;
+    await this.#place.engine.records.expire!(this.#held.name, this.#keepMs);
   }
 
   #ask<T>(question: () => Promise<T>): Promise<T> {

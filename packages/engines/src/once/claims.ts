@@ -166,6 +166,7 @@ async function keep<Tx>(
   keepMs: number | undefined,
 ): Promise<void> {
   const { engine, env } = place;
+  let isKept = false;
   const put = async (): Promise<void> => {
     const { stored } = await engine.records.put(held.name, answer, 0n, held).catch(async (error: unknown) => {
       if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
@@ -180,7 +181,9 @@ async function keep<Tx>(
     if (found === undefined && keepMs !== undefined) return;
     if (found === undefined || !sameBytes(found, answer))
       throw new EngineError('lease-lost', `${held.name} was done by another as well, whose answer counts: ask again`);
-    if (keepMs !== undefined) await engine.records.expire!(held.name, keepMs);
+    // An attempt that was given up may come here when the key has a later answer, with another time.
+    if (keepMs !== undefined && !isKept) await engine.records.expire!(held.name, keepMs);
+    isKept = true;
   };
   const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
   await tellInTime(place, held, tell, () => {
