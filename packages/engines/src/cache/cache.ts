@@ -3,7 +3,7 @@
  * said by a lease that nobody renews: it lasts as long as the value is fresh, by the engine's clock, and whoever gets it next fetches.
  */
 
-import { offAbort, onAbort, reasonOf } from '@quorate/patterns/base';
+import { offAbort, onAbort } from '@quorate/patterns/base';
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineClock } from '../engine-clock.ts';
@@ -20,7 +20,7 @@ import { whileQueued } from '../termination.ts';
 import { drawId, limited, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
-import { decode, encode, type Failure, failureOf, type Kept, leftOf } from './kept.ts';
+import { decode, encode, errorOf, failureOf, type Kept, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
 import { namesakesIn } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
@@ -249,7 +249,7 @@ export class Cache<V> {
       if (mayStand || (freshForMs > 0 && ageMs <= freshMs)) return old!;
       if (present?.failure !== undefined) {
         failedBefore ??= lookMs === LOOK_MIN_MS ? present.attempt : '';
-        if (present.attempt !== failedBefore) throw failureOf(present.failure);
+        if (present.attempt !== failedBefore) throw errorOf(present.failure);
       }
       firstRevision ??= stored?.revision ?? 0n;
       // It is forgotten, or grows old, faster than it can be fetched and seen: each would wait for all before him.
@@ -363,8 +363,7 @@ export class Cache<V> {
       // It has grown older while the source was asked.
       const ageMs = (old?.ageMs ?? 0) + failedAt - now;
       if (old === undefined || ageMs > freshMs + staleIfErrorMs) {
-        const { name, message } = Object(error) as Partial<Failure>;
-        const failure = { name: String(name ?? 'Error'), message: String(message ?? reasonOf(error)) };
+        const failure = failureOf(error);
         const kept =
           old === undefined
             ? { value: null, at: 0, isForgotten: true }

@@ -133,3 +133,18 @@ describe('a cache', () => {
       expect(env.clock.monotonic() - since).toBeLessThan(1400);
     }));
 });
+
+test.each([
+  [500, { message: 'no such rate', status: 404 }],
+  [5000, { code: 'timed-out', retryable: true }],
+])('who has waited in another instance for a load of %d ms can tell its error as well', (ms, marks) =>
+  simulated(2, async (env, ...instances) => {
+    const error = Object.assign(new Error('no such rate'), { status: 404, code: 1n });
+    const load = () => pause(env, ms).then(() => Promise.reject(error));
+    const told = instances.map(async ({ shared }, i) => {
+      await pause(env, 400 * i);
+      return shared.cache('c', load, { freshMs: 60_000, loadMs: 1000 }).get('a');
+    });
+    expect(await Promise.allSettled(told)).toMatchObject([{ reason: marks }, { reason: marks }]);
+  }),
+);

@@ -1,3 +1,4 @@
+import { reasonOf } from '@quorate/patterns/base';
 import type { Stored, Taken } from '../ports.ts';
 
 /** As the engine has it. `at`: by the clock of who fetched it, which decides nothing but whether it may be given while a new one is on its way. */
@@ -19,6 +20,7 @@ export interface Kept<V> {
   readonly failedAt?: number;
 }
 
+/** With those of `MARKS` that it has. Earlier versions left them out. */
 export interface Failure {
   readonly name: string;
   readonly message: string;
@@ -45,8 +47,19 @@ export function decode<V>({ value }: Stored): Kept<V> {
 }
 
 /** As near as one can come to an error of another process. */
-export function failureOf({ name, message }: Failure): Error {
-  const error = new Error(message);
-  error.name = name;
-  return error;
+export function errorOf({ message, ...rest }: Failure): Error {
+  return Object.assign(new Error(message), rest);
+}
+
+/** By these, callers tell errors apart. */
+const MARKS = ['code', 'status', 'statusCode', 'retryable', 'retryAfterMs', 'outcome'];
+
+export function failureOf(error: unknown): Failure {
+  const fields = Object(error) as Partial<Failure> & Record<string, unknown>;
+  const marks = MARKS.filter((mark) => ['string', 'number', 'boolean'].includes(typeof fields[mark]));
+  return {
+    name: String(fields.name ?? 'Error'),
+    message: String(fields.message ?? reasonOf(error)),
+    ...Object.fromEntries(marks.map((mark) => [mark, fields[mark]])),
+  };
 }
