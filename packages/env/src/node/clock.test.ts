@@ -122,3 +122,14 @@ test('faked time has no fraction of the real one, which sums would round', () =>
   vi.useFakeTimers();
   expect(clock.monotonic() % 1).toBe(0);
 });
+
+test('what is loaded under faked timers has real time and real timers when they are gone', async () => {
+  vi.resetModules();
+  vi.useFakeTimers();
+  const [{ monotonicNow }, { native }] = await Promise.all([import('./clock.ts'), import('./native-timers.ts')]);
+  vi.useRealTimers();
+  const before = monotonicNow();
+  await new Promise((resolve) => native.setImmediate(resolve));
+  await new Promise((resolve) => native.setTimeout(resolve, 2));
+  expect(monotonicNow()).toBeGreaterThan(before);
+});
