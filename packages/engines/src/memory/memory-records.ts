@@ -37,10 +37,7 @@ export class MemoryRecords implements Records {
   }
 
   watch(prefix: string, signal: AbortSignal): AsyncIterable<RecordChange> {
-    const present = [...this.#records].flatMap(([key, { revision }]) =>
-      key.startsWith(prefix) ? { key, revision } : [],
-    );
-    present.sort((a, b) => (a.revision < b.revision ? -1 : 1));
+    const present = this.#under(prefix).sort((a, b) => (a.revision < b.revision ? -1 : 1));
     return this.#changes.follow(prefix, present, signal);
   }
 
@@ -77,8 +74,13 @@ export class MemoryRecords implements Records {
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    const found = [...this.#records].filter(([key]) => key.startsWith(prefix));
-    return found.map(([key, { revision }]) => ({ key, revision })).sort((a, b) => compareBytes(a.key, b.key));
+    return this.#under(prefix).sort((a, b) => compareBytes(a.key, b.key));
+  }
+
+  #under(prefix: string): { key: string; revision: bigint }[] {
+    const found = [];
+    for (const [key, { revision }] of this.#records) if (key.startsWith(prefix)) found.push({ key, revision });
+    return found;
   }
 }
 
