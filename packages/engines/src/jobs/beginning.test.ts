@@ -145,3 +145,18 @@ test('a run whose lease is lost before it begins has used no attempt', () =>
     await pause(env, 5000);
     expect(work).toHaveBeenCalledOnce();
   }));
+
+test('a time that falls into an outage is made up for, though an instance with another schedule has come and gone', () =>
+  simulated(async (shared, env, { records }) => {
+    const hourMs = 60 * everyMs;
+    await pause(env, hourMs - (env.clock.wall() % hourMs) + 5 * everyMs);
+    const work = vi.fn();
+    await shared.job('x', { everyMs: hourMs }, work);
+    await (await shared.job('x', { everyMs: hourMs / 2 }, work)).stop();
+    await pause(env, 50 * everyMs);
+    const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
+    await pause(env, 10 * everyMs);
+    away.mockRestore();
+    await pause(env, everyMs);
+    expect(work.mock.calls.map(([{ scheduledAt }]) => scheduledAt.getUTCMinutes())).toEqual([0]);
+  }));

@@ -45,6 +45,8 @@ export interface JobRules {
   readonly missed: Missed;
   readonly attemptsMax: number;
   readonly historyMax: number;
+  /** Since when this instance follows them. */
+  readonly since?: number;
 }
 
 /** Nobody is on time to the millisecond: who comes that late has missed nothing. */
@@ -56,24 +58,24 @@ const ERROR_MAX = 500;
 const GONE = 'the process that ran it is gone, or was cut off or blocked for longer than ttlMs';
 
 /** A job that is new, or has another schedule, does not make up for times of before. */
-export function register(record: JobRecord | undefined, { calendar }: JobRules, now: number): JobRecord {
+export function register(record: JobRecord | undefined, rules: JobRules, now: number): JobRecord {
+  const { calendar } = rules;
   if (record === undefined) return { schedule: calendar.text, doneUntil: now, runs: [] };
   if (isSame(record.schedule, calendar.text)) return record;
-  // While instances of both versions run, none may skip what is just due.
   return {
     ...record,
     schedule: calendar.text,
     doneLocally: undefined,
-    doneUntil: Math.max(record.doneUntil, now - LATE_MS),
+    doneUntil: handledUntil(record, rules, now),
   };
 }
 
 /** When there is something to do next; not after `now` when there is already. Undefined: never. */
-export function dueAt(record: JobRecord, { calendar }: JobRules, now: number): number | undefined {
+export function dueAt(record: JobRecord, rules: JobRules, now: number): number | undefined {
   const open = openRun(record);
   if (record.isPaused === true && (open?.isAskedFor !== true || open.outcome === 'running')) return undefined;
   if (open !== undefined) return open.retryAt ?? now;
-  return calendar.next(handledUntil(record, calendar, now));
+  return rules.calendar.next(handledUntil(record, rules, now));
 }
 
 export interface Claim {
@@ -217,9 +219,10 @@ function openRun({ runs }: JobRecord): KeptRun | undefined {
   return last?.outcome === 'running' || last?.outcome === 'retrying' ? last : undefined;
 }
 
-/** An instance of another version follows its own schedule, but does not make up for what that would have had. */
-function handledUntil({ schedule, doneUntil, doneLocally }: JobRecord, calendar: Calendar, now: number): number {
-  if (!isSame(schedule, calendar.text)) return Math.max(doneUntil, now - LATE_MS);
+/** An instance of another version follows its own schedule, from just before its start: while both versions run, none may skip what is just due. */
+function handledUntil({ schedule, doneUntil, doneLocally }: JobRecord, rules: JobRules, now: number): number {
+  const { calendar, since = now } = rules;
+  if (!isSame(schedule, calendar.text)) return Math.max(doneUntil, Math.min(since, now) - LATE_MS);
   if (doneLocally?.at !== doneUntil || calendar.zone === undefined) return doneUntil;
   // By other rules of the zone, the same time of day may be still to come.
   return doneUntil + Math.max(0, doneLocally.local - calendar.zone.localOf(doneUntil));

@@ -65,7 +65,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly name: string;
   readonly #place: Place<Tx>;
   readonly #work: JobWork<Tx>;
-  readonly #rules: JobRules;
+  #rules: JobRules;
   readonly #backoff: Backoff;
   readonly #capMs: number;
   readonly #lock: Lock<Tx>;
@@ -127,6 +127,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const makeKnown = async (): Promise<void> => {
       const now = await job.#book.now();
       await job.#book.change((record) => register(record, job.#rules, now));
+      job.#rules = { ...job.#rules, since: now };
       warnIfOver(name, job.#rules.calendar, now);
     };
     const { closing, closed } = place.lines;
