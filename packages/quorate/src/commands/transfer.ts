@@ -101,7 +101,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
   let reached: bigint | undefined;
   // Again and again, so that the last revision is not one that came too soon after another to be shown.
   const shown = setInterval(() => {
-    if (reached !== undefined) progress.show(() => `in step at revision ${reached}`);
+    if (reached !== undefined) progress.show(() => `copied up to revision ${reached}`);
   }, SHOW_MS);
   try {
     const outcome = await transfer({
@@ -123,7 +123,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
       },
     });
     print(flags.json ? jsonOf(outcome, users) : textOf(outcome, flags.dryRun));
-    return 0;
+    return outcome.isBehind ? 130 : 0;
   } catch (error) {
     if (!signal.aborted) throw error;
     process.stderr.write('quorate: interrupted: what was copied stays; go on with --continue\n');

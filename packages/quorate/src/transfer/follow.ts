@@ -6,6 +6,8 @@ import type { CopyParts } from './copy.ts';
 import type { LeaseCopies } from './lease-copies.ts';
 
 const RETRY_MS = 500;
+/** For a change that is past to be told. */
+const TOLD_MS = 3000;
 
 /**
  * Repeats in the target what happens in the source after `revision`, each revision as one, until the signal aborts. `seen` hears how far it is. Resolves with
@@ -15,7 +17,7 @@ export async function follow(
   { source, target, range, signal }: CopyParts,
   leases: LeaseCopies,
   revision: bigint,
-  seen: (revision: bigint) => void,
+  seen: (revision: bigint, changes: readonly DataChange[]) => void,
 ): Promise<{ readonly revision: bigint; readonly isCompacted: boolean }> {
   let last = revision;
   // What has begun is finished: the target is never left with a part of a revision.
@@ -25,10 +27,11 @@ export async function follow(
       for await (const next of source.changes(range, last + 1n, signal)) {
         if (next === undefined) return { revision: last, isCompacted: true };
         const batches = new Batches(target, whole);
-        for (const change of await translated(next, leases)) await batches.add(change);
+        const changes = await translated(next, leases);
+        for (const change of changes) await batches.add(change);
         await batches.finish();
         last = next.revision;
-        seen(last);
+        seen(last, changes);
         if (signal.aborted) break;
       }
     } catch (error) {
@@ -38,6 +41,21 @@ export async function follow(
     await pause(RETRY_MS, undefined, { signal }).catch(() => {});
   }
   return { revision: last, isCompacted: false };
+}
+
+/** Whether a key of the range has changed after `revision`. Undefined when the source does not say. */
+export async function hasChanged({ source, range }: CopyParts, revision: bigint): Promise<boolean | undefined> {
+  const present = await source.page(range, 0n, 0).catch(() => undefined);
+  if (present === undefined) return undefined;
+  if (present.revision <= revision) return false;
+  // Those may be revisions of other keys.
+  const patience = AbortSignal.timeout(TOLD_MS);
+  try {
+    for await (const next of source.changes(range, revision + 1n, patience)) return next && true;
+  } catch {
+    // It ends so when the time is up, too.
+  }
+  return patience.aborted ? false : undefined;
 }
 
 /** With the target's leases. A key whose lease has ended is deleted by one of the next revisions. */

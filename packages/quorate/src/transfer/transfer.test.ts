@@ -221,3 +221,22 @@ test('follows every change as one revision, past a compaction, until it is stopp
   expect(target.content).toEqual(source.content);
   expect(notices).toHaveLength(1);
 });
+
+test.each([
+  ['has more', true, /^the copy is behind, etcd has changes after revision 2: .*--continue$/],
+  ['is away', undefined, /^etcd does not say whether it has changes after revision 2$/],
+  ['has changed other keys', undefined, /^$/],
+])('who stops following a source that %s hears what may be missing', async (how, isBehind, said) => {
+  const { source, notices, run } = pair();
+  const end = new AbortController();
+  const inStep = (revision: bigint): void => {
+    if (revision === 1n) return source.put('a', '1');
+    end.abort();
+    if (how === 'has more') source.put('b', '1');
+    else if (how === 'is away') source.page = () => Promise.reject(new EngineError('unavailable', 'away'));
+    else source.page = async () => ({ items: [], more: false, count: 1, revision: 9n });
+  };
+  const outcome = await run({ follow: true, signal: end.signal, inStep });
+  expect([outcome.written, outcome.isBehind]).toEqual([1, isBehind]);
+  expect(notices.join()).toMatch(said);
+});

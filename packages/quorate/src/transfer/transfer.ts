@@ -1,6 +1,6 @@
 import type { DataRange } from '@quorate/engines/etcd';
 import { type CopyCounts, type CopyParts, copyState } from './copy.ts';
-import { follow } from './follow.ts';
+import { follow, hasChanged } from './follow.ts';
 import { LeaseCopies } from './lease-copies.ts';
 import { CompactedMeanwhile } from './scan.ts';
 import type { Side } from './side.ts';
@@ -31,6 +31,8 @@ export interface TransferOptions {
 export interface TransferOutcome extends Readonly<CopyCounts> {
   /** Of the source, up to which the target has everything. */
   readonly revision: bigint;
+  /** It was stopped before it had followed all that the source has. */
+  readonly isBehind?: true;
 }
 
 /** Copies that are begun anew because history was compacted before they had been made. */
@@ -56,13 +58,32 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
       if (leases === undefined) return outcome;
       options.inStep(revision);
       if (!options.follow) return outcome;
-      const followed = await follow(parts, leases, revision, options.inStep);
-      if (!followed.isCompacted) return { ...outcome, revision: followed.revision };
+      const followed = await follow(parts, leases, revision, (reached, changes) => {
+        for (const { kind } of changes) counts[kind === 'put' ? 'written' : 'deleted'] += 1;
+        options.inStep(reached);
+      });
+      if (!followed.isCompacted) return stopped(options, parts, { ...counts, revision: followed.revision });
       copies = 0;
     }
     if (copies === COPIES_MAX) throw compactedTooSoon(options, revision);
     options.notice(`${options.names.source} has compacted what comes next: comparing both anew`);
   }
+}
+
+/** Who changes over now must hear of what is missing. */
+async function stopped(
+  { names, notice }: TransferOptions,
+  parts: CopyParts,
+  outcome: TransferOutcome,
+): Promise<TransferOutcome> {
+  const isBehind = await hasChanged(parts, outcome.revision);
+  const later = `changes after revision ${outcome.revision}`;
+  if (isBehind === undefined) notice(`${names.source} does not say whether it has ${later}`);
+  if (isBehind !== true) return outcome;
+  notice(
+    `the copy is behind, ${names.source} has ${later}: before programs use ${names.target}, go on with --continue`,
+  );
+  return { ...outcome, isBehind };
 }
 
 async function copiedAt(...copy: Parameters<typeof copyState>): Promise<boolean> {
