@@ -101,7 +101,7 @@ export class Cache<V> {
       staleMs,
       staleIfErrorMs,
       entriesMax,
-      refreshMaxMs: 2 * loadMs,
+      refreshMaxMs: loadMs,
       ageMs: ({ ageMs }) => ageMs,
       onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
     });
@@ -355,7 +355,7 @@ export class Cache<V> {
       const kept = { value, at: this.#time.now(), freshMs, ...by };
       const fetchedAt = env.clock.monotonic();
       const answer = await this.#keep(key, filler, kept, revision, freshMs);
-      const ageMs = answer === undefined ? freshMs : Math.min(freshMs, env.clock.monotonic() - fetchedAt);
+      const ageMs = Math.max(answer === undefined ? freshMs : 0, env.clock.monotonic() - fetchedAt);
       return { value, ageMs, revision: answer ?? OVERTAKEN };
     } catch (error) {
       if (isClosed) throw error;
@@ -375,7 +375,8 @@ export class Cache<V> {
       }
       this.#onError(key, error);
       const kept = { value: old.value, at: now - old.ageMs, ...by, isFailing: true, failedAt };
-      return { ...old, ageMs, revision: (await this.#keep(key, filler, kept, revision, RETRY_MS)) ?? OVERTAKEN };
+      const answer = await this.#keep(key, filler, kept, revision, RETRY_MS);
+      return { ...old, ageMs: ageMs + Math.max(0, this.#time.now() - failedAt), revision: answer ?? OVERTAKEN };
     } finally {
       if (!isClosed) outOfTheWay();
     }

@@ -1,0 +1,48 @@
+import { Instant, WallTime } from '@quorate/patterns/base';
+import { expect, test, vi } from 'vitest';
+import { memory } from '../memory/index.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { type EngineEnv, pause } from '../world.ts';
+
+const options = { freshMs: 2000, staleMs: 2000, onError() {} };
+
+/** `freeze` lets time pass in which nothing runs. */
+function freezing({ clock, timers, random }: EngineEnv) {
+  let frozenMs = 0;
+  const shared = memory({
+    clock: {
+      monotonic: () => Instant.add(clock.monotonic(), frozenMs),
+      wall: () => WallTime.of(clock.wall() + frozenMs),
+    },
+    timers: { at: (when, fire) => timers.at(Instant.add(when, -frozenMs), fire) },
+    random,
+  });
+  const freeze = (ms: number): void => {
+    frozenMs += ms;
+  };
+  return { shared, freeze };
+}
+
+test('a value grows old while its process is frozen in storing it', () =>
+  simulated(async (_other, env) => {
+    const { shared, freeze } = freezing(env);
+    const { records } = shared.engine;
+    const put = records.put.bind(records);
+    vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => freeze(25_000)));
+    let loads = 0;
+    const cache = shared.cache('c', () => ++loads, options);
+    expect([await cache.get('k'), await cache.get('k')]).toEqual([1, 2]);
+  }));
+
+test('who comes after a freeze does not join a refresh whose time is up', () =>
+  simulated(async (_other, env) => {
+    const { shared, freeze } = freezing(env);
+    let loads = 0;
+    const cache = shared.cache('c', async () => (++loads === 2 ? pause(env, 60_000) : loads), options);
+    await cache.get('k');
+    await pause(env, 2500);
+    await cache.get('k');
+    await pause(env, 100);
+    freeze(12_000);
+    expect(await cache.get('k')).toBe(3);
+  }));
