@@ -160,3 +160,13 @@ test('a time that falls into an outage is made up for, though an instance with a
     await pause(env, everyMs);
     expect(work.mock.calls.map(([{ scheduledAt }]) => scheduledAt.getUTCMinutes())).toEqual([0]);
   }));
+
+test('the end of a run whose beginning was slow to be noted has its true time', () =>
+  simulated(async (shared, env, { records }) => {
+    const work = vi.fn(() => env.clock.wall());
+    const job = await shared.job('x', { everyMs }, work);
+    const put = records.put.bind(records);
+    vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => pause(env, 3000)));
+    await pause(env, everyMs + 4000);
+    expect((await job.history()).at(-1)?.endedAt?.getTime()).toBeCloseTo(work.mock.results[0]!.value, -1);
+  }));

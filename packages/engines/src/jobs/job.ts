@@ -41,8 +41,8 @@ import { tellEnd } from './tell-end.ts';
 
 export type { JobOptions, JobTurn, JobWork } from './options.ts';
 
-/** `now`: when it was claimed. */
-type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number };
+/** `now`: when it was claimed, `at` that instant. */
+type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number; readonly at: Instant };
 
 /** `now`: the engine's time, as heard `at` that instant. */
 type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
@@ -176,7 +176,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     }
   }
 
-  /** No run begins any more, on any instance, until `resume`; but `runNow` still works. What is running goes on to its end. */
+  /** No run begins any more, on any instance, until `resume`; but `runNow` still works. What `history` shows as running goes on to its end. */
   async pause(): Promise<void> {
     await this.#setPaused(true);
   }
@@ -333,7 +333,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const token = String(held.token);
     const ageMs = clock.monotonic() - seen.at;
     const now = ageMs < FRESH_MS ? seen.now + ageMs : await this.#book.now();
-    const waitedMs = clock.monotonic() - cameAt;
+    const at = clock.monotonic();
     let claimed!: Claim;
     // Whether the engine has it must be known: otherwise the run would count as one that vanished.
     await this.#insist(async () => {
@@ -344,7 +344,7 @@ export class Job<Tx = never> implements AsyncDisposable {
             claimed?.givenUp && record?.runs.find(({ outcome, endedAt }) => outcome === 'failed' && endedAt === now);
           claimed = {
             ...(givenUp && { givenUp }),
-            ...claim(register(record, this.#rules, now), this.#rules, now, token, waitedMs),
+            ...claim(register(record, this.#rules, now), this.#rules, now, token, at - cameAt),
           };
           return claimed.record;
         },
@@ -352,17 +352,16 @@ export class Job<Tx = never> implements AsyncDisposable {
         seen.page,
       );
     }, held);
-    return { ...claimed, held, now };
+    return { ...claimed, held, now, at };
   }
 
-  async #runClaimed({ run, givenUp, held, now }: Begun<Tx>): Promise<void> {
+  async #runClaimed({ run, givenUp, held, now, at }: Begun<Tx>): Promise<void> {
     const { clock } = this.#place.env;
     if (givenUp !== undefined) this.#giveUp(givenUp);
     if (run === undefined) return;
-    const since = clock.monotonic();
     const end = await withBreath(this.#place.env, this.#place.engine.name, () => this.#end(run, held));
     if (end === undefined) return;
-    const endedAt = now + clock.monotonic() - since;
+    const endedAt = now + clock.monotonic() - at;
     try {
       await this.#writeEnd(held, end, endedAt);
     } finally {
