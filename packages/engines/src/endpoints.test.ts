@@ -84,8 +84,8 @@ test('a token of Consul may end with a new line', async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
   await new ConsulClient({ endpoints, token: 'made-up\n' }).readAll('a');
-  // An empty list is followed by a check of the right to read it.
-  expect(seen).toEqual(['made-up', 'made-up']);
+  // An empty list is followed by a check of the right to read it, and read again.
+  expect(seen).toEqual(['made-up', 'made-up', 'made-up']);
 });
 
 test('where all addresses are slow, the last gets the time that a single one has', async () => {

@@ -55,6 +55,13 @@ describe.skipIf(path === undefined)('Consul', () => {
     await third?.release();
   });
 
+  test('the key of a folder is no entry of a log', async () => {
+    const { logs } = consul({ endpoints: endpoints(server.port), prefix: 'folders' }).engine;
+    await logs.append('x', 0n, Uint8Array.of(1));
+    await fetch(`${endpoints(server.port)[0]}/v1/kv/folders/log/x/`, { method: 'PUT' });
+    expect(await logs.read('x', 0n, 9)).toEqual([Uint8Array.of(1)]);
+  });
+
   test('what a token may not read is not taken for absent', async () => {
     const acl = { enabled: true, default_policy: 'allow', tokens: { master: 'master' } };
     const guarded = await ConsulServer.start(path!, { primary_datacenter: 'dc1', acl });

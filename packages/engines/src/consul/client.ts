@@ -99,11 +99,15 @@ export class ConsulClient {
   }
 
   async readAll(prefix: string): Promise<readonly ConsulKey[]> {
-    const outcome = await this.transact({ Verb: 'get-tree', Key: prefix });
-    if ('keys' in outcome && outcome.keys.length > 0) return outcome.keys;
-    // They may be hidden from the token. A check is refused then.
+    const read = async (): Promise<readonly ConsulKey[]> => {
+      const outcome = await this.transact({ Verb: 'get-tree', Key: prefix });
+      return 'keys' in outcome ? outcome.keys : [];
+    };
+    const keys = await read();
+    if (keys.length > 0) return keys;
+    // They may be hidden from the token. A check is refused then, unless its right has just come back.
     await this.transact({ Verb: 'check-index', Key: prefix, Index: 0 });
-    return [];
+    return read();
   }
 
   /** A session whose keys are gone with it, and free after `delayMs`. It does not depend on the health of the agent's machine, but ends when the agent leaves. */
@@ -161,7 +165,7 @@ function refusal({ status, text }: Answer): EngineError {
   if (status >= 500 || status === 429) return new EngineError('unavailable', said);
   const advice = {
     401: 'give a token',
-    403: 'give a token that may write the keys of the prefix, and sessions',
+    403: 'give a token that may write the keys of the prefix, and sessions; for lists, one that may read them (to a command as consul://TOKEN@host)',
     413: 'keep less in one record, such as the answer of once, or raise that limit of the agent',
   }[status];
   return new EngineError('refused', `${said}: ${advice ?? 'is this the HTTP address of Consul?'}`);

@@ -115,7 +115,8 @@ export class ConsulLogs implements Logs {
     if ('failed' in outcome) return [];
     // Throws where it is hidden: a saga whose journal seems empty would be forgotten.
     lastOf(outcome.keys, first);
-    const entries = outcome.keys.slice(0, -1);
+    // Tools make keys for folders.
+    const entries = outcome.keys.slice(0, -1).filter(({ Key }) => !Key.endsWith('/'));
     return entries.slice(Number(from), Number(from) + Math.max(0, limit)).map(decoded);
   }
 

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
@@ -56,4 +57,12 @@ test('words of a key that Consul quotes are not its own', async () => {
   const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
   expect(await records.get('permission denied')).toBeUndefined();
   server.close();
+});
+
+test('keys that were hidden just before the right to read them came back are listed', async () => {
+  const answers = ['[]', 'null', '[{"KV":{"Key":"quorate/record/x","ModifyIndex":1}}]'];
+  await using server = createServer((_request, response) => response.end(`{"Results":${answers.shift()}}`));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
+  expect(await records.list('')).toEqual([{ key: 'x', revision: 1n }]);
 });

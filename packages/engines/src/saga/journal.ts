@@ -81,7 +81,8 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
 
   async get<T>(key: string): Promise<T | undefined> {
     const stored = await this.#insist(`reading ${key}`, () => this.#engine.records.get(key));
-    return stored && decode<T>(stored.value);
+    // Empty: as the folders that tools make in Consul.
+    return stored?.value.length ? decode<T>(stored.value) : undefined;
   }
 
   /** What follows `prefix` in the keys that begin so. */
