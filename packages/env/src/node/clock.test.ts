@@ -133,3 +133,14 @@ test('what is loaded under faked timers has real time and real timers when they 
   await new Promise((resolve) => native.setTimeout(resolve, 2));
   expect(monotonicNow()).toBeGreaterThan(before);
 });
+
+test('faked time that has a fraction goes on by just what it is advanced by', () => {
+  const clock = new NodeClock();
+  vi.useFakeTimers();
+  for (let parts = 3; parts < 200; parts++) {
+    vi.advanceTimersByTime(1000 / parts);
+    const before = clock.monotonic();
+    vi.advanceTimersByTime(5000);
+    expect(clock.monotonic() - before).toBe(5000);
+  }
+});

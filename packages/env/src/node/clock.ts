@@ -75,8 +75,8 @@ function fakedNow(now: () => number): number {
     faked = undefined;
     return realMs + aheadMs;
   }
-  // A mock may give nothing.
-  const shownMs = performance.now() ?? 0;
+  // A mock may give nothing. Sums of such fractions are exact.
+  const shownMs = Math.round((performance.now() ?? 0) * 1024) / 1024;
   const source: unknown = Reflect.get(performance, 'clock') ?? now;
   // `clearAllTimers()` sets its clock back to zero.
   if (faked === undefined || faked.source !== source || shownMs < faked.shownMs)
