@@ -1,6 +1,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
+import { settled } from '../settled.ts';
 import { handedOut } from '../undone.ts';
 import { bindMethods } from './bound.ts';
 import type { Held } from './held.ts';
@@ -47,7 +48,7 @@ export class JointHeld<Tx = never> implements AsyncDisposable {
 
   /** All of them. Idempotent. */
   async release(): Promise<void> {
-    const ended = await Promise.allSettled(this.each.map((held) => held.release()));
+    const ended = await settled(this.each.map((held) => held.release()));
     for (const end of ended) if (end.status === 'rejected') throw end.reason;
   }
 

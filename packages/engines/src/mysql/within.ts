@@ -1,6 +1,8 @@
 /** Statements that mean something only in a transaction of the application: outside, each would be one of its own, and what it writes would stay. */
+
 import { EngineError, invalid } from '../engine-error.ts';
 import { isControl } from '../lent.ts';
+import { endOf } from '../settled.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
 import { either } from './expressions.ts';
 
@@ -40,10 +42,10 @@ export const ZERO_IF_WITHIN: string = `(~0 + (${either('@@autocommit > @@in_tran
  */
 export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<void> {
   const query = queryOn(tx);
-  const [set, released, written] = await Promise.allSettled([
-    query(either('do 0', 'savepoint quorate_within')),
-    query(either('do 0', 'release savepoint quorate_within')),
-    query(sql, values),
+  const [set, released, written] = await Promise.all([
+    endOf(query(either('do 0', 'savepoint quorate_within'))),
+    endOf(query(either('do 0', 'release savepoint quorate_within'))),
+    endOf(query(sql, values)),
   ]);
   if (written.status === 'fulfilled') {
     if (!isOutside(written.value)) return;

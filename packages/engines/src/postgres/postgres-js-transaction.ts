@@ -1,6 +1,8 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
+
 import { EngineError } from '../engine-error.ts';
 import { type Ask, Loan } from '../lent.ts';
+import { settled } from '../settled.ts';
 import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
 import { ownTransactions } from './unsafe-clients.ts';
 
@@ -88,7 +90,7 @@ async function endStray(sql: PostgresJs): Promise<never> {
     return (await sql.unsafe(`${IS_WITHIN}; commit`)).flat().some((row) => Object.values(row).includes(true));
   };
   for (let round = 0; round < STRAY_ROUNDS; round++) {
-    const ends = await Promise.allSettled(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
+    const ends = await settled(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
     if (ends.some((end) => end.status === 'fulfilled' && end.value)) break;
     hasFailed ||= ends.some((end) => end.status === 'rejected' && end.reason?.code === '25P02');
   }

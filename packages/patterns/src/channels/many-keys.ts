@@ -63,9 +63,17 @@ async function writeMany(
   let mayBeBegun = false;
   for (const [number, part] of partsOf(keys).entries()) {
     if (number > 0) await between?.();
-    const ends = await Promise.allSettled(part.map((key) => write(key)));
-    mayBeBegun ||= ends.some((end) => end.status === 'fulfilled' || end.reason?.outcome === 'unknown');
-    const failed = ends.find((end) => end.status === 'rejected');
+    // Not `allSettled`: where Bluebird stands for `Promise`, its results have no `status`.
+    const failures = await Promise.all(
+      part.map((key) =>
+        Promise.resolve(write(key)).then(
+          () => undefined,
+          (reason) => ({ reason }),
+        ),
+      ),
+    );
+    mayBeBegun ||= failures.some((each) => each === undefined || each.reason?.outcome === 'unknown');
+    const failed = failures.find((each) => each !== undefined);
     if (failed === undefined) continue;
     // What the error says of its own key is not true of the whole call.
     if (mayBeBegun && failed.reason?.outcome === 'not-applied') failed.reason.outcome = 'unknown';
