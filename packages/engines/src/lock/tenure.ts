@@ -101,7 +101,7 @@ export class Tenure {
       // Not quite a third: three thirds may add up to more than the whole.
       renewMs: ttlMs * (leases.unheardMs === undefined ? 0.333 : 0.166),
       // Every question is answered before, if only by `limited`.
-      retryMs: 2 * timeoutMs,
+      retryMs: Math.min(2 * timeoutMs, Number.MAX_VALUE),
     });
   }
 
@@ -296,7 +296,7 @@ export class Tenure {
     const { name, ttlMs } = this.#options;
     const tookMs = this.#env.clock.monotonic() - sentAt;
     if (tookMs >= ttlMs * (1 - MARGIN)) {
-      const message = `${name}: the answer took ${Math.ceil(tookMs)} ms, longer than a lease of ${ttlMs} ms lasts: give a longer ttlMs`;
+      const message = `${name}: the answer took ${Math.ceil(tookMs)} ms, longer than a lease of ${ttlMs} ms lasts: give a longer ttlMs, unless this process stood still`;
       return this.#failed(id, new EngineError('unavailable', message));
     }
     this.#hasAnswered = true;

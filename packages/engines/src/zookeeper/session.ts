@@ -298,8 +298,9 @@ export class Session {
     }
     if (2 * refusals.length > addresses.length) throw refusals[0];
     const { message } = failure as Error;
-    const hint = /has ended|EPIPE|ECONNRESET/.test(message)
-      ? ', as when it has no quorum, or its maxClientCnxns from this address'
+    const tls = this.#access.tls === undefined ? 'wants TLS (give tls)' : 'speaks no TLS there';
+    const hint = /has ended|EPIPE|ECONNRESET|disconnected before/.test(message)
+      ? `, as when it has no quorum, or its maxClientCnxns from this address, or ${tls}`
       : '';
     throw new EngineError('unavailable', message + hint, { outcome: 'not-applied', cause: failure });
   }
