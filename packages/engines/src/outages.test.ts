@@ -49,6 +49,17 @@ test.each(['is full, and renews leases', 'does not tell the time'])('a job whose
   }),
 );
 
+test('limits that work do not hide that jobs fail', () =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    await shared.job('often', { everyMs: 1000 }, () => {});
+    Object.assign(engine, { now: () => Promise.reject(new EngineError('unavailable', 'its master is away')) });
+    for (let i = 0; i < 60; i++) await Promise.all([shared.limit('calls', { perSecond: 9 }).take(), pause(env, 500)]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('its master'), { code: 'QUORATE_UNAVAILABLE' }]]);
+    await shared.close({ timeoutMs: 1 });
+  }));
+
 const failing = (message: string, fields: object) => () => Promise.reject(Object.assign(new Error(message), fields));
 const ofPostgres = (message: string, fields: object) => postgres({ query: failing(message, fields) });
 

@@ -61,6 +61,8 @@ function withLogins(transactions: object, outage: Outage): object {
   });
 }
 
+const OF_METERS: readonly PropertyKey[] = ['spend', 'spendWithin', 'left', 'reset'];
+
 function questionOf(method: PropertyKey, subject: unknown): string {
   return `${String(method)} ${typeof subject === 'string' ? subject : (subject as { name?: string } | undefined)?.name}`;
 }
@@ -105,6 +107,8 @@ class Outage {
   /** Since the first question after the last answer or error. */
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
   readonly #doubts = new Doubts();
+  /** The last time that anything but a meter has failed. */
+  #storeFailedAt = Number.NEGATIVE_INFINITY;
   #isTold = false;
   #hasAnswered = false;
 
@@ -128,7 +132,7 @@ class Outage {
       },
       (error: unknown) => {
         const told = this.#doubts.judge(method, question(), this.#told(error), this.#env.clock.monotonic());
-        this.#failed(question(), told);
+        this.#failed(method, question(), told);
         return Promise.reject(told);
       },
     );
@@ -151,6 +155,8 @@ class Outage {
   #answered(method: PropertyKey, subject: unknown, value: unknown): void {
     this.#silence = undefined;
     if (this.#failing.size > 0) {
+      // In a cluster of Redis, meters are on other masters too.
+      if (OF_METERS.includes(method) && this.#env.clock.monotonic() - this.#storeFailedAt <= GAP_MS) return;
       if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
       // One whose disk is full still changes rows in their place.
       const since = this.#env.clock.monotonic() - INSISTING_MS;
@@ -161,11 +167,12 @@ class Outage {
     this.#isTold = false;
   }
 
-  #failed(question: string, error: unknown): void {
+  #failed(method: PropertyKey, question: string, error: unknown): void {
     const silentMs = this.#silence?.lastedMs ?? 0;
     this.#silence = undefined;
     if (!(error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out'))) return;
     const now = this.#env.clock.monotonic();
+    if (!OF_METERS.includes(method)) this.#storeFailedAt = now;
     if (this.#failing.size < FAILING_MAX || this.#failing.has(question)) this.#failing.set(question, now);
     const before = this.#failures;
     const { since, count } =
