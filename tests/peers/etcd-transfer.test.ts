@@ -133,6 +133,11 @@ describe.skipIf(isMissing)('moving a live cluster', () => {
     expect(await ended).toEqual([0, null]);
     expect(said).toMatch(/\ncopied 120 keys .* as of revision 3\n$/);
 
+    for (const side of [source, own]) {
+      const { revision } = (await side.page(ALL, 0n, 0))!;
+      expect([await side.hasLater(ALL, revision - 1n), await side.hasLater(ALL, revision)]).toEqual([true, false]);
+    }
+
     const again = await quorate(from);
     expect([again.status, again.err]).toEqual([1, expect.stringMatching(/this cluster is not empty: it has 120 keys/)]);
 

@@ -178,7 +178,8 @@ export class Endpoints {
     let text = '';
     response.setEncoding('utf8');
     for await (const chunk of response) {
-      const lines = (text + chunk).split('\n');
+      const lines = (chunk as string).split('\n');
+      lines[0] = text + lines[0];
       text = lines.pop()!;
       yield* lines;
     }

@@ -99,6 +99,14 @@ export class EtcdData {
     };
   }
 
+  /** Whether one of the keys that are there was written after `revision`. */
+  async hasLater({ key, end }: DataRange, revision: bigint): Promise<boolean> {
+    const later = { min_mod_revision: String(revision + 1n), keys_only: true, limit: '1' };
+    const request = { key: base64(key), range_end: base64(end), ...later };
+    const { kvs = [] } = (await this.#calls.ask('/v3/kv/range', request)) as WirePage;
+    return kvs.length > 0;
+  }
+
   /** All in one revision. No key may come twice. */
   async write(changes: readonly DataChange[]): Promise<void> {
     await this.#calls.ask('/v3/kv/txn', { success: changes.map(operationOf) });

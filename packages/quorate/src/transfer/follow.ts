@@ -6,26 +6,26 @@ import type { CopyParts } from './copy.ts';
 import type { LeaseCopies } from './lease-copies.ts';
 
 const RETRY_MS = 500;
-/** For a change that is past to be told. */
-const TOLD_MS = 3000;
 
 /**
  * Repeats in the target what happens in the source after `revision`, each revision as one, until the signal aborts. `seen` hears how far it is. Resolves with
- * the last revision repeated and whether the history behind it is gone, so that the states have to be compared.
+ * the last revision repeated; before the signal aborts, when the history behind it is gone, so that the states have to be compared.
  */
 export async function follow(
   { source, target, range, signal }: CopyParts,
   leases: LeaseCopies,
   revision: bigint,
   seen: (revision: bigint, changes: readonly DataChange[]) => void,
-): Promise<{ readonly revision: bigint; readonly isCompacted: boolean }> {
+): Promise<bigint> {
   let last = revision;
   // What has begun is finished: the target is never left with a part of a revision.
   const whole = new AbortController().signal;
   while (!signal.aborted) {
     try {
+      // Unlike a watch, a question logs in again, and finds a member that answers.
+      await source.page({ key: range.key, end: new Uint8Array() }, 0n, 0);
       for await (const next of source.changes(range, last + 1n, signal)) {
-        if (next === undefined) return { revision: last, isCompacted: true };
+        if (next === undefined) return last;
         const batches = new Batches(target, whole);
         const changes = await translated(next, leases);
         for (const change of changes) await batches.add(change);
@@ -40,28 +40,23 @@ export async function follow(
     }
     await pause(RETRY_MS, undefined, { signal }).catch(() => {});
   }
-  return { revision: last, isCompacted: false };
+  return last;
 }
 
-/** Whether a key of the range has changed after `revision`. Undefined when the source does not say. */
-export async function hasChanged({ source, range }: CopyParts, revision: bigint): Promise<boolean | undefined> {
-  const present = await source.page(range, 0n, 0).catch(() => undefined);
-  if (present === undefined) return undefined;
+/** Whether the target, which has followed up to `revision`, lacks a change. */
+export async function lacksChanges({ source, target, range }: CopyParts, revision: bigint): Promise<boolean> {
+  const present = (await source.page(range, 0n, 0))!;
   if (present.revision <= revision) return false;
-  // Those may be revisions of other keys.
-  const patience = AbortSignal.timeout(TOLD_MS);
-  try {
-    for await (const next of source.changes(range, revision + 1n, patience)) return next && true;
-  } catch {
-    // It ends so when the time is up, too.
-  }
-  return patience.aborted ? false : undefined;
+  // Those may be revisions of other keys. Without a later write, a deletion shows in the count.
+  return present.count !== (await target.page(range, 0n, 0))!.count || source.hasLater(range, revision);
 }
 
 /** With the target's leases. A key whose lease has ended is deleted by one of the next revisions. */
 async function translated({ changes }: DataRevision, leases: LeaseCopies): Promise<readonly DataChange[]> {
   const own: DataChange[] = [];
-  for (const change of changes) {
+  // One transaction may delete a range and write a key of it.
+  const latest = new Map(changes.map((change) => [Buffer.from(change.key).toString('latin1'), change]));
+  for (const change of latest.values()) {
     if (change.kind === 'delete') own.push(change);
     else {
       const lease = await leases.idOf(change.lease);

@@ -25,6 +25,7 @@ export class LeaseCopies implements Disposable {
   readonly #copies = new Map<bigint, Promise<LeaseCopy | undefined>>();
   readonly #live = new Set<LeaseCopy>();
   readonly #timer: NodeJS.Timeout;
+  #loss = new AbortController();
 
   /** `ownId`: the id in the target for one in the source. Called once for each. */
   constructor(source: Side, target: Side, ownId: (id: bigint) => bigint, signal: AbortSignal) {
@@ -42,6 +43,7 @@ export class LeaseCopies implements Disposable {
     if (copy === undefined) {
       copy = this.#make(id);
       this.#copies.set(id, copy);
+      copy.catch(() => this.#copies.delete(id));
     }
     return (await copy)?.own;
   }
@@ -67,18 +69,32 @@ export class LeaseCopies implements Disposable {
     }
   }
 
+  /** Gives each its whole time. */
+  async renewAll(): Promise<void> {
+    await Promise.all([...this.#live].map((copy) => this.#renew(copy)));
+  }
+
+  /** Aborts when a copy is found, from now on, to have ended before its original. It has been made anew then, without its keys. */
+  nextLoss(): AbortSignal {
+    this.#loss = new AbortController();
+    return this.#loss.signal;
+  }
+
   async #renew(copy: LeaseCopy): Promise<void> {
-    // A source that does not answer has not ended it.
-    const left = await this.#source.leaseSeconds(copy.source).catch(() => copy.seconds);
-    if (left === 0) {
-      this.#live.delete(copy);
-      this.#copies.delete(copy.source);
-      return;
-    }
-    await this.#target.keepAlive(copy.own).catch(() => {
+    try {
+      // Side by side: a source that does not answer has not ended it.
+      const [seconds, ownSeconds] = await Promise.all([
+        this.#source.leaseSeconds(copy.source).catch(() => copy.seconds),
+        this.#target.keepAlive(copy.own),
+      ]);
+      if (seconds === 0) {
+        this.#live.delete(copy);
+        this.#copies.delete(copy.source);
+      } else if (ownSeconds === 0) await this.#target.grant(copy.own, copy.seconds).finally(() => this.#loss.abort());
+    } catch {
       // The next look tries again.
       copy.renewAt = 0;
-    });
+    }
   }
 
   [Symbol.dispose](): void {

@@ -1,6 +1,6 @@
 import { EngineError } from '@quorate/engines';
 import type { DataChange, DataItem, DataPage, DataRange, DataRevision } from '@quorate/engines/etcd';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Side } from './side.ts';
 import { type TransferOptions, transfer } from './transfer.ts';
 
@@ -67,6 +67,10 @@ class MemorySide implements Side {
     // Small ones, so that there are several.
     const some = items.slice(0, Math.min(limit, 3));
     return { items: some, more: some.length < items.length, count: items.length, revision: this.revision };
+  }
+
+  async hasLater(_range: DataRange, after: bigint): Promise<boolean> {
+    return this.history.some(({ revision, changes }) => revision > after && changes.some(({ kind }) => kind === 'put'));
   }
 
   async write(changes: readonly DataChange[]): Promise<void> {
@@ -224,7 +228,8 @@ test('follows every change as one revision, past a compaction, until it is stopp
 
 test.each([
   ['has more', true, /^the copy is behind, etcd has changes after revision 2: .*--continue$/],
-  ['is away', undefined, /^etcd does not say whether it has changes after revision 2$/],
+  ['has less', true, /^the copy is behind/],
+  ['is away', true, /^the copy may be behind, by changes after revision 2/],
   ['has changed other keys', undefined, /^$/],
 ])('who stops following a source that %s hears what may be missing', async (how, isBehind, said) => {
   const { source, notices, run } = pair();
@@ -232,11 +237,41 @@ test.each([
   const inStep = (revision: bigint): void => {
     if (revision === 1n) return source.put('a', '1');
     end.abort();
-    if (how === 'has more') source.put('b', '1');
+    if (how === 'has more') source.put('a', '2');
+    else if (how === 'has less') source.remove('a');
     else if (how === 'is away') source.page = () => Promise.reject(new EngineError('unavailable', 'away'));
     else source.page = async () => ({ items: [], more: false, count: 1, revision: 9n });
   };
   const outcome = await run({ follow: true, signal: end.signal, inStep });
   expect([outcome.written, outcome.isBehind]).toEqual([1, isBehind]);
   expect(notices.join()).toMatch(said);
+});
+
+test('keys whose lease has ended only in the target are copied again, and it is renewed at the end', async () => {
+  const { source, target, notices, run } = pair();
+  source.leases.set(7n, 1);
+  source.put('a', '1', 7n);
+  const end = new AbortController();
+  const keepAlive = vi.spyOn(target, 'keepAlive');
+  const inStep = (): void => {
+    keepAlive.mockClear();
+    if (notices.length > 0) end.abort();
+    else if (target.leases.delete(107n)) target.remove('a');
+  };
+  expect((await run({ follow: true, signal: end.signal, inStep })).isBehind).toBeUndefined();
+  expect([target.content, notices]).toEqual([['a=1@107'], [expect.stringMatching(/lost the keys of a lease/)]]);
+  expect(keepAlive).toHaveBeenCalled();
+});
+
+test('a watch that broke is begun again after a question, and of two changes of a key in a revision the last counts', async () => {
+  const { source, target, run } = pair();
+  const end = new AbortController();
+  const page = vi.spyOn(source, 'page');
+  const put = { kind: 'put', key: Buffer.from('a'), value: Buffer.from('1'), lease: 0n } as const;
+  vi.spyOn(source, 'changes').mockImplementationOnce(() => {
+    page.mockImplementationOnce(async () => void source.commit({ kind: 'delete', key: put.key }, put));
+    throw new EngineError('unavailable', 'away');
+  });
+  await run({ follow: true, signal: end.signal, inStep: (revision) => revision === 2n && end.abort() });
+  expect(target.history.map(({ changes }) => changes)).toEqual([[put]]);
 });

@@ -1,6 +1,6 @@
 import type { DataRange } from '@quorate/engines/etcd';
 import { type CopyCounts, type CopyParts, copyState } from './copy.ts';
-import { follow, hasChanged } from './follow.ts';
+import { follow, lacksChanges } from './follow.ts';
 import { LeaseCopies } from './lease-copies.ts';
 import { CompactedMeanwhile } from './scan.ts';
 import type { Side } from './side.ts';
@@ -31,11 +31,11 @@ export interface TransferOptions {
 export interface TransferOutcome extends Readonly<CopyCounts> {
   /** Of the source, up to which the target has everything. */
   readonly revision: bigint;
-  /** It was stopped before it had followed all that the source has. */
+  /** It was stopped, and is not known to have all that the source has. */
   readonly isBehind?: true;
 }
 
-/** Copies that are begun anew because history was compacted before they had been made. */
+/** Copies that are begun anew because history was compacted, or a lease has ended, before they had been made. */
 const COPIES_MAX = 5;
 
 /** Copies all keys of a range, with their leases, and with `follow` what happens to them until the signal aborts. Rejects with `TransferError`, `EngineError`, or the signal's reason. */
@@ -51,39 +51,49 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
     const revision = (await source.page(range, 0n, 0))!.revision;
     counts.keys = 0;
     counts.bytes = 0;
+    const loss = leases?.nextLoss();
     const isCopied = await copiedAt(parts, revision, isEmpty, counts, () => options.progress(counts, total));
     isEmpty = false;
-    const outcome = { ...counts, revision };
-    if (isCopied) {
-      if (leases === undefined) return outcome;
-      options.inStep(revision);
-      if (!options.follow) return outcome;
-      const followed = await follow(parts, leases, revision, (reached, changes) => {
+    await leases?.renewAll();
+    if (isCopied && !loss?.aborted) {
+      if (leases !== undefined) options.inStep(revision);
+      if (leases === undefined || !options.follow) return { ...counts, revision };
+      const until = AbortSignal.any([signal, loss!]);
+      const reached = await follow({ ...parts, signal: until }, leases, revision, (last, changes) => {
         for (const { kind } of changes) counts[kind === 'put' ? 'written' : 'deleted'] += 1;
-        options.inStep(reached);
+        options.inStep(last);
       });
-      if (!followed.isCompacted) return stopped(options, parts, { ...counts, revision: followed.revision });
+      if (signal.aborted) return await stopped(options, parts, { ...counts, revision: reached }, loss!);
       copies = 0;
     }
-    if (copies === COPIES_MAX) throw compactedTooSoon(options, revision);
-    options.notice(`${options.names.source} has compacted what comes next: comparing both anew`);
+    const why = loss?.aborted ? lostKeys(options) : `${options.names.source} has compacted what comes next`;
+    if (copies === COPIES_MAX)
+      throw loss?.aborted ? new TransferError(`${why}, ${COPIES_MAX} times`) : compactedTooSoon(options, revision);
+    options.notice(`${why}: comparing both anew`);
   }
 }
 
+const lostKeys = ({ names }: TransferOptions): string =>
+  `${names.target} has lost the keys of a lease that was not renewed in time`;
+
 /** Who changes over now must hear of what is missing. */
 async function stopped(
-  { names, notice }: TransferOptions,
+  options: TransferOptions,
   parts: CopyParts,
   outcome: TransferOutcome,
+  loss: AbortSignal,
 ): Promise<TransferOutcome> {
-  const isBehind = await hasChanged(parts, outcome.revision);
+  const { names, notice } = options;
   const later = `changes after revision ${outcome.revision}`;
-  if (isBehind === undefined) notice(`${names.source} does not say whether it has ${later}`);
-  if (isBehind !== true) return outcome;
-  notice(
-    `the copy is behind, ${names.source} has ${later}: before programs use ${names.target}, go on with --continue`,
+  const lack = await lacksChanges(parts, outcome.revision).then(
+    (lacks) => lacks && `the copy is behind, ${names.source} has ${later}`,
+    (error: Error) => `the copy may be behind, by ${later} (${error.message})`,
   );
-  return { ...outcome, isBehind };
+  await parts.leases?.renewAll();
+  const why = loss.aborted ? lostKeys(options) : lack;
+  if (why === false) return outcome;
+  notice(`${why}: before programs use ${names.target}, go on with --continue`);
+  return { ...outcome, isBehind: true };
 }
 
 async function copiedAt(...copy: Parameters<typeof copyState>): Promise<boolean> {
