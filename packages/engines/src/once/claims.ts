@@ -98,7 +98,10 @@ export async function claim<Tx>(
   };
   const before = await known();
   if (before !== undefined) return before;
-  if (atWork.has(name) || untold.has(name)) throw inProgress(key);
+  if (atWork.has(name) || untold.has(name)) {
+    await place.lines.brake();
+    throw inProgress(key);
+  }
   const held = await new Lock(place, name, options).tryTake();
   let isMine = false;
   try {

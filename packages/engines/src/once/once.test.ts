@@ -81,3 +81,12 @@ test('an answer whose keepMs ends while it is written again is not taken for tha
     records.put = async () => ({ stored: false, revision: 1n });
     expect(await shared.once('k', () => 1, { keepMs: 1 })).toBe(1);
   }));
+
+test('who asks again without a pause lets the work end', async () => {
+  const shared = memory();
+  const ask = () => shared.once('k', () => new Promise((resolve) => setTimeout(resolve, 1, 'done')));
+  const first = ask();
+  let answer: unknown;
+  for (let i = 0; i < 100_000 && answer === undefined; i++) answer = await ask().catch(() => {});
+  expect([answer, await first]).toEqual(['done', 'done']);
+});

@@ -174,7 +174,8 @@ export const digitsOf = (value: Uint8Array): string => Buffer.from(value).toStri
 
 /** A column of bytes. An application may have told its client to leave these as text. */
 export function bytesOf(value: unknown): Uint8Array {
-  if (value instanceof Uint8Array) return new Uint8Array(value);
+  // Under jsdom a Buffer is no instance of the global `Uint8Array`.
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value as Uint8Array);
   if (typeof value === 'string' && /^\\x(?:[0-9a-f]{2})*$/.test(value))
     return new Uint8Array(Buffer.from(value.slice(2), 'hex'));
   throw invalid(
