@@ -40,9 +40,9 @@ export class EngineClock {
     const asked = clock.monotonic();
     try {
       const wall = await limited(this.#env, ANSWER_MS, 'asking for the time', () => engine.now!());
-      // It was that late somewhere on the way.
+      // It was that late somewhere on the way, which says little when the process has stood still.
       const at = clock.monotonic();
-      this.#known = { wall: wall + (at - asked) / 2, at };
+      if (at - asked <= ANSWER_MS) this.#known = { wall: wall + (at - asked) / 2, at };
     } catch {}
   }
 }

@@ -5,6 +5,9 @@ import { EngineError } from './engine-error.ts';
 
 export type EngineEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
 
+/** A timer is not so late in a process that runs. */
+const STALL_MS = 1000;
+
 /** 96 bits as hex digits. */
 export function drawId(env: EngineEnv): string {
   const bytes = env.random.stream('engine attempts').fill(new Uint8Array(12));
@@ -31,9 +34,11 @@ export function limited<T>(
   why = 'the server is silent, or its client has no connection left',
 ): Promise<T> {
   return new Promise<T>((resolve, reject) => {
-    const timer = env.timers.at(Instant.add(env.clock.monotonic(), limitMs), () =>
-      reject(new EngineError('timed-out', `${what}: no answer within ${limitMs} ms: ${why}`)),
-    );
+    const deadline = Instant.add(env.clock.monotonic(), limitMs);
+    const timer = env.timers.at(deadline, () => {
+      const stall = env.clock.monotonic() - deadline > STALL_MS ? '; this process stood still meanwhile' : '';
+      reject(new EngineError('timed-out', `${what}: no answer within ${limitMs} ms: ${why}${stall}`));
+    });
     // Also when it throws instead of rejecting.
     new Promise<T>((done) => done(call())).then(resolve, reject).finally(() => timer[Symbol.dispose]());
   });

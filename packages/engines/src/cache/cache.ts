@@ -3,7 +3,6 @@
  * said by a lease that nobody renews: it lasts as long as the value is fresh, by the engine's clock, and whoever gets it next fetches.
  */
 
-import { offAbort, onAbort } from '@quorate/patterns/base';
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineClock } from '../engine-clock.ts';
@@ -12,18 +11,18 @@ import { inTime } from '../in-time.ts';
 import { checkResult, warnOfResponse } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
-import { Operation } from '../operations/operation.ts';
 import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { prolong } from '../prolong.ts';
 import { whileQueued } from '../termination.ts';
-import { drawId, limited, orAborted, rest } from '../world.ts';
+import { drawId, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
 import { decode, encode, errorOf, failureOf, type Kept, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
 import { namesakesIn } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
+import { Source } from './source.ts';
 import { tellingErrors } from './unseen-errors.ts';
 
 /** `gone`: the revision of this process's copy, when the engine has no value any more. */
@@ -37,6 +36,8 @@ const OVERTAKEN = -1n;
 interface Known<V> {
   readonly value: V;
   readonly ageMs: number;
+  /** Of what this process has fetched itself. */
+  readonly fetchedAt?: number;
   /** 0n: the engine has no such record. */
   readonly revision: bigint;
 }
@@ -45,8 +46,6 @@ interface Look {
   readonly taken: Taken;
   readonly stored: Stored | undefined;
 }
-
-const FILL = new Operation('cache.fill');
 
 const LOOK_MIN_MS = 20;
 const LOOK_MAX_MS = 250;
@@ -66,7 +65,7 @@ export class Cache<V> {
   readonly #records: Records;
   readonly #leases: Leases;
   readonly #fetchers: FetchLeases;
-  readonly #load: Load<V>;
+  readonly #source: Source<V>;
   readonly #options: Required<Omit<CacheOptions, 'entriesMax' | 'onError'>>;
   readonly #onError: (key: string, error: unknown) => void;
   readonly #own: StaleWhileRevalidate<Known<V>>;
@@ -92,7 +91,7 @@ export class Cache<V> {
     this.#fetchers = new FetchLeases(place.env, place.engine, loadMs, Math.min(freshMs, RETRY_MS));
     this.#forgotten = new Forgotten(this.#records, staleMs + staleIfErrorMs > 0);
     this.#time = new EngineClock(place.env, place.engine);
-    this.#load = load;
+    this.#source = new Source(this.#place, name, load, loadMs);
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
     this.#onError = tellingErrors(name, onError, place.lines.closing);
     const { env } = place;
@@ -101,7 +100,8 @@ export class Cache<V> {
       staleMs,
       staleIfErrorMs,
       entriesMax,
-      refreshMaxMs: loadMs,
+      // Each part of one has its own limit. A second beside it would only add to what a slow engine has to do.
+      refreshMaxMs: Number.MAX_SAFE_INTEGER,
       ageMs: ({ ageMs }) => ageMs,
       onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
     });
@@ -118,17 +118,30 @@ export class Cache<V> {
     // Who gives up leaves the fetch under way for the next, and begins none in place of one that was aborted.
     const fetch = (): Promise<Known<V>> =>
       signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetchForAll(given, () => isWaiting);
-    const ask = () => this.#own.get(text, fetch);
+    const ask = () => this.#join(text, fetch);
     // It may join a fetch that `close` has aborted.
     const askLate = () => ask().catch((error) => (error instanceof ForAll ? Promise.reject(error) : ask()));
     const isLate = this.#place.lines.closing.aborted;
     try {
-      return (await whileAwaited(() => orAborted(isLate ? askLate() : ask(), signal ?? undefined))).value.value;
+      return (await whileAwaited(() => orAborted(isLate ? askLate() : ask(), signal ?? undefined))).value;
     } catch (error) {
       throw unwrapped(error);
     } finally {
       isWaiting = false;
     }
+  }
+
+  /** After the process has stood still, the fetch that is under way may be one whose time was up, or whose value too old, before this caller came. */
+  async #join(text: string, fetch: () => Promise<Known<V>>): Promise<Known<V>> {
+    const { freshMs, staleMs } = this.#options;
+    const cameAt = this.#place.env.clock.monotonic();
+    try {
+      const { value, freshness } = await this.#own.get(text, fetch);
+      if (freshness !== 'fresh' || cameAt - (value.fetchedAt ?? cameAt) <= freshMs + staleMs + ENGINE_MS) return value;
+    } catch (error) {
+      if (!this.#source.wasOver(unwrapped(error), cameAt)) throw error;
+    }
+    return (await this.#own.get(text, fetch)).value;
   }
 
   /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
@@ -199,7 +212,8 @@ export class Cache<V> {
     const text = textOfKey(this.name, key);
     const name = this.#record(text);
     const attempt = drawId(env);
-    const known = this.#own.peek(text)?.revision;
+    const own = this.#own.peek(text);
+    const known = own?.revision;
     const startedAt = env.clock.monotonic();
     /** Behind other keys of this process. */
     const waited = { ms: 0 };
@@ -212,14 +226,16 @@ export class Cache<V> {
       // A cache must not be what a program fails for.
       const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
       if (look === undefined && !isWanted()) throw GIVEN_UP;
-      if (look === undefined) return { value: await this.#ask(key), ageMs: 0, revision: 0n };
+      if (look === undefined) return { ...(await this.#source.ask(key)), revision: 0n };
       const { taken, stored } = look;
       const present = stored && decode<V>(stored);
       const kept = present?.isForgotten === true ? undefined : present;
       found.gone = kept === undefined ? known : undefined;
       const hasNoAge = kept === undefined || (kept.attempt === ended && kept.at > this.#time.now());
       const ageMs = hasNoAge ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
-      const isNew = kept !== undefined && stored!.revision !== known;
+      // What this process could not store may be newer.
+      const isOutdated = known === 0n && ageMs > env.clock.monotonic() - (own?.fetchedAt ?? Number.NEGATIVE_INFINITY);
+      const isNew = kept !== undefined && stored!.revision !== known && !isOutdated;
       const needsNoWait = isNew && ageMs <= freshMs + staleMs;
       const mayStand = needsNoWait || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
@@ -255,11 +271,11 @@ export class Cache<V> {
       // It is forgotten, or grows old, faster than it can be fetched and seen: each would wait for all before him.
       const isMissed = present?.isForgotten === true || (stored !== undefined && stored.revision !== firstRevision);
       if (isMissed && present?.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
-        return { value: await this.#ask(key), ageMs: freshMs, revision: OVERTAKEN };
+        return this.#fetchAlone(key, old);
       // Its record was deleted, and its lease is longer than that of who fetches.
       const isDeleted = stored === undefined && !goesByAge && taken.retryAfterMs > this.#fetchers.ttlMs + RETRY_MS;
       if (isDeleted && env.clock.monotonic() - startedAt > loadMs)
-        return { value: await this.#ask(key), ageMs: Math.max(0, freshMs - taken.retryAfterMs), revision: 0n };
+        return { ...(await this.#source.ask(key)), ageMs: Math.max(0, freshMs - taken.retryAfterMs), revision: 0n };
       // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
       if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
@@ -267,13 +283,27 @@ export class Cache<V> {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.
         this.#onError(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
-        return { value: await this.#ask(key), ageMs: 0, revision: 0n };
+        return { ...(await this.#source.ask(key)), revision: 0n };
       }
       await rest(
         env,
         Math.min(lookMs, Math.max(Math.min(taken.retryAfterMs, (freshMs + staleMs) / 2), LOOK_MIN_MS)),
         undefined,
       );
+    }
+  }
+
+  /** For those who wait now, and for nobody later. */
+  async #fetchAlone(key: string, old: Known<V> | undefined): Promise<Known<V>> {
+    const { freshMs, staleIfErrorMs } = this.#options;
+    const since = this.#time.now();
+    try {
+      return { ...(await this.#source.ask(key)), ageMs: freshMs, revision: OVERTAKEN };
+    } catch (error) {
+      const ageMs = (old?.ageMs ?? 0) + this.#time.now() - since;
+      if (old === undefined || ageMs > freshMs + staleIfErrorMs) throw error;
+      this.#onError(key, error);
+      return { ...old, ageMs };
     }
   }
 
@@ -319,9 +349,13 @@ export class Cache<V> {
     };
     const before = this.#fetchers.goesByAge ? await this.#records.get(name) : undefined;
     if (isTooEarly(before)) return { taken: NOT_YET, stored: before };
+    const askedAt = this.#place.env.clock.monotonic();
     const taken = await this.#fetchers.take(name, attempt, this.#place.lines.closing);
     try {
       const stored = await this.#records.get(name);
+      const tookMs = this.#place.env.clock.monotonic() - askedAt;
+      if (taken.kind === 'busy' && tookMs > ENGINE_MS)
+        return { taken: { ...taken, retryAfterMs: Math.max(0, taken.retryAfterMs - tookMs) }, stored };
       if (taken.kind === 'busy' || !isTooEarly(stored)) return { taken, stored };
       await this.#leases.release(name, attempt);
       return { taken: NOT_YET, stored };
@@ -347,16 +381,15 @@ export class Cache<V> {
     const outOfTheWay = whileQueued(holdings, giveUp);
     if (lines.closing.aborted) giveUp();
     try {
-      const value = await this.#fetchers.during(filler, this.#ask(key, giveUp));
+      const { value, fetchedAt, ageMs: lateMs } = await this.#fetchers.during(filler, this.#source.ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };
       warnOfResponse(this, value);
       // That there is nothing is an answer, too.
       if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
-      const kept = { value, at: this.#time.now(), freshMs, ...by };
-      const fetchedAt = env.clock.monotonic();
+      const kept = { value, at: this.#time.now() - lateMs, freshMs, ...by };
       const answer = await this.#keep(key, filler, kept, revision, freshMs);
       const ageMs = Math.max(answer === undefined ? freshMs : 0, env.clock.monotonic() - fetchedAt);
-      return { value, ageMs, revision: answer ?? OVERTAKEN };
+      return { value, ageMs, fetchedAt, revision: answer ?? OVERTAKEN };
     } catch (error) {
       if (isClosed) throw error;
       const failedAt = this.#time.now();
@@ -387,7 +420,9 @@ export class Cache<V> {
     const { name } = filler;
     await prolong(this.#records, name, ifRevision, this.#keptMs);
     // It has changed if the key was forgotten meanwhile: then that is what others have to know.
-    await this.#records.put(name, encode(kept), ifRevision, filler);
+    const { revision } = await this.#records.put(name, encode(kept), ifRevision, filler);
+    // Or its time was up during the load.
+    if (revision === 0n) await this.#records.put(name, encode({ ...kept, value: null, isForgotten: true }), 0n, filler);
     const { freshMs, staleMs, loadMs } = this.#options;
     const standsForMs = kept.isFailing === true ? Math.ceil(kept.at + freshMs + staleMs - this.#time.now()) : 0;
     // While nobody else can fetch: else it might meet the next value.
@@ -445,39 +480,5 @@ export class Cache<V> {
     }
     await this.#fetchers.end(filler, forMs);
     return answer.revision;
-  }
-
-  /** `onClose`: when everything is closed meanwhile. What is asked for after that is fetched without the engine, for those who finish their work. */
-  #ask(key: string, onClose?: () => void): Promise<V> {
-    const ask = (): Promise<V> => this.#askSource(key, onClose);
-    return FILL.isObserved ? FILL.trace({ engine: this.#place.engine.name, name: this.name, key }, ask) : ask();
-  }
-
-  async #askSource(key: string, onClose: (() => void) | undefined): Promise<V> {
-    const { env, lines } = this.#place;
-    const { loadMs } = this.#options;
-    const controller = new AbortController();
-    const close = {
-      handleEvent(): void {
-        onClose?.();
-        controller.abort(lines.closing.reason);
-      },
-    };
-    if (!lines.closing.aborted) onAbort(lines.closing, close);
-    try {
-      const load = async (): Promise<V> => this.#load(key, { signal: controller.signal });
-      return await limited(
-        env,
-        loadMs,
-        `fetching ${key} for cache ${this.name}`,
-        load,
-        'its load takes longer than loadMs',
-      );
-    } catch (error) {
-      controller.abort();
-      throw error;
-    } finally {
-      offAbort(lines.closing, close);
-    }
   }
 }

@@ -1,0 +1,33 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('while the engine is silent each refresh is given, and afterwards no value of before', () =>
+  simulated(async (shared, env, { leases }) => {
+    let loads = 0;
+    const load = () => pause(env, 300).then(() => ++loads);
+    const cache = shared.cache('c', load, { freshMs: 1000, staleMs: 600_000, loadMs: 400, onError() {} });
+    const given = [await cache.get('k')];
+    const take = vi.spyOn(leases, 'take').mockReturnValue(new Promise(() => {}));
+    for (let i = 0; i < 300; i++) {
+      if (i === 200) take.mockRestore();
+      await pause(env, 100);
+      const value = await cache.get('k');
+      if (value !== given.at(-1)) given.push(value);
+    }
+    expect(given.length).toBeGreaterThan(10);
+    expect(given).toEqual(given.map((_, i) => i + 1));
+  }));
+
+test('a failure is told to all who wait, though the old record has ended during the load', () =>
+  simulated(async (shared, env, { records }) => {
+    const load = vi.fn(() => pause(env, 60_000)).mockResolvedValueOnce();
+    const get = () => shared.cache('c', load, { freshMs: 1000 }).get('k');
+    await get();
+    await pause(env, 1100);
+    const ends = Promise.allSettled([get(), get()]);
+    await pause(env, 3000);
+    expect(await records.removeIfOver!('cache/c/k')).toBe(true);
+    expect(await ends).toMatchObject(Array(2).fill({ reason: { code: 'timed-out' } }));
+    expect(load).toHaveBeenCalledTimes(2);
+  }));
