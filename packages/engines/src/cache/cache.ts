@@ -38,6 +38,8 @@ interface Known<V> {
   readonly ageMs: number;
   /** Of what this process has fetched itself. */
   readonly fetchedAt?: number;
+  /** The error of the load for which it stands in. */
+  readonly insteadOf?: unknown;
   /** 0n: the engine has no such record. */
   readonly revision: bigint;
 }
@@ -133,11 +135,12 @@ export class Cache<V> {
 
   /** After the process has stood still, the fetch that is under way may be one whose time was up, or whose value too old, before this caller came. */
   async #join(text: string, fetch: () => Promise<Known<V>>): Promise<Known<V>> {
-    const { freshMs, staleMs } = this.#options;
+    const { freshMs, staleMs, loadMs } = this.#options;
     const cameAt = this.#place.env.clock.monotonic();
     try {
       const { value, freshness } = await this.#own.get(text, fetch);
-      if (freshness !== 'fresh' || cameAt - (value.fetchedAt ?? cameAt) <= freshMs + staleMs + ENGINE_MS) return value;
+      const wasTooOld = cameAt - (value.fetchedAt ?? cameAt) > freshMs + staleMs + Math.max(loadMs, ENGINE_MS);
+      if (freshness !== 'fresh' || !(wasTooOld || this.#source.wasOver(value.insteadOf, cameAt))) return value;
     } catch (error) {
       if (!this.#source.wasOver(unwrapped(error), cameAt)) throw error;
     }
@@ -409,7 +412,12 @@ export class Cache<V> {
       this.#onError(key, error);
       const kept = { value: old.value, at: now - old.ageMs, ...by, isFailing: true, failedAt };
       const answer = await this.#keep(key, filler, kept, revision, RETRY_MS);
-      return { ...old, ageMs: ageMs + Math.max(0, this.#time.now() - failedAt), revision: answer ?? OVERTAKEN };
+      return {
+        ...old,
+        ageMs: ageMs + Math.max(0, this.#time.now() - failedAt),
+        insteadOf: error,
+        revision: answer ?? OVERTAKEN,
+      };
     } finally {
       if (!isClosed) outOfTheWay();
     }

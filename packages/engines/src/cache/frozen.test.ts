@@ -34,18 +34,22 @@ test('a value grows old while its process is frozen in storing it', () =>
     expect([await cache.get('k'), await cache.get('k')]).toEqual([1, 2]);
   }));
 
-test('who comes after a freeze does not join a refresh whose time is up', () =>
+test.each([0, 600_000])('after a freeze nobody joins a refresh whose time is up (%d)', (staleIfErrorMs) =>
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
     let loads = 0;
-    const cache = shared.cache('c', async () => (++loads === 2 ? pause(env, 60_000) : loads), options);
+    const cache = shared.cache('c', async () => (++loads === 2 ? pause(env, 60_000) : loads), {
+      ...options,
+      staleIfErrorMs,
+    });
     await cache.get('k');
     await pause(env, 2500);
     await cache.get('k');
     await pause(env, 100);
     freeze(12_000);
     expect(await cache.get('k')).toBe(3);
-  }));
+  }),
+);
 
 test.each(['loading', 'reading', 'asking for the time'])('no value is fresh for longer after a freeze in %s', (when) =>
   simulated(async (_other, env) => {

@@ -6,6 +6,7 @@ import { limited } from '../world.ts';
 import type { Load } from './options.ts';
 
 const FILL = new Operation('cache.fill');
+const TELLING_MS = 500;
 
 export interface Fetched<V> {
   readonly value: V;
@@ -44,9 +45,9 @@ export class Source<V> {
     }
   }
 
-  /** Whether that is the error of a load whose time was up by then. */
+  /** Whether that is the error of a load whose time was up well before then: who comes just as that is told gets it like all others. */
   wasOver(error: unknown, at: number): boolean {
-    return (this.#deadlines.get(Object(error)) ?? at) < at;
+    return (this.#deadlines.get(error as object) ?? at) + TELLING_MS < at;
   }
 
   async #inTime(key: string, onClose: (() => void) | undefined): Promise<V> {
