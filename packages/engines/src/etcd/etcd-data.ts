@@ -53,7 +53,7 @@ interface WirePage extends WireHeader {
   readonly count?: string;
 }
 interface WireWatch {
-  readonly error?: { readonly grpc_code?: number; readonly message?: string } | string;
+  readonly error?: { readonly grpc_code?: number; readonly code?: number; readonly message?: string } | string;
   readonly message?: string;
   readonly result?: {
     readonly header: { readonly revision?: string };
@@ -107,9 +107,9 @@ export class EtcdData {
     return kvs.length > 0;
   }
 
-  /** All in one revision. No key may come twice. */
-  async write(changes: readonly DataChange[]): Promise<void> {
-    await this.#calls.ask('/v3/kv/txn', { success: changes.map(operationOf) });
+  /** All in one revision. No key may come twice. `isRepeatable`: when a member is silent the next is asked, though the first may still write it later. */
+  async write(changes: readonly DataChange[], isRepeatable: boolean = true): Promise<void> {
+    await this.#calls.ask('/v3/kv/txn', { success: changes.map(operationOf) }, { isRepeatable });
   }
 
   /** What it was granted for, in seconds; 0 when it is gone. */
@@ -143,7 +143,8 @@ export class EtcdData {
     const request = { create_request: { key: base64(key), range_end: base64(end), start_revision: String(from) } };
     for await (const line of this.#calls.follow('/v3/watch', request, QUIET_MS, signal)) {
       const { result, error, message = '' } = JSON.parse(line) as WireWatch;
-      if (typeof error === 'object') throw translated(new Refusal(error.grpc_code ?? 0, error.message ?? message));
+      if (typeof error === 'object')
+        throw translated(new Refusal(error.grpc_code ?? error.code ?? 0, error.message ?? message));
       if (result === undefined) throw translated(new Refusal(0, message));
       if (result.canceled === true) {
         if (result.compact_revision === undefined) throw translated(new Refusal(0, result.cancel_reason ?? 'canceled'));

@@ -1,5 +1,5 @@
 import type { DataChange } from '@quorate/engines/etcd';
-import { patiently } from './patiently.ts';
+import { isUnanswered, patiently } from './patiently.ts';
 import type { Side } from './side.ts';
 import { TransferError } from './transfer-error.ts';
 
@@ -9,18 +9,25 @@ const BYTES_MAX = 1024 * 1024;
 /** Requests under way at once: enough to keep a cluster busy. */
 const REQUESTS_MAX = 8;
 
+export interface BatchParts {
+  readonly target: Side;
+  readonly signal: AbortSignal;
+  /** A write has had no answer: it may still be applied, after later ones. */
+  readonly onUnknown: () => void;
+}
+
 /** Writes changes of different keys, many at a time, in no particular order. What fits into one request becomes one revision. */
 export class Batches {
-  readonly #target: Side;
-  readonly #signal: AbortSignal;
+  readonly #parts: BatchParts;
+  readonly #isPassing: (error: unknown) => boolean;
   readonly #open = new Set<Promise<void>>();
   #changes: DataChange[] = [];
   #bytes = 0;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(target: Side, signal: AbortSignal) {
-    this.#target = target;
-    this.#signal = signal;
+  constructor(parts: BatchParts, isPassing: (error: unknown) => boolean = isUnanswered) {
+    this.#parts = parts;
+    this.#isPassing = isPassing;
   }
 
   async add(change: DataChange): Promise<void> {
@@ -44,7 +51,13 @@ export class Batches {
     this.#changes = [];
     this.#bytes = 0;
     if (changes.length === 0) return;
-    const request: Promise<void> = patiently(this.#signal, () => this.#target.write(changes))
+    const { target, signal, onUnknown } = this.#parts;
+    const write = (): Promise<void> =>
+      target.write(changes, false).catch((error: unknown) => {
+        if (Object(error).outcome === 'unknown') onUnknown();
+        throw error;
+      });
+    const request: Promise<void> = patiently(signal, write, this.#isPassing)
       .catch((error: unknown) => {
         this.#failure ??= { error: explained(error, changes) };
       })

@@ -1,5 +1,5 @@
 import type { DataItem, DataRange } from '@quorate/engines/etcd';
-import { Batches } from './batches.ts';
+import { Batches, type BatchParts } from './batches.ts';
 import type { LeaseCopies } from './lease-copies.ts';
 import { scan } from './scan.ts';
 import type { Side } from './side.ts';
@@ -16,24 +16,22 @@ export interface CopyCounts {
   readonly leases: Set<bigint>;
 }
 
-export interface CopyParts {
+export interface CopyParts extends BatchParts {
   readonly source: Side;
-  readonly target: Side;
   readonly range: DataRange;
   /** Undefined: nothing is written, and only counted. */
   readonly leases: LeaseCopies | undefined;
-  readonly signal: AbortSignal;
 }
 
 /** Makes the target's keys those that the source had at `revision`. `isEmpty`: the target has none yet, so nothing is compared. Rejects with `CompactedMeanwhile`. */
 export async function copyState(
-  { source, target, range, leases, signal }: CopyParts,
+  { source, target, range, leases, signal, onUnknown }: CopyParts,
   revision: bigint,
   isEmpty: boolean,
   counts: CopyCounts,
   progress: () => void,
 ): Promise<void> {
-  const batches = new Batches(target, signal);
+  const batches = new Batches({ target, signal, onUnknown });
   const others = isEmpty ? undefined : scan(target, range, 0n, signal);
   let other = await nextOf(others);
   const remove = async ({ key }: DataItem): Promise<void> => {

@@ -4,6 +4,7 @@ import type { DataChange, DataRevision } from '@quorate/engines/etcd';
 import { Batches } from './batches.ts';
 import type { CopyParts } from './copy.ts';
 import type { LeaseCopies } from './lease-copies.ts';
+import { isUnanswered } from './patiently.ts';
 
 const RETRY_MS = 500;
 
@@ -12,7 +13,7 @@ const RETRY_MS = 500;
  * the last revision repeated; before the signal aborts, when the history behind it is gone, so that the states have to be compared.
  */
 export async function follow(
-  { source, target, range, signal }: CopyParts,
+  { source, target, range, signal, onUnknown }: CopyParts,
   leases: LeaseCopies,
   revision: bigint,
   seen: (revision: bigint, changes: readonly DataChange[]) => void,
@@ -26,7 +27,11 @@ export async function follow(
       await source.page({ key: range.key, end: new Uint8Array() }, 0n, 0);
       for await (const next of source.changes(range, last + 1n, signal)) {
         if (next === undefined) return last;
-        const batches = new Batches(target, whole);
+        // Without its lease, the revision is read again: that may have ended in the source too.
+        const batches = new Batches(
+          { target, signal: whole, onUnknown },
+          (error) => isUnanswered(error) && !lacksLease(error),
+        );
         const changes = await translated(next, leases);
         for (const change of changes) await batches.add(change);
         await batches.finish();
@@ -46,7 +51,8 @@ export async function follow(
 /** Whether the target, which has followed up to `revision`, lacks a change. */
 export async function lacksChanges({ source, target, range }: CopyParts, revision: bigint): Promise<boolean> {
   const present = (await source.page(range, 0n, 0))!;
-  if (present.revision <= revision) return false;
+  // A lower one: the source was put back to a backup.
+  if (present.revision <= revision) return present.revision < revision;
   // Those may be revisions of other keys. Without a later write, a deletion shows in the count.
   return present.count !== (await target.page(range, 0n, 0))!.count || source.hasLater(range, revision);
 }
@@ -65,6 +71,8 @@ async function translated({ changes }: DataRevision, leases: LeaseCopies): Promi
   }
   return own;
 }
+
+const lacksLease = (error: unknown): boolean => /lease not found/.test(String(error));
 
 /** A connection that has ended, and not a refusal or a fault of ours. */
 const isLost = (error: unknown): boolean =>

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { patiently } from './patiently.ts';
 import type { Side } from './side.ts';
 
@@ -5,6 +6,8 @@ import type { Side } from './side.ts';
 const LOOK_MS = 500;
 /** So that two renewals may fail before it is in danger. */
 const RENEW_AFTER = 1 / 3;
+/** Fewer than there are connections: those that are due must not wait behind all. */
+const RENEWING_MAX = 16;
 
 interface LeaseCopy {
   readonly source: bigint;
@@ -69,9 +72,14 @@ export class LeaseCopies implements Disposable {
     }
   }
 
-  /** Gives each its whole time. */
-  async renewAll(): Promise<void> {
-    await Promise.all([...this.#live].map((copy) => this.#renew(copy)));
+  /** Gives each its whole time, the shortest last. False when the target has failed to. */
+  async renewAll(): Promise<boolean> {
+    const copies = [...this.#live].sort((a, b) => b.seconds - a.seconds).values();
+    const work = async (): Promise<boolean> => {
+      for (const copy of copies) if (!(await this.#renew(copy))) return false;
+      return true;
+    };
+    return (await Promise.all(Array.from({ length: RENEWING_MAX }, work))).every(Boolean);
   }
 
   /** Aborts when a copy is found, from now on, to have ended before its original. It has been made anew then, without its keys. */
@@ -80,21 +88,23 @@ export class LeaseCopies implements Disposable {
     return this.#loss.signal;
   }
 
-  async #renew(copy: LeaseCopy): Promise<void> {
+  async #renew(copy: LeaseCopy): Promise<boolean> {
+    // A source that does not answer soon has not ended it.
+    await Promise.race([this.#forgetIfEnded(copy).catch(() => {}), pause(LOOK_MS, undefined, { ref: false })]);
     try {
-      // Side by side: a source that does not answer has not ended it.
-      const [seconds, ownSeconds] = await Promise.all([
-        this.#source.leaseSeconds(copy.source).catch(() => copy.seconds),
-        this.#target.keepAlive(copy.own),
-      ]);
-      if (seconds === 0) {
-        this.#live.delete(copy);
-        this.#copies.delete(copy.source);
-      } else if (ownSeconds === 0) await this.#target.grant(copy.own, copy.seconds).finally(() => this.#loss.abort());
+      if (this.#live.has(copy) && (await this.#target.keepAlive(copy.own)) === 0)
+        await this.#target.grant(copy.own, copy.seconds).finally(() => this.#loss.abort());
+      return true;
     } catch {
       // The next look tries again.
       copy.renewAt = 0;
+      return false;
     }
+  }
+
+  async #forgetIfEnded(copy: LeaseCopy): Promise<void> {
+    const isEnded = (await this.#source.leaseSeconds(copy.source)) === 0;
+    if (isEnded && this.#live.delete(copy)) this.#copies.delete(copy.source);
   }
 
   [Symbol.dispose](): void {

@@ -5,7 +5,7 @@ import { EngineError } from '@quorate/engines';
 const PATIENCE_MS = 60_000;
 const PAUSE_MS = 500;
 
-const isUnanswered = (error: unknown): boolean =>
+export const isUnanswered = (error: unknown): boolean =>
   error instanceof EngineError && error.retryable && !/space exceeded/.test(error.message);
 
 /** Repeats a call that does the same when it is asked twice, while nobody answers. Rejects with the signal's reason when it aborts. */

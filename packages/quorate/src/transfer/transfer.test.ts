@@ -275,3 +275,35 @@ test('a watch that broke is begun again after a question, and of two changes of 
   await run({ follow: true, signal: end.signal, inStep: (revision) => revision === 2n && end.abort() });
   expect(target.history.map(({ changes }) => changes)).toEqual([[put]]);
 });
+
+test.each([
+  ['write', /may have been applied after later ones/],
+  ['keepAlive', /has not renewed the leases/],
+] as const)('a %s without an answer is told at the end', async (call, said) => {
+  const { source, target, notices, run } = pair();
+  source.leases.set(7n, 60);
+  source.put('a', '1', 7n);
+  const away = new EngineError('unavailable', 'away');
+  if (call === 'write') vi.spyOn(target, call).mockRejectedValueOnce(away);
+  else vi.spyOn(target, call).mockRejectedValue(away);
+  const end = new AbortController();
+  expect(await run({ follow: true, signal: end.signal, inStep: () => end.abort() })).toMatchObject({ isBehind: true });
+  expect(notices.join()).toMatch(said);
+  if (call === 'keepAlive') await expect(run({ goOn: true })).rejects.toThrow(said);
+});
+
+test('at the end the shortest lease is renewed last, and none that has ended', async () => {
+  const { source, target, run } = pair();
+  for (const id of [1n, 2n, 3n]) {
+    source.leases.set(id, 60 * Number(id));
+    source.put(`k${id}`, '1', id);
+  }
+  const [keepAlive, end] = [vi.spyOn(target, 'keepAlive'), new AbortController()];
+  const inStep = (): void => {
+    keepAlive.mockClear();
+    source.leases.delete(2n);
+    end.abort();
+  };
+  await run({ follow: true, signal: end.signal, inStep });
+  expect(keepAlive.mock.calls).toEqual([[103n], [101n]]);
+});

@@ -45,7 +45,11 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
   await options.begin?.();
   const counts: CopyCounts = { keys: 0, bytes: 0, written: 0, deleted: 0, leases: new Set() };
   using leases = options.dryRun ? undefined : new LeaseCopies(source, target, options.ownLeaseId, signal);
-  const parts: CopyParts = { source, target, range, leases, signal };
+  let hasDoubt = false;
+  const onUnknown = (): void => {
+    hasDoubt = true;
+  };
+  const parts: CopyParts = { source, target, range, leases, signal, onUnknown };
   let isEmpty = !options.goOn;
   for (let copies = 1; ; copies++) {
     const revision = (await source.page(range, 0n, 0))!.revision;
@@ -54,7 +58,8 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
     const loss = leases?.nextLoss();
     const isCopied = await copiedAt(parts, revision, isEmpty, counts, () => options.progress(counts, total));
     isEmpty = false;
-    await leases?.renewAll();
+    if ((await leases?.renewAll()) === false && !options.follow)
+      throw new TransferError(`${notRenewed(options)}: go on with --continue`);
     if (isCopied && !loss?.aborted) {
       if (leases !== undefined) options.inStep(revision);
       if (leases === undefined || !options.follow) return { ...counts, revision };
@@ -63,7 +68,8 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
         for (const { kind } of changes) counts[kind === 'put' ? 'written' : 'deleted'] += 1;
         options.inStep(last);
       });
-      if (signal.aborted) return await stopped(options, parts, { ...counts, revision: reached }, loss!);
+      if (signal.aborted)
+        return await stopped(options, parts, { ...counts, revision: reached }, { loss: loss!, hasDoubt });
       copies = 0;
     }
     const why = loss?.aborted ? lostKeys(options) : `${options.names.source} has compacted what comes next`;
@@ -73,6 +79,8 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
   }
 }
 
+const notRenewed = ({ names }: TransferOptions): string =>
+  `${names.target} has not renewed the leases, whose keys may be gone`;
 const lostKeys = ({ names }: TransferOptions): string =>
   `${names.target} has lost the keys of a lease that was not renewed in time`;
 
@@ -81,7 +89,7 @@ async function stopped(
   options: TransferOptions,
   parts: CopyParts,
   outcome: TransferOutcome,
-  loss: AbortSignal,
+  { loss, hasDoubt }: { readonly loss: AbortSignal; readonly hasDoubt: boolean },
 ): Promise<TransferOutcome> {
   const { names, notice } = options;
   const later = `changes after revision ${outcome.revision}`;
@@ -89,8 +97,11 @@ async function stopped(
     (lacks) => lacks && `the copy is behind, ${names.source} has ${later}`,
     (error: Error) => `the copy may be behind, by ${later} (${error.message})`,
   );
-  await parts.leases?.renewAll();
-  const why = loss.aborted ? lostKeys(options) : lack;
+  const why =
+    lack ||
+    (hasDoubt && `a write that ${names.target} did not answer may have been applied after later ones`) ||
+    (!(await parts.leases!.renewAll()) && notRenewed(options)) ||
+    (loss.aborted && lostKeys(options));
   if (why === false) return outcome;
   notice(`${why}: before programs use ${names.target}, go on with --continue`);
   return { ...outcome, isBehind: true };
