@@ -229,7 +229,7 @@ export class Cache<V> {
       // A cache must not be what a program fails for.
       const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
       if (look === undefined && !isWanted()) throw GIVEN_UP;
-      if (look === undefined) return { ...(await this.#source.ask(key)), revision: 0n };
+      if (look === undefined) return this.#fetchAlone(key, 0n, 0);
       const { taken, stored } = look;
       const present = stored && decode<V>(stored);
       const kept = present?.isForgotten === true ? undefined : present;
@@ -274,11 +274,11 @@ export class Cache<V> {
       // It is forgotten, or grows old, faster than it can be fetched and seen: each would wait for all before him.
       const isMissed = present?.isForgotten === true || (stored !== undefined && stored.revision !== firstRevision);
       if (isMissed && present?.failure === undefined && env.clock.monotonic() - startedAt > loadMs)
-        return this.#fetchAlone(key, old);
+        return this.#fetchAlone(key, OVERTAKEN, freshMs, old);
       // Its record was deleted, and its lease is longer than that of who fetches.
       const isDeleted = stored === undefined && !goesByAge && taken.retryAfterMs > this.#fetchers.ttlMs + RETRY_MS;
       if (isDeleted && env.clock.monotonic() - startedAt > loadMs)
-        return { ...(await this.#source.ask(key)), ageMs: Math.max(0, freshMs - taken.retryAfterMs), revision: 0n };
+        return this.#fetchAlone(key, 0n, freshMs - taken.retryAfterMs);
       // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
       if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
@@ -286,7 +286,7 @@ export class Cache<V> {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.
         this.#onError(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
-        return { ...(await this.#source.ask(key)), revision: 0n };
+        return this.#fetchAlone(key, 0n, 0);
       }
       await rest(
         env,
@@ -296,17 +296,18 @@ export class Cache<V> {
     }
   }
 
-  /** For those who wait now, and for nobody later. */
-  async #fetchAlone(key: string, old: Known<V> | undefined): Promise<Known<V>> {
+  /** Without the lease. The value counts as `ageMinMs` old at least. */
+  async #fetchAlone(key: string, revision: bigint, ageMinMs: number, old?: Known<V>): Promise<Known<V>> {
     const { freshMs, staleIfErrorMs } = this.#options;
     const since = this.#time.now();
     try {
-      return { ...(await this.#source.ask(key)), ageMs: freshMs, revision: OVERTAKEN };
+      const fetched = await this.#source.ask(key);
+      return { ...fetched, ageMs: Math.max(fetched.ageMs, ageMinMs), revision };
     } catch (error) {
       const ageMs = (old?.ageMs ?? 0) + this.#time.now() - since;
       if (old === undefined || ageMs > freshMs + staleIfErrorMs) throw error;
       this.#onError(key, error);
-      return { ...old, ageMs };
+      return { ...old, ageMs, insteadOf: error };
     }
   }
 

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
+import { encode } from './kept.ts';
 
 test('while the engine is silent each refresh is given, and afterwards no value of before', () =>
   simulated(async (shared, env, { leases }) => {
@@ -30,4 +31,17 @@ test('a failure is told to all who wait, though the old record has ended during 
     expect(await records.removeIfOver!('cache/c/k')).toBe(true);
     expect(await ends).toMatchObject(Array(2).fill({ reason: { code: 'timed-out' } }));
     expect(load).toHaveBeenCalledTimes(2);
+  }));
+
+test('who has seen the value of another too late, and fails to fetch its own, is given that one', () =>
+  simulated(async (shared, env, { leases, records }) => {
+    vi.spyOn(leases, 'take').mockResolvedValue({ kind: 'busy', retryAfterMs: 0 });
+    const load = vi.fn().mockRejectedValue(new Error('down'));
+    const given = shared
+      .cache('c', load, { freshMs: 200, staleIfErrorMs: 60_000, loadMs: 1000, onError() {} })
+      .get('k');
+    await pause(env, 900);
+    await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall() - 500, attempt: '' }), 0n);
+    expect(await given).toBe('old');
+    expect(load).toHaveBeenCalledOnce();
   }));

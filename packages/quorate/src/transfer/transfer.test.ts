@@ -228,6 +228,7 @@ test('follows every change as one revision, past a compaction, until it is stopp
 
 test.each([
   ['has more', true, /^the copy is behind, etcd has changes after revision 2: .*--continue$/],
+  ['was restored', true, /^the copy is behind/],
   ['has less', true, /^the copy is behind/],
   ['is away', true, /^the copy may be behind, by changes after revision 2/],
   ['has changed other keys', undefined, /^$/],
@@ -238,6 +239,7 @@ test.each([
     if (revision === 1n) return source.put('a', '1');
     end.abort();
     if (how === 'has more') source.put('a', '2');
+    else if (how === 'was restored') source.history.pop();
     else if (how === 'has less') source.remove('a');
     else if (how === 'is away') source.page = () => Promise.reject(new EngineError('unavailable', 'away'));
     else source.page = async () => ({ items: [], more: false, count: 1, revision: 9n });
@@ -306,4 +308,21 @@ test('at the end the shortest lease is renewed last, and none that has ended', a
   };
   await run({ follow: true, signal: end.signal, inStep });
   expect(keepAlive.mock.calls).toEqual([[103n], [101n]]);
+});
+
+test('a change whose lease has ended on both sides holds up no later one', async () => {
+  const { source, target, run } = pair();
+  source.leases.set(7n, 1);
+  const [write, end] = [target.write.bind(target), new AbortController()];
+  target.write = async (changes) => {
+    if (!changes.some((change) => change.kind === 'put' && change.lease !== 0n)) return write(changes);
+    if (source.leases.delete(7n)) source.put('a', '2');
+    throw new EngineError('unavailable', 'etcd: etcdserver: requested lease not found', { outcome: 'not-applied' });
+  };
+  const inStep = (revision: bigint): void => {
+    if (revision === 1n) source.put('a', '1', 7n);
+    if (revision === 3n) end.abort();
+  };
+  await run({ follow: true, signal: end.signal, inStep });
+  expect(target.content).toEqual(['a=2']);
 });
