@@ -31,6 +31,15 @@ describe('what the machine slept', () => {
     expect(sleep.glance()).toBe(0);
   });
 
+  test.each([() => 0, () => expect.unreachable()])('is not changed by a reading that fails: %#', (reading) => {
+    const sleep = watch();
+    vi.mocked(os.uptime).mockImplementationOnce(reading);
+    expect([sleep.look(), sleep.look()]).toEqual([0, 0]);
+    time.sleptMs += HOUR_MS;
+    vi.mocked(os.uptime).mockImplementationOnce(reading);
+    expect((sleep.look() + sleep.look()) / HOUR_MS).toBeCloseTo(1, 3);
+  });
+
   test('is nothing when only the wall clock was set', () => {
     const sleep = watch();
     for (const byMs of [HOUR_MS, -2 * HOUR_MS]) {

@@ -28,19 +28,21 @@ interface Gap {
   readonly mostMs: number;
 }
 
-/** Not on IBM i, nor in Deno without `--allow-sys`. */
-function tellsUptime(): boolean {
+const UNKNOWN: Gap = { leastMs: Number.NEGATIVE_INFINITY, mostMs: Number.POSITIVE_INFINITY };
+
+/** In seconds. None on IBM i, nor in Deno without `--allow-sys`. */
+function uptime(): number | undefined {
   try {
-    return os.uptime() >= 0;
+    return os.uptime();
   } catch {
-    return false;
+    return undefined;
   }
 }
 
 export class SleepWatch {
   readonly #monotonic: Milliseconds;
   /** Else no sleep is noticed. */
-  readonly #tellsUptime = tellsUptime();
+  readonly #tellsUptime = uptime() !== undefined;
   #wallAheadMs: number;
   /** What all readings since the last sleep say together, and when the last one was made. */
   #gap: Gap;
@@ -85,11 +87,13 @@ export class SleepWatch {
   }
 
   #measure(): Gap {
-    if (!this.#tellsUptime) return { leastMs: 0, mostMs: 0 };
+    if (!this.#tellsUptime) return UNKNOWN;
     let best: Gap | undefined;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const before = this.#monotonic();
-      const upSeconds = os.uptime();
+      const upSeconds = uptime();
+      // A container on lxcfs reads 0 now and then.
+      if (!upSeconds) return UNKNOWN;
       const after = this.#monotonic();
       const upMs = upSeconds * 1000;
       const gap = { leastMs: upMs - EARLY_MS - after, mostMs: upMs + stepMs(upSeconds) - before };
