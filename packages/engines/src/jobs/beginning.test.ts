@@ -170,3 +170,20 @@ test('the end of a run whose beginning was slow to be noted has its true time', 
     await pause(env, everyMs + 4000);
     expect((await job.history()).at(-1)?.endedAt?.getTime()).toBeCloseTo(work.mock.results[0]!.value, -1);
   }));
+
+test('a late answer about the time does not shorten the pause after a failure', () =>
+  simulated(async (shared, env, engine) => {
+    const begun: number[] = [];
+    await shared.job('x', { everyMs, baseMs: 5000, attemptsMax: 2, onError() {} }, () => {
+      begun.push(env.clock.monotonic());
+      throw new Error('no');
+    });
+    await pause(env, everyMs - (env.clock.wall() % everyMs) - 100);
+    vi.spyOn(engine, 'now').mockImplementationOnce(async () => {
+      const now = env.clock.wall();
+      await pause(env, 3000);
+      return now;
+    });
+    await pause(env, 20_000);
+    expect(begun[1]! - begun[0]!).toBeCloseTo(5000, -2);
+  }));

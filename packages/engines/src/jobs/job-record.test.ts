@@ -70,3 +70,11 @@ test('instances that have other rules of a zone run a time of day once', async (
   );
   expect([dueAt(record, early, now), dueAt(record, late, now)]).toEqual([34 * HOUR_MS, 35 * HOUR_MS]);
 });
+
+test('two runs that are asked for in one millisecond have two times, though the history has lost the first', () => {
+  const now = 1.5 * HOUR_MS;
+  const first = askFor(register(undefined, hourly, 1), hourly, now);
+  const done = finish(claim(first, hourly, now, 'a').record, 'a', { kind: 'done' }, now, hourly);
+  const second = askFor(claim(done, hourly, now, 'b').record, hourly, now);
+  expect([...first.runs, ...second.runs].map((run) => run.scheduledAt)).toEqual([now, now + 1]);
+});

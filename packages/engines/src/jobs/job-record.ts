@@ -33,6 +33,8 @@ export interface JobRecord {
   /** The oldest first. */
   readonly runs: readonly KeptRun[];
   readonly isPaused?: true | undefined;
+  /** The time of the last run besides the schedule, which a short history may have lost. */
+  readonly askedUntil?: number | undefined;
   /** The end of the last pause. */
   readonly resumedAt?: number | undefined;
 }
@@ -134,10 +136,11 @@ export function askFor(record: JobRecord, { calendar, historyMax }: JobRules, no
   const due = { retryAt: now, isAskedFor: true } as const;
   if (open !== undefined) return replace(record, open, { ...open, ...due });
   // Work takes it for the key of its `once`, so it is that of no other run.
-  const free = record.runs.reduce((at, run) => Math.max(at, Math.floor(run.scheduledAt) + 1), Math.floor(now));
+  const used = [record.askedUntil ?? 0, ...record.runs.map((run) => run.scheduledAt)];
+  const free = Math.floor(Math.max(now, Math.max(...used) + 1));
   const scheduledAt = calendar.last(free) === free ? free + 1 : free;
   const run: KeptRun = { scheduledAt, attempts: 0, outcome: 'retrying', ...due };
-  return { ...record, runs: [...record.runs, run].slice(-historyMax) };
+  return { ...record, askedUntil: scheduledAt, runs: [...record.runs, run].slice(-historyMax) };
 }
 
 export function hasBegunSince({ runs }: JobRecord, run: KeptRun): boolean {

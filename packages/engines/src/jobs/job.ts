@@ -3,7 +3,7 @@ import { Backoff } from '@quorate/patterns/resilience';
 import { checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { askedPauseMs } from '../asked-pause.ts';
 import { withBreath } from '../breath.ts';
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll, runWithin } from '../lock/scopes.ts';
@@ -34,7 +34,7 @@ import {
   withoutOrphan,
   withPause,
 } from './job-record.ts';
-import type { JobOptions, JobTurn, JobWork } from './options.ts';
+import { checked, type JobOptions, type JobTurn, type JobWork } from './options.ts';
 import { awaitRun } from './run-waits.ts';
 import type { Room } from './running.ts';
 import { tellEnd } from './tell-end.ts';
@@ -44,8 +44,8 @@ export type { JobOptions, JobTurn, JobWork } from './options.ts';
 /** `now`: when it was claimed, `at` that instant. */
 type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number; readonly at: Instant };
 
-/** `now`: the engine's time, as heard `at` that instant. */
-type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
+/** `now`: the engine's time, at some instant from `askedAt` to `at`. */
+type Seen = { readonly page: Page; readonly now: number; readonly askedAt: Instant; readonly at: Instant };
 
 /** The record is read so long before a run, and a pool opens its connections then. */
 const AHEAD_MS = 1000;
@@ -93,19 +93,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   #ahead: { readonly page: Page; readonly at: Instant } | undefined;
 
   private constructor(place: Place<Tx>, name: string, calendar: Calendar, options: JobOptions, work: JobWork<Tx>) {
-    const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000 } = options;
-    const { baseMs = Math.min(10_000, capMs) } = options;
-    if (!['last', 'all', 'none'].includes(missed))
-      throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
-    for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
-      if (!Number.isInteger(value) || value < 1 || value > 1000)
-        throw invalid(`${what} must be a whole number from 1 to 1000, not ${shown(value)}`);
-    for (const [what, value] of Object.entries({ baseMs, capMs }))
-      if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
-        throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
-    const { runningMax = Number.POSITIVE_INFINITY } = options;
-    if (Math.floor(runningMax) !== runningMax || runningMax < 1)
-      throw invalid(`runningMax must be a whole number from 1 on, not ${shown(runningMax)}`);
+    const { missed, attemptsMax, historyMax, baseMs, capMs, runningMax } = checked(options);
     this.#room = place.running.roomFor(runningMax);
     this.name = name;
     this.#place = place;
@@ -288,6 +276,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number; readonly seen?: Seen }> {
     if (this.#isOver || this.#place.running.isEnding) return { dueInMs: LOOK_MS, othersMs: 0 };
     const { clock } = this.#place.env;
+    const askedAt = clock.monotonic();
     const now = await this.#book.now();
     const at = clock.monotonic();
     const ahead = this.#ahead !== undefined && at - this.#ahead.at < 3 * AHEAD_MS ? this.#ahead : undefined;
@@ -301,7 +290,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     }
     this.#checkTime(record, now);
     const due = dueAt(record, this.#rules, now) ?? Number.POSITIVE_INFINITY;
-    if (due <= now) return { dueInMs: 0, othersMs: this.#othersTurnMs(now), seen: { page, now, at } };
+    if (due <= now) return { dueInMs: 0, othersMs: this.#othersTurnMs(now), seen: { page, now, askedAt, at } };
     if (due - now <= 2 * AHEAD_MS) {
       this.#ahead = ahead ?? { page, at };
       // The calendar remembers it.
@@ -331,8 +320,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #claim(held: Held<Tx>, cameAt: number, seen: Seen): Promise<Begun<Tx>> {
     const { clock } = this.#place.env;
     const token = String(held.token);
-    const ageMs = clock.monotonic() - seen.at;
-    const now = ageMs < FRESH_MS ? seen.now + ageMs : await this.#book.now();
+    const isFresh = clock.monotonic() - seen.askedAt < FRESH_MS;
+    const now = isFresh ? seen.now + (clock.monotonic() - seen.at) : await this.#book.now();
     const at = clock.monotonic();
     let claimed!: Claim;
     // Whether the engine has it must be known: otherwise the run would count as one that vanished.

@@ -1,4 +1,5 @@
 import type { BackoffOptions } from '@quorate/patterns/resilience';
+import { invalid, shown } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { ScheduleOptions } from './calendar.ts';
@@ -36,3 +37,23 @@ export interface JobTurn<Tx> {
 }
 
 export type JobWork<Tx> = (turn: JobTurn<Tx>) => unknown;
+
+type Checked = Record<'attemptsMax' | 'historyMax' | 'baseMs' | 'capMs' | 'runningMax', number> & { missed: Missed };
+
+/** With their defaults. */
+export function checked(options: JobOptions): Checked {
+  const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000 } = options;
+  const { baseMs = Math.min(10_000, capMs) } = options;
+  if (!['last', 'all', 'none'].includes(missed))
+    throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
+  for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
+    if (!Number.isInteger(value) || value < 1 || value > 1000)
+      throw invalid(`${what} must be a whole number from 1 to 1000, not ${shown(value)}`);
+  for (const [what, value] of Object.entries({ baseMs, capMs }))
+    if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
+      throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
+  const { runningMax = Number.POSITIVE_INFINITY } = options;
+  if (Math.floor(runningMax) !== runningMax || runningMax < 1)
+    throw invalid(`runningMax must be a whole number from 1 on, not ${shown(runningMax)}`);
+  return { missed, attemptsMax, historyMax, baseMs, capMs, runningMax };
+}
