@@ -32,6 +32,9 @@ export function checkFrom(what: string, value: number, bound: number): number {
   return value;
 }
 
+/** A hundred years for what is longer: people write `Number.MAX_VALUE` for no end, which no server can add to its time. */
+export const withinReach = (ms: number): number => Math.min(ms, 36_525 * 86_400_000);
+
 export function checkFunction(what: string, value: unknown): void {
   if (typeof value !== 'function') throw invalid(`${what} must be a function, not ${shown(value)}`);
 }

@@ -13,17 +13,17 @@ import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
-import { prolong } from '../prolong.ts';
 import { whileQueued } from '../termination.ts';
 import { drawId, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
-import { decode, encode, errorOf, failureOf, type Kept, leftOf } from './kept.ts';
+import { decode, errorOf, failureOf, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
 import { namesakesIn } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
 import { Source } from './source.ts';
 import { tellingErrors } from './unseen-errors.ts';
+import { RETRY_MS, type Times, Writer } from './writer.ts';
 
 /** `gone`: the revision of this process's copy, when the engine has no value any more. */
 type Found = { gone?: bigint | undefined };
@@ -51,8 +51,6 @@ interface Look {
 
 const LOOK_MIN_MS = 20;
 const LOOK_MAX_MS = 250;
-/** A source that has failed is asked no sooner, however many want it. */
-const RETRY_MS = 1000;
 /** Stands for the lease, where the age says that nobody is to fetch. */
 const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
 /** When a fetch fails with an `AbortError`, `StaleWhileRevalidate` lets those who still wait begin anew. */
@@ -68,13 +66,13 @@ export class Cache<V> {
   readonly #leases: Leases;
   readonly #fetchers: FetchLeases;
   readonly #source: Source<V>;
-  readonly #options: Required<Omit<CacheOptions, 'entriesMax' | 'onError'>>;
+  readonly #options: Times;
   readonly #onError: (key: string, error: unknown) => void;
   readonly #own: StaleWhileRevalidate<Known<V>>;
   readonly #forgotten: Forgotten;
   readonly #time: EngineClock;
   readonly #looks = new Pace();
-  readonly #keeps = new Pace();
+  readonly #writer: Writer;
 
   constructor(place: Place<never>, name: string, load: Load<V>, options: CacheOptions) {
     this.name = checkName(name);
@@ -96,6 +94,7 @@ export class Cache<V> {
     this.#source = new Source(this.#place, name, load, loadMs);
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
     this.#onError = tellingErrors(name, onError, place.lines.closing);
+    this.#writer = new Writer(this.#place, this.#fetchers, this.#time, this.#options, this.#onError);
     const { env } = place;
     this.#own = new StaleWhileRevalidate(env, {
       freshMs,
@@ -153,41 +152,12 @@ export class Cache<V> {
     const here = namesakesIn(this.#place.lines);
     here.forget(this.name, text);
     try {
-      while (!(await this.#remove(this.#record(text)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
-      await this.#forgotten.note(this.#record(text), this.#keptMs).catch((error) => this.#onError(key, error));
+      while (!(await this.#writer.remove(this.#record(text)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
+      await this.#forgotten.note(this.#record(text), this.#writer.keptMs).catch((error) => this.#onError(key, error));
     } finally {
       // Somebody may have asked meanwhile, and got the old one.
       here.forget(this.name, text);
     }
-  }
-
-  /** False when it has changed meanwhile. */
-  async #remove(name: string): Promise<boolean> {
-    const [records, leases] = [this.#records, this.#leases];
-    const { loadMs } = this.#options;
-    const { closing } = this.#place.lines;
-    const attempt = drawId(this.#place.env);
-    const stored = await records.get(name);
-    if (stored !== undefined) await leases.release(name, decode<V>(stored).attempt);
-    try {
-      const isFetched = (await this.#fetchers.take(name, attempt, closing)).kind === 'busy';
-      const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
-      if (isFetched) await prolong(records, name, stored?.revision ?? 0n, this.#keptMs);
-      const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
-      // Should who fetches die, nobody else would remove it. It may be the next value by now.
-      if (isFetched && answer.stored) await records.expire?.(name, Math.max(2 * loadMs, this.#keptMs));
-      return answer.stored;
-    } finally {
-      await leases.release(name, attempt).catch((error: unknown) => {
-        void this.#fetchers.leave({ name, attempt }, closing);
-        throw error;
-      });
-    }
-  }
-
-  get #keptMs(): number {
-    const { freshMs, staleMs, staleIfErrorMs } = this.#options;
-    return freshMs + Math.max(staleMs, staleIfErrorMs, RETRY_MS);
   }
 
   #record(key: string): string {
@@ -391,7 +361,7 @@ export class Cache<V> {
       // That there is nothing is an answer, too.
       if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
       const kept = { value, at: this.#time.now() - lateMs, freshMs, ...by };
-      const answer = await this.#keep(key, filler, kept, revision, freshMs);
+      const answer = await this.#writer.keep(key, filler, kept, revision);
       const ageMs = Math.max(answer === undefined ? freshMs : 0, env.clock.monotonic() - fetchedAt);
       return { value, ageMs, fetchedAt, revision: answer ?? OVERTAKEN };
     } catch (error) {
@@ -405,14 +375,14 @@ export class Cache<V> {
           old === undefined
             ? { value: null, at: 0, isForgotten: true }
             : { value: old.value, at: now - old.ageMs, isFailing: true };
-        await this.#tellFailure(filler, { ...kept, ...by, failure, failedAt }, revision).catch(
-          () => void this.#fetchers.leave(filler, lines.closing),
-        );
+        await this.#writer
+          .tellFailure(filler, { ...kept, ...by, failure, failedAt }, revision)
+          .catch(() => void this.#fetchers.leave(filler, lines.closing));
         throw error;
       }
       this.#onError(key, error);
       const kept = { value: old.value, at: now - old.ageMs, ...by, isFailing: true, failedAt };
-      const answer = await this.#keep(key, filler, kept, revision, RETRY_MS);
+      const answer = await this.#writer.keep(key, filler, kept, revision);
       return {
         ...old,
         ageMs: ageMs + Math.max(0, this.#time.now() - failedAt),
@@ -422,72 +392,5 @@ export class Cache<V> {
     } finally {
       if (!isClosed) outOfTheWay();
     }
-  }
-
-  /** To those who wait for what could not be fetched. */
-  async #tellFailure(filler: Filler, kept: Kept<V | null>, ifRevision: bigint): Promise<void> {
-    const { name } = filler;
-    await prolong(this.#records, name, ifRevision, this.#keptMs);
-    // It has changed if the key was forgotten meanwhile: then that is what others have to know.
-    const { revision } = await this.#records.put(name, encode(kept), ifRevision, filler);
-    // Or its time was up during the load.
-    if (revision === 0n) await this.#records.put(name, encode({ ...kept, value: null, isForgotten: true }), 0n, filler);
-    const { freshMs, staleMs, loadMs } = this.#options;
-    const standsForMs = kept.isFailing === true ? Math.ceil(kept.at + freshMs + staleMs - this.#time.now()) : 0;
-    // While nobody else can fetch: else it might meet the next value.
-    await this.#records.expire?.(name, Math.max(2 * loadMs, standsForMs));
-    await this.#fetchers.end(filler, RETRY_MS);
-  }
-
-  /** Gives the revision, or 0n when the engine does not take it: then the others fetch for themselves. Undefined: the key was forgotten meanwhile. */
-  async #keep(
-    key: string,
-    filler: Filler,
-    kept: Kept<V>,
-    ifRevision: bigint,
-    forMs: number,
-  ): Promise<bigint | undefined> {
-    const { lines } = this.#place;
-    const bytes = encode(kept);
-    const keep = async (): Promise<bigint | undefined> => {
-      const revision = await this.#store(filler, bytes, kept.isFailing === true, ifRevision, forMs);
-      // It is fresh for all, also where it gets no end.
-      if (revision !== undefined)
-        await this.#records.expire?.(filler.name, this.#keptMs).catch((error) => this.#onError(key, error));
-      return revision;
-    };
-    try {
-      return await lines.leaves(this.#keeps.run(keep));
-    } catch (error) {
-      this.#onError(key, error);
-      void this.#fetchers.leave(filler, lines.closing);
-      return 0n;
-    }
-  }
-
-  async #store(
-    filler: Filler,
-    bytes: Uint8Array,
-    isFailing: boolean,
-    ifRevision: bigint,
-    forMs: number,
-  ): Promise<bigint | undefined> {
-    const [records, leases] = [this.#records, this.#leases];
-    const { name, attempt } = filler;
-    await prolong(records, name, ifRevision, this.#keptMs);
-    let answer = await records.put(name, bytes, ifRevision, filler);
-    while (!answer.stored) {
-      const stored = await records.get(name);
-      // An old value is not put back where there is none any more.
-      if (stored === undefined ? isFailing : decode<V>(stored).isForgotten === true) {
-        if (stored !== undefined) await records.put(name, undefined, stored.revision, filler);
-        await leases.release(name, attempt);
-        return undefined;
-      }
-      // Its time was up, or it was written late, by who had the lease before.
-      answer = await records.put(name, bytes, stored?.revision ?? 0n, filler);
-    }
-    await this.#fetchers.end(filler, forMs);
-    return answer.revision;
   }
 }

@@ -2,6 +2,7 @@
  * Who fetches a value has a lease of its name. Where that can be made longer and shorter, it then lasts for as long as the value is fresh: so the engine's clock says when the
  * next one fetches. Elsewhere it is given back, and the age of the value says so.
  */
+import { withinReach } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
@@ -39,7 +40,7 @@ export class FetchLeases {
     this.#env = env;
     this.#leases = inTime(env, leases, ENGINE_MS);
     this.#patient = leases;
-    this.#loadMs = loadMs;
+    this.#loadMs = withinReach(loadMs);
     this.#ttlMinMs = guarantees.ttlMinMs;
     this.#goesByAge = leases.isTimeFixed === true || guarantees.ttlMinMs > shortestMs;
   }
@@ -114,8 +115,9 @@ export class FetchLeases {
 
   /** He has done: for so long nobody is to fetch. */
   async end({ name, token, attempt }: Filler, forMs: number): Promise<void> {
+    const ttlMs = Math.max(Math.ceil(withinReach(forMs)), this.#ttlMinMs, 1);
     const end = (): Promise<boolean> =>
-      this.#goesByAge ? this.#leases.release(name, attempt) : this.#leases.renew(name, token, forMs);
+      this.#goesByAge ? this.#leases.release(name, attempt) : this.#leases.renew(name, token, ttlMs);
     try {
       await end();
     } catch (error) {

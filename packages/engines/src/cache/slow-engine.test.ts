@@ -45,3 +45,13 @@ test('who has seen the value of another too late, and fails to fetch its own, is
     expect(await given).toBe('old');
     expect(load).toHaveBeenCalledOnce();
   }));
+
+test('a value that was stored slowly is fetched again without a wait', () =>
+  simulated(async (shared, env, { records }) => {
+    const put = records.put.bind(records);
+    vi.spyOn(records, 'put').mockImplementationOnce((...given) => pause(env, 1500).then(() => put(...given)));
+    const cache = shared.cache('c', () => env.clock.monotonic(), { freshMs: 5000 });
+    const first = await cache.get('k');
+    await pause(env, 3600);
+    expect((await cache.get('k')) - first).toBeCloseTo(5100, -2);
+  }));

@@ -1,5 +1,5 @@
 /** What several may have at a time: permits, and calls per second. */
-import { pause } from '../world.ts';
+import { drawId, pause } from '../world.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
@@ -250,6 +250,20 @@ export const shareCases: readonly EngineCase[] = [
         expectEqual((await ten!.tryTake({ amount: 10 })).taken, true, 'all at once');
         expectEqual((await ten!.tryTake()).taken, false, 'one more');
         expectEqual((await twenty!.tryTake({ amount: 10 })).taken, true, 'as many again under a quota that has grown');
+      }),
+  },
+  {
+    name: 'a value can be fresh, and a window can last, for longer than the engine counts',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { shared } = client!;
+        const [name, errors] = [`endless ${drawId(subject.env)}`, [] as string[]];
+        const onError = (_key: string, error: unknown): void => void errors.push(String(error));
+        await shared.cache(name, () => 1, { freshMs: Number.MAX_VALUE, onError }).get('k');
+        expectEqual(errors, [], 'errors of the cache');
+        if (shared.engine.meters?.spendWithin === undefined) return;
+        const limit = shared.limit(name, { max: 1, windowMs: Number.MAX_VALUE });
+        for (const taken of [true, false]) expectEqual((await limit.tryTake()).taken, taken, 'whether a call passes');
       }),
   },
 ];

@@ -72,7 +72,7 @@ export class Limit {
     this.#lastLine = new LimitLine(env, limits, this.#meter);
   }
 
-  /** Takes it if it is there, and never waits. Rejects only when the engine cannot be asked. */
+  /** Takes it if it is there, and never waits: so a loop on it needs a pause, or `take`. Rejects only when the engine cannot be asked. */
   tryTake(options: SpendOptions = {}): Promise<Verdict> {
     return TAKE.isObserved ? this.#observed(options, false, () => this.#tryTake(options)) : this.#tryTake(options);
   }

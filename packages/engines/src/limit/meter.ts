@@ -1,5 +1,5 @@
 /** One limit in its engine: a smooth rate or a strict quota, and the questions about it. */
-import { checkAbove } from '../arguments.ts';
+import { checkAbove, withinReach } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
@@ -147,7 +147,7 @@ function ruleOf(engine: Engine<never>, options: MeterOptions): MeterLimit | Quot
   if (!Number.isInteger(max) || max! < 1 || max! > MAX)
     throw invalid(`max must be a whole number from 1 to ${MAX}, not ${shown(max)}: for more, give perSecond`);
   if (meters.spendWithin === undefined) throw unsupported(`${engine.name} has no quotas, only limits with perSecond`);
-  return { max: max!, windowMs: checkAbove('windowMs', windowMs!, 0) };
+  return { max: max!, windowMs: withinReach(checkAbove('windowMs', windowMs!, 0)) };
 }
 
 const unsupported = (why: string): EngineError => new EngineError('unsupported', `${why}: keep this in another engine`);

@@ -1,4 +1,4 @@
-import { checkAbove } from '../arguments.ts';
+import { checkAbove, withinReach } from '../arguments.ts';
 import { invalid } from '../engine-error.ts';
 import type { Engine } from '../ports.ts';
 
@@ -14,5 +14,5 @@ export function ttlOn<Tx>(
   const { ttlMinMs } = guarantees;
   const ttlMs = checkAbove('ttlMs', askedMs ?? Math.max(usualMs, ttlMinMs), 0);
   if (ttlMs < ttlMinMs) throw invalid(`ttlMs must be at least ${ttlMinMs} on ${name}, not ${ttlMs}`);
-  return ttlMs;
+  return withinReach(ttlMs);
 }
