@@ -21,6 +21,9 @@ export const microseconds = (ms: number): number => Math.ceil(ms * 1000);
 /** With `sql_safe_updates` MariaDB takes a list of rows for a change without a key. To MySQL this is a comment. */
 export const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
 
+/** Without `unique_checks`, as in imports, MariaDB fills an empty table in bulk: it locks all of it, and any later error undoes the transaction in silence (MDEV-515). */
+export const INSERT = '/*M! set statement unique_checks = 1 for */ insert';
+
 /** By old statistics a server takes a join that reads few rows for one above its `max_join_size`. */
 export const SELECT_BY_KEYS =
   '/*M! set statement sql_big_selects = 1 for */ select /*+ set_var(sql_big_selects = 1) */';

@@ -12,7 +12,7 @@ import type {
 } from '../outbox/outbox-store.ts';
 import type { Fence } from '../ports.ts';
 import { broughtBack, untilDone } from './client.ts';
-import { ALL, bytes, SELECT_BY_KEYS, unchecked } from './expressions.ts';
+import { ALL, bytes, INSERT, SELECT_BY_KEYS, unchecked } from './expressions.ts';
 import { ZERO_IF_WITHIN } from './within.ts';
 
 type Row = Readonly<Record<string, unknown>>;
@@ -74,7 +74,7 @@ and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.ho
     const rows = messages.map(({ id, key, body }) => [bytes(outbox), bytes(id), bytes(key), bytes(body)]);
     const { tables, writeWithin } = this.#parts;
     const list = rows.map((_, at) => `(?, ${at === 0 ? ZERO_IF_WITHIN : 0})`).join();
-    await writeWithin(tx, `insert into ${tables.outbox} (name, id, word, body, holds) values ${list}`, rows);
+    await writeWithin(tx, `${INSERT} into ${tables.outbox} (name, id, word, body, holds) values ${list}`, rows);
   }
 
   async read(

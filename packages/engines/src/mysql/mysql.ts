@@ -37,7 +37,7 @@ import {
   queryOf,
   type Result,
 } from './client.ts';
-import { ALL, bytes, either, GROWN, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
+import { ALL, bytes, either, GROWN, INSERT, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
@@ -254,7 +254,7 @@ class MysqlRecords implements Records {
     const data = value && Buffer.from(value);
     let written: Result | undefined;
     if (data !== undefined && isNew) {
-      const insert = `insert ignore into ${record} (name, value, rev) select ?, ?, ${GROWN('0')} from (${held}) h`;
+      const insert = `${INSERT} ignore into ${record} (name, value, rev) select ?, ?, ${GROWN('0')} from (${held}) h`;
       written = await this.#query(insert, [name, data, ...fence]);
     } else if (data !== undefined) {
       const update = `update (${held}) h join ${record} r set r.value = ?, r.rev = ${GROWN('r.rev')} where r.name = ? and r.rev = ?`;

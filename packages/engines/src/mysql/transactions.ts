@@ -7,7 +7,7 @@ import { Loan, lend } from '../lent.ts';
 import { anotherTransaction, type Claimed, type Pinned, type Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
 import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, saysReadOnly, undoneBy } from './client.ts';
-import { bytes, either, GROWN } from './expressions.ts';
+import { bytes, either, GROWN, INSERT } from './expressions.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
 import { storedIn } from './stored.ts';
 import { lacksSavepoint, queryWithin } from './within.ts';
@@ -109,7 +109,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     const [key, mark] = [bytes(name), bytes(String(++this.#calls))];
     this.#marks.set(claimed, mark);
     const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
-    const insert = `insert ignore into ${this.#record} (name, value, rev) values (?, ?, 0)`;
+    const insert = `${INSERT} ignore into ${this.#record} (name, value, rev) values (?, ?, 0)`;
     if (!isMine || (await query(insert, [key, mark])).count === 0) {
       const stored = storedIn((await query(read, [key])).rows);
       if (stored !== undefined || !isMine) return stored;
