@@ -157,7 +157,7 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
   test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
     const cwd = await applicationWith(name);
     const cluster = await RedisCluster.start(redisProgram!);
-    const keyPrefix = name === 'ioredis' ? 'app:' : '';
+    const keyPrefix = 'app:';
     const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }], { keyPrefix });
     try {
       const shared = redis(client);

@@ -23,8 +23,8 @@ export async function withIoredis(library: Module, url: URL, timeoutMs: number):
   );
   if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
-  const { host, port, username, password, tls, connectTimeout, keyPrefix } = one.client.options;
-  const redisOptions = { username, password, connectTimeout, ...(tls && { tls: {} }) };
+  const { host, port, username, password, db, tls, connectTimeout, keyPrefix } = one.client.options;
+  const redisOptions = { username, password, db, connectTimeout, ...(tls && { tls: {} }) };
   // Certificates are made out to names, which it would otherwise replace by their addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
   // The ready check asks any node, also one that is down and has nothing of ours.
@@ -50,15 +50,23 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
 
 export async function withNodeRedis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
   const socket = { connectTimeout: timeoutMs, reconnectStrategy: false };
-  const one = await connected(library.createClient({ url: url.href, socket }), timeoutMs);
+  const keyPrefix = url.searchParams.get('keyPrefix') || undefined;
+  const database = Number(url.pathname.slice(1) || url.searchParams.get('db'));
+  if (!Number.isInteger(database)) throw new Error('Redis: the database in the address must be a number');
+  const client = library.createClient({ url: url.href, socket, database, keyPrefix });
+  // It would list the keys of another.
+  if (keyPrefix !== undefined && client._keyPrefix === undefined)
+    throw new Error('this version of the package redis has no keyPrefix: install a later one, or ioredis');
+  const one = await connected(client, timeoutMs);
   if (!(await isNode(inTime(one.client.sendCommand(['HELLO']), timeoutMs)))) return one;
   await one.close();
   const defaults = {
+    database,
     ...(url.username !== '' && { username: decodeURIComponent(url.username) }),
     ...(url.password !== '' && { password: decodeURIComponent(url.password) }),
     socket: { ...socket, tls: url.protocol === 'rediss:' },
   };
-  return connected(library.createCluster({ rootNodes: [{ url: url.href }], defaults }), timeoutMs);
+  return connected(library.createCluster({ rootNodes: [{ url: url.href }], defaults, keyPrefix }), timeoutMs);
 }
 
 async function connected(client: Module, timeoutMs: number): Promise<Connected> {
