@@ -108,11 +108,15 @@ class FollowedRoom {
     [this.#isBusy, this.#isDue] = [true, false];
     this.stop();
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
+    const leftMs = (this.#failingSince ?? began) + FAILING_MS - began;
+    if (Number.isFinite(leftMs))
+      this.#after(Math.max(leftMs, LOOK_MS), () => this.#warn('the server is silent or away'));
     // One that fails is made again a moment later.
     const view = await this.#read().then(
       (read) => this.spared.around(read, this.#env.clock.monotonic()),
       (error: unknown) => (error instanceof EngineError ? error : undefined),
     );
+    this.stop();
     for (const see of followers) if (view !== undefined && this.followers.has(see)) see(view);
     if (this.followers.size === 0) return;
     if (view instanceof EngineError) this.#failed(view, began);
@@ -128,10 +132,13 @@ class FollowedRoom {
   #failed({ message }: EngineError, began: number): void {
     this.spared.failed();
     this.#failingSince ??= began;
-    if (this.#env.clock.monotonic() - this.#failingSince < FAILING_MS) return;
+    if (this.#env.clock.monotonic() - this.#failingSince >= FAILING_MS) this.#warn(message);
+  }
+
+  #warn(why: string): void {
     this.#failingSince = Number.POSITIVE_INFINITY;
     const what = `the room "${this.#name}" has not been read for ${FAILING_MS / 1000} seconds, and its loops wait`;
-    process.emitWarning(`${what}: ${message}`, { code: 'QUORATE_UNAVAILABLE' });
+    process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
   }
 
   #after(ms: number, work: () => void): void {
