@@ -1,4 +1,5 @@
 /** Deliveries, steps, jobs and what is done under locks are begun by the dozen. Were they to compute one after the other in one turn of the event loop, no lease would be renewed meanwhile. */
+import { soon } from './soon.ts';
 import { isOfProcess } from './termination.ts';
 import type { EngineEnv } from './world.ts';
 
@@ -75,21 +76,4 @@ function nextTurn(): Promise<void> {
     };
     soon(look);
   });
-}
-
-/** Bun hears many messages before it looks at its timers. Of its two other ways, a test may have faked one. */
-function soon(call: () => void): void {
-  const { Bun } = globalThis as { Bun?: { sleep(ms: number): Promise<void> } };
-  if (Bun === undefined) byMessage(call);
-  else void Promise.race([Bun.sleep(1), new Promise(setImmediate)]).then(call);
-}
-
-function byMessage(call: () => void): void {
-  const { port1, port2 } = new MessageChannel();
-  port1.addEventListener('message', () => {
-    port1.close();
-    call();
-  });
-  port1.start();
-  port2.postMessage(undefined);
 }

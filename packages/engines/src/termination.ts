@@ -1,5 +1,6 @@
 /** SIGTERM in a program that has no handler for it: holders get a moment to stop and give back, and then it ends by the signal. See docs/decisions/0013. */
 import { Holds, type Named } from './lock/holds.ts';
+import { soon } from './soon.ts';
 import type { EngineEnv } from './world.ts';
 
 /** Well within what supervisors wait before they kill: 10 seconds and more. */
@@ -28,13 +29,16 @@ export const isOfProcess = (env: EngineEnv): boolean => ofProcess.has(env);
 
 /**
  * To be awaited before each refusal that takes no time. A loop that asks again at once would keep holders from giving back, and timers from ending the
- * process. Not each time: a test that fakes time is to get its refusal.
+ * process. A test that fakes time gets its refusal, whether or not it advances that.
  */
 export function brakeIn(env: EngineEnv): () => Promise<void> {
   let refusals = 0;
   return async () => {
-    if (++refusals % REFUSALS_AT_ONCE === 0 && ofProcess.has(env))
-      await new Promise((resolve) => setTimeout(resolve, 1));
+    if (++refusals % REFUSALS_AT_ONCE !== 0 || !ofProcess.has(env)) return;
+    await new Promise<void>((resolve) => {
+      setTimeout(resolve, 1);
+      if (typeof MessageChannel === 'function') soon(resolve);
+    });
   };
 }
 
