@@ -187,3 +187,15 @@ test('a late answer about the time does not shorten the pause after a failure', 
     await pause(env, 20_000);
     expect(begun[1]! - begun[0]!).toBeCloseTo(5000, -2);
   }));
+
+test('many calls of runNow at once are one write, and one run', () =>
+  simulated(async (shared, env, { records }) => {
+    const work = vi.fn();
+    const job = await shared.job('x', { everyMs: 1e10 }, work);
+    const put = vi.spyOn(records, 'put');
+    expect(await Promise.all(Array.from({ length: 50 }, () => job.runNow()))).not.toContain(false);
+    await pause(env, 1000);
+    // With the beginning and the end of the run.
+    expect(put).toHaveBeenCalledTimes(3);
+    expect(work).toHaveBeenCalledOnce();
+  }));

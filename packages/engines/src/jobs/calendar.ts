@@ -1,4 +1,5 @@
 /** When a job is due. All instances must come to the same times, whatever their clocks and zones: so a time zone is never that of the process. */
+import { LruMap } from '@quorate/patterns/resilience';
 import type { Cron } from 'croner';
 import { checkAbove } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
@@ -50,6 +51,9 @@ function everyCalendar(everyMs: number): Calendar {
 
 const ISO_DATE = /^\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-][\d:]+)?$/;
 
+/** No job keeps one: each takes 80 KB. */
+const lately = new LruMap<Cron>(32);
+
 /** Nobody else loads the library. */
 async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   if (typeof cron !== 'string') throw invalid(`cron must be text as '0 3 * * *', not ${shown(cron)}`);
@@ -60,12 +64,19 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
     );
   checkZone(timeZone);
   const library = await import('croner');
+  const zone = new Zone(timeZone);
   const domAndDow = needsBothDays(cron);
-  const read = (pattern: string, timezone: string): Cron =>
-    new library.Cron(withOneSunday(pattern), { timezone, paused: true, fixedTimeRule: 'no-wildcard', domAndDow });
+  const read = (pattern: string, timezone: string): Cron => {
+    const key = `${timezone} ${pattern}`;
+    const options = { timezone, paused: true, fixedTimeRule: 'no-wildcard', domAndDow } as const;
+    const made = lately.get(key) ?? new library.Cron(withOneSunday(pattern), options);
+    lately.set(key, made);
+    return made;
+  };
   const timesOf = ({ pattern, isWrittenOut }: Pattern): Times => {
-    const times = timesIn(read(pattern, timeZone));
-    return isWrittenOut ? withSkipped(times, timesIn(read(pattern, 'UTC')), new Zone(timeZone)) : times;
+    const times = timesIn(() => read(pattern, timeZone));
+    const local = timesIn(() => read(pattern, 'UTC'));
+    return isWrittenOut ? withSkipped(times, local, zone) : times;
   };
   try {
     read(cron, timeZone).nextRun(new Date(0));
@@ -79,7 +90,7 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   const hasFixedTimes = patterns.every(({ isWrittenOut }) => isWrittenOut) || /:|@(?!hourly)/i.test(cron);
   const calendar: Calendar = {
     text: `${cron} ${timeZone}`,
-    ...(hasFixedTimes && timeZone !== 'UTC' && { zone: new Zone(timeZone) }),
+    ...(hasFixedTimes && timeZone !== 'UTC' && { zone }),
     ...remembering({
       next: (after) => least(all.map((times) => times.next(after))),
       last: (until) => greatest(all.map((times) => times.last(until))),
@@ -113,9 +124,12 @@ function remembering(times: Times): Times {
   };
 }
 
-const timesIn = (cron: Cron): Times => ({
-  next: (after) => cron.nextRun(new Date(after))?.getTime(),
-  last: (until) => cron.previousRuns(1, new Date(until + 1))[0]?.getTime(),
+const timesIn = (cron: () => Cron): Times => ({
+  next: (after) => cron().nextRun(new Date(after))?.getTime(),
+  last: (until) =>
+    cron()
+      .previousRuns(1, new Date(until + 1))[0]
+      ?.getTime(),
 });
 
 /**

@@ -9,6 +9,7 @@ import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll, runWithin } from '../lock/scopes.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import { Operation } from '../operations/operation.ts';
+import { Rounds } from '../rounds.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { orAborted, rest, wait } from '../world.ts';
 import { atMost } from './at-most.ts';
@@ -77,10 +78,10 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #stop = new AbortController();
   /** Aborts when there may be something to do before the next look. */
   #news = new AbortController();
-  /** The last `pause` or `resume`: on a pool one could overtake the other. */
-  #pausing: Promise<unknown> = Promise.resolve();
-  /** Of those that wait for it, the last counts. */
-  #nextPause: { readonly isPaused: true | undefined } | undefined;
+  readonly #askings = new Rounds<boolean>();
+  /** On a pool, `pause` and `resume` could overtake each other. The last one counts. */
+  readonly #pausings = new Rounds<void>();
+  #isToPause: true | undefined;
   #ended: Promise<void> = Promise.resolve();
   /** Under which `work` runs at this moment. */
   #running: Held<Tx> | undefined;
@@ -135,7 +136,11 @@ export class Job<Tx = never> implements AsyncDisposable {
    * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once. False while it
    * runs, since runs never overlap. Does not wait for the run.
    */
-  async runNow(): Promise<boolean> {
+  runNow(): Promise<boolean> {
+    return this.#askings.join(this.name, () => this.#askForRun());
+  }
+
+  async #askForRun(): Promise<boolean> {
     const now = await this.#book.now();
     await this.#endOrphan(now);
     let asked: KeptRun | undefined;
@@ -176,16 +181,13 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   async #setPaused(isPaused: true | undefined): Promise<void> {
-    const set = async (): Promise<void> => {
-      const wanted = this.#nextPause!.isPaused;
-      this.#nextPause = undefined;
+    this.#isToPause = isPaused;
+    await this.#pausings.join(this.name, async () => {
+      const wanted = this.#isToPause;
       const now = await this.#book.now();
       // Also when it is so already: the opposite may have timed out, and still be on its way.
       await this.#book.change((record) => withPause(register(record, this.#rules, now), wanted, now));
-    };
-    if (this.#nextPause === undefined) this.#pausing = this.#pausing.then(set, set);
-    this.#nextPause = { isPaused };
-    await this.#pausing;
+    });
   }
 
   /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end, and within that of a job which this work is stopping. */

@@ -6,6 +6,7 @@ import { lossIn, partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Records, Stored } from '../ports.ts';
+import { Rounds } from '../rounds.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 
@@ -24,11 +25,6 @@ const ATTEMPTS_MAX = 20;
 const ATTEMPTS_AT_ONCE = 3;
 const PAUSE_MS = 50;
 
-interface Change {
-  changed: Changed;
-  readonly done: Promise<void>;
-}
-
 /** Configuration that all instances share and follow. One record has all of it, so that settings which change together are seen together. */
 export class Settings<T extends object> implements AsyncDisposable {
   readonly name: string;
@@ -41,8 +37,8 @@ export class Settings<T extends object> implements AsyncDisposable {
   #revision = 0n;
   #values: Readonly<T>;
   /** What was asked for while the last change was under way, in one. */
-  #next: Change | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  #unsent: Changed = {};
+  readonly #writes = new Rounds<void>();
 
   /** Resolves with the values that there are. They are followed until `close`, or until all that is shared is closed. */
   static async open<Tx, T extends object>(
@@ -80,19 +76,12 @@ export class Settings<T extends object> implements AsyncDisposable {
   async set(changes: { readonly [K in keyof T]?: T[K] | undefined }): Promise<void> {
     checkObject('the changes', changes);
     const read = Object.entries(changes).map(([setting, value]) => [setting, this.#read(setting, value)] as const);
-    this.#next ??= this.#afterLast();
-    this.#next.changed = { ...this.#next.changed, ...Object.fromEntries(read) };
-    return this.#next.done;
-  }
-
-  #afterLast(): Change {
-    const done = this.#last.then(() => {
-      const { changed } = this.#next!;
-      this.#next = undefined;
-      return this.#write(changed);
+    this.#unsent = { ...this.#unsent, ...Object.fromEntries(read) };
+    return this.#writes.join(this.name, () => {
+      const unsent = this.#unsent;
+      this.#unsent = {};
+      return this.#write(unsent);
     });
-    this.#last = done.catch(() => {});
-    return { changed: {}, done };
   }
 
   async #write(changes: Changed): Promise<void> {
