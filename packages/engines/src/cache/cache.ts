@@ -23,10 +23,11 @@ import { namesakesIn } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
 import { Source } from './source.ts';
 import { tellingErrors } from './unseen-errors.ts';
+import { type Waiter, Waiting } from './waiting.ts';
 import { RETRY_MS, type Times, Writer } from './writer.ts';
 
 /** `gone`: the revision of this process's copy, when the engine has no value any more. */
-type Found = { gone?: bigint | undefined };
+type Found<V> = Waiter<Known<V>> & { gone?: bigint | undefined };
 
 const GET: Names<CacheGetOptions> = { signal: true };
 
@@ -51,6 +52,8 @@ interface Look {
 
 const LOOK_MIN_MS = 20;
 const LOOK_MAX_MS = 250;
+/** No look takes so long: the process has stood still. */
+const STILL_MS = 4 * ENGINE_MS;
 /** Stands for the lease, where the age says that nobody is to fetch. */
 const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
 /** When a fetch fails with an `AbortError`, `StaleWhileRevalidate` lets those who still wait begin anew. */
@@ -72,6 +75,7 @@ export class Cache<V> {
   readonly #forgotten: Forgotten;
   readonly #time: EngineClock;
   readonly #looks = new Pace();
+  readonly #waiting = new Waiting<Known<V>>();
   readonly #writer: Writer;
 
   constructor(place: Place<never>, name: string, load: Load<V>, options: CacheOptions) {
@@ -152,8 +156,11 @@ export class Cache<V> {
     const here = namesakesIn(this.#place.lines);
     here.forget(this.name, text);
     try {
-      while (!(await this.#writer.remove(this.#record(text)))) await rest(this.#place.env, LOOK_MIN_MS, undefined);
-      await this.#forgotten.note(this.#record(text), this.#writer.keptMs).catch((error) => this.#onError(key, error));
+      const record = this.#record(text);
+      await here.removing(record, async () => {
+        await this.#writer.remove(record);
+        await this.#forgotten.note(record, this.#writer.keptMs).catch((error) => this.#onError(key, error));
+      });
     } finally {
       // Somebody may have asked meanwhile, and got the old one.
       here.forget(this.name, text);
@@ -168,9 +175,10 @@ export class Cache<V> {
   #fetchForAll(key: string, isWaiting: () => boolean): Promise<Known<V>> {
     const { closing } = this.#place.lines;
     const wasClosed = closing.aborted;
-    const found: Found = {};
-    return this.#fetch(key, () => closing.aborted === wasClosed || isWaiting(), found).catch(async (cause: unknown) => {
-      const text = textOfKey(this.name, key);
+    const text = textOfKey(this.name, key);
+    const found: Found<V> = {};
+    const fetch = () => this.#fetch(key, () => closing.aborted === wasClosed || isWaiting(), found);
+    return this.#waiting.during(text, found, fetch).catch(async (cause: unknown) => {
       const isForgotten = found.gone && (await this.#forgotten.has(this.#record(text)));
       if (isForgotten && found.gone === this.#own.peek(text)?.revision) this.#own.forget(text);
       throw closing.aborted === wasClosed ? new ForAll(key, { cause }) : cause;
@@ -178,7 +186,7 @@ export class Cache<V> {
   }
 
   /** What the others have, or what this one fetches for them. */
-  async #fetch(key: string, isWanted: () => boolean, found: Found): Promise<Known<V>> {
+  async #fetch(key: string, isWanted: () => boolean, found: Found<V>): Promise<Known<V>> {
     const { env } = this.#place;
     const leases = this.#leases;
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
@@ -195,7 +203,9 @@ export class Cache<V> {
     /** Whose lease this one has ended. */
     let ended: string | undefined;
     let firstRevision: bigint | undefined;
+    let lastedMs = 0;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
+      if (found.load !== undefined) return found.load;
       // A cache must not be what a program fails for.
       const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
       if (look === undefined && !isWanted()) throw GIVEN_UP;
@@ -207,17 +217,25 @@ export class Cache<V> {
       const hasNoAge = kept === undefined || (kept.attempt === ended && kept.at > this.#time.now());
       const ageMs = hasNoAge ? Number.POSITIVE_INFINITY : Math.max(0, this.#time.now() - kept.at);
       // What this process could not store may be newer.
-      const isOutdated = known === 0n && ageMs > env.clock.monotonic() - (own?.fetchedAt ?? Number.NEGATIVE_INFINITY);
+      const ownAgeMs = env.clock.monotonic() - (own?.fetchedAt ?? Number.NEGATIVE_INFINITY);
+      const isOutdated = known === 0n && ageMs > ownAgeMs;
+      const isFailing = kept?.isFailing === true && !(isOutdated && this.#time.now() - (kept.failedAt ?? 0) > ownAgeMs);
       const isNew = kept !== undefined && stored!.revision !== known && !isOutdated;
       const needsNoWait = isNew && ageMs <= freshMs + staleMs;
-      const mayStand = needsNoWait || (kept?.isFailing === true && ageMs <= freshMs + staleIfErrorMs);
+      const mayStand = needsNoWait || (isFailing && ageMs < freshMs + staleIfErrorMs);
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
       if (taken.kind === 'taken') {
         const filling = this.#fill(key, { name, token: taken.token, attempt }, stored?.revision ?? 0n, old);
+        // An old value, which may stand in, may have been forgotten since it was read.
+        if (old === undefined) this.#waiting.share(text, filling);
         if (!needsNoWait) return filling;
         filling.catch((error: unknown) => this.#onError(key, error));
         return old!;
       }
+      const lastedBeforeMs = lastedMs;
+      lastedMs = env.clock.monotonic() - startedAt - waited.ms;
+      // Others may have joined it since, who have waited for nobody, and whom no failure of meanwhile concerns.
+      if (lastedMs - lastedBeforeMs > STILL_MS) return this.#fetch(key, isWanted, found);
       // `freshMs` has been lowered since: then the age decides.
       const lastsTooLong = (kept?.freshMs ?? 0) > freshMs;
       const goesByAge = lastsTooLong || this.#fetchers.goesByAge;
@@ -251,12 +269,11 @@ export class Cache<V> {
         return this.#fetchAlone(key, 0n, freshMs - taken.retryAfterMs);
       // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
       const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
-      if (env.clock.monotonic() - startedAt - waited.ms > waitMaxMs) {
-        if (ageMs <= freshMs + staleIfErrorMs) return old!;
+      if (lastedMs > waitMaxMs) {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.
         this.#onError(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
-        return this.#fetchAlone(key, 0n, 0);
+        return ageMs < freshMs + staleIfErrorMs ? old! : this.#fetchAlone(key, 0n, 0);
       }
       await rest(
         env,
@@ -275,7 +292,7 @@ export class Cache<V> {
       return { ...fetched, ageMs: Math.max(fetched.ageMs, ageMinMs), revision };
     } catch (error) {
       const ageMs = (old?.ageMs ?? 0) + this.#time.now() - since;
-      if (old === undefined || ageMs > freshMs + staleIfErrorMs) throw error;
+      if (old === undefined || ageMs >= freshMs + staleIfErrorMs) throw error;
       this.#onError(key, error);
       return { ...old, ageMs, insteadOf: error };
     }
@@ -308,6 +325,8 @@ export class Cache<V> {
           'unavailable',
           `${name}: more keys are asked for at once than the engine answers in time`,
         );
+      if (!this.#fetchers.silence.admits(env.clock.monotonic()))
+        throw new EngineError('unavailable', `${name}: the server is silent, or its client has no connection left`);
       return lines.leaves(look());
     });
   }
@@ -369,7 +388,7 @@ export class Cache<V> {
       const failedAt = this.#time.now();
       // It has grown older while the source was asked.
       const ageMs = (old?.ageMs ?? 0) + failedAt - now;
-      if (old === undefined || ageMs > freshMs + staleIfErrorMs) {
+      if (old === undefined || ageMs >= freshMs + staleIfErrorMs) {
         const failure = failureOf(error);
         const kept =
           old === undefined

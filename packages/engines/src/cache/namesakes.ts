@@ -1,4 +1,6 @@
 /** Modules may each declare a cache of one name. Each has copies of its own, and what one forgets, all do. */
+import { Pace } from '../pace.ts';
+import { Rounds } from '../rounds.ts';
 
 interface Copies {
   forget(key: string): unknown;
@@ -6,6 +8,8 @@ interface Copies {
 
 /** Holds none of them: some programs declare their cache anew for each request. */
 export class Namesakes {
+  readonly #removals = new Rounds<void>();
+  readonly #pace = new Pace();
   readonly #byName = new Map<string, Set<WeakRef<Copies>>>();
   readonly #collected = new FinalizationRegistry<[string, WeakRef<Copies>]>(([name, gone]) => {
     const all = this.#byName.get(name)!;
@@ -21,6 +25,11 @@ export class Namesakes {
 
   forget(name: string, key: string): void {
     for (const weak of this.#byName.get(name) ?? []) weak.deref()?.forget(key);
+  }
+
+  /** From the engine. Programs forget a list for each row that they write, and thousands of keys after an import. */
+  removing(record: string, remove: () => Promise<void>): Promise<void> {
+    return this.#removals.join(record, () => this.#pace.run(remove));
   }
 }
 

@@ -55,3 +55,31 @@ test('a value that was stored slowly is fetched again without a wait', () =>
     await pause(env, 3600);
     expect((await cache.get('k')) - first).toBeCloseTo(5100, -2);
   }));
+
+test('little piles up in the client of a silent engine, and values are shared again afterwards', () =>
+  simulated(async (shared, env, { leases, records }) => {
+    const take = vi.spyOn(leases, 'take').mockReturnValue(new Promise(() => {}));
+    const cache = shared.cache('c', (key) => key, { freshMs: 60_000, onError() {} });
+    await Promise.all(Array.from({ length: 2000 }, (_, i) => pause(env, i * 30).then(() => cache.get(`k${i}`))));
+    expect(take.mock.calls.length).toBeLessThan(200);
+    take.mockRestore();
+    await pause(env, 2000);
+    for (const key of ['a', 'b']) await cache.get(key);
+    expect(await records.list('cache/')).toHaveLength(2);
+  }));
+
+test('a failure of before an outage brings back no value that is older than one of during it', () =>
+  simulated(async (shared, env, { leases }) => {
+    const load = vi.fn(() => pause(env, 500).then(() => 'new'));
+    load.mockResolvedValueOnce('old').mockRejectedValueOnce(new Error('down'));
+    const open = () => shared.cache('c', load, { freshMs: 1000, staleIfErrorMs: 600_000, onError() {} });
+    const [cache, given] = [open(), [] as string[]];
+    for (let i = 0; i < 3; i++) {
+      if (i === 2) vi.spyOn(leases, 'take').mockRejectedValueOnce(new Error('away'));
+      given.push(await cache.get('k'));
+      await pause(env, 2000);
+    }
+    void open().get('k');
+    await pause(env, 100);
+    expect([...given, await cache.get('k')]).toEqual(['old', 'old', 'new', 'new']);
+  }));

@@ -3,9 +3,9 @@ import type { EngineClock } from '../engine-clock.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
 import { Pace } from '../pace.ts';
-import type { Leases, Records } from '../ports.ts';
+import type { Leases, Records, Stored } from '../ports.ts';
 import { prolong } from '../prolong.ts';
-import { drawId } from '../world.ts';
+import { drawId, rest } from '../world.ts';
 import { ENGINE_MS, type FetchLeases, type Filler } from './fetch-leases.ts';
 import { decode, encode, type Kept } from './kept.ts';
 import type { CacheOptions } from './options.ts';
@@ -15,6 +15,7 @@ type OnError = (key: string, error: unknown) => void;
 
 /** A source that has failed is asked no sooner, however many want it. */
 export const RETRY_MS = 1000;
+const AGAIN_MS = 20;
 
 export class Writer {
   /** For so long a value may be of use. */
@@ -39,13 +40,24 @@ export class Writer {
     this.#onError = onError;
   }
 
+  /** Also what is being fetched. */
+  async remove(name: string): Promise<void> {
+    for (let stored = await this.#records.get(name); !(await this.#remove(name, stored)); ) {
+      const before = stored && decode(stored).attempt;
+      await rest(this.#place.env, AGAIN_MS, undefined);
+      stored = await this.#records.get(name);
+      const kept = stored && decode(stored);
+      // Another instance has forgotten it since this call.
+      if (kept?.isForgotten === true && kept.failure === undefined && kept.attempt !== before) return;
+    }
+  }
+
   /** False when it has changed meanwhile. */
-  async remove(name: string): Promise<boolean> {
+  async #remove(name: string, stored: Stored | undefined): Promise<boolean> {
     const [records, leases] = [this.#records, this.#leases];
     const { loadMs } = this.#times;
     const { closing } = this.#place.lines;
     const attempt = drawId(this.#place.env);
-    const stored = await records.get(name);
     if (stored !== undefined) await leases.release(name, decode(stored).attempt);
     try {
       const isFetched = (await this.#fetchers.take(name, attempt, closing)).kind === 'busy';

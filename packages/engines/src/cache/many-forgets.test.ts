@@ -1,0 +1,52 @@
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+const options = { freshMs: 60_000 };
+const times = <T>(length: number, call: (i: number) => Promise<T>): Promise<T[]> =>
+  Promise.all(Array.from({ length }, (_, i) => call(i)));
+
+test.each([
+  [1, 1],
+  [30, 60],
+])('a key that %i instances forget many times at once takes at most %i writes', (instances, writesMax) =>
+  simulated(async (shared, env, engine) => {
+    await shared.cache('c', () => 'old', options).get('k');
+    const put = vi.spyOn(engine.records, 'put');
+    await times(instances, () => {
+      const each = new Coordinator(engine, env);
+      return times(100, () => each.cache('c', () => '', options).forget('k'));
+    });
+    expect(put.mock.calls.length).toBeLessThanOrEqual(writesMax);
+    expect(await shared.cache('c', () => 'new', options).get('k')).toBe('new');
+  }),
+);
+
+test('thousands of keys are forgotten in turns, so that none times out', () =>
+  simulated(async (shared, env, { records }) => {
+    let queue = Promise.resolve(undefined);
+    vi.spyOn(records, 'get').mockImplementation(() => {
+      queue = queue.then(() => pause(env, 5)).then(() => undefined);
+      return queue;
+    });
+    const cache = shared.cache('c', () => 1, options);
+    await expect(times(2000, (i) => cache.forget(`k${i}`))).resolves.toHaveLength(2000);
+  }));
+
+test('who reads a key that is forgotten all the time gets the first load that begins after he came', () =>
+  simulated(async (shared, env) => {
+    let written = 0;
+    const load = async (): Promise<number> => {
+      const read = written;
+      await pause(env, 400);
+      return read;
+    };
+    const cache = shared.cache('c', load, options);
+    await times(50, async (i) => {
+      await pause(env, i * 150);
+      written = i;
+      await cache.forget('k');
+      expect([0, 1, 2, 3]).toContain((await cache.get('k')) - i);
+    });
+  }));
