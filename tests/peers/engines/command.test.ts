@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -156,16 +157,17 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
 
   test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
     const cwd = await applicationWith(name);
-    const cluster = await RedisCluster.start(redisProgram!);
+    // From Valkey 9 on, a cluster has several databases.
+    const db = /^Valkey .*v=(9|\d\d)\./.test(String(execFileSync(redisProgram!, ['--version']))) ? 2 : 0;
+    const cluster = await RedisCluster.start(redisProgram!, ...(db === 0 ? [] : ['--cluster-databases', '3']));
     const keyPrefix = 'app:';
-    const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }], { keyPrefix });
+    const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }], { keyPrefix, redisOptions: { db } });
     try {
       const shared = redis(client);
       await shared.lock('door').take();
       for (const { host, port } of cluster.nodes) {
-        const ended = await quorate(['locks', '--json', '--engine', `redis://${host}:${port}?keyPrefix=${keyPrefix}`], {
-          cwd,
-        });
+        const address = `redis://${host}:${port}/${db}?keyPrefix=${keyPrefix}`;
+        const ended = await quorate(['locks', '--json', '--engine', address], { cwd });
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
       await shared.close({ timeoutMs: 1 });

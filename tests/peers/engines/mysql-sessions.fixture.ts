@@ -84,6 +84,18 @@ export function testSessions(port: () => number): void {
     },
   );
 
+  test('the first message of an import outlasts a duplicate that is ignored', async () => {
+    const { pool, shared } = await opened('bulk', 'unique_checks = 0, foreign_key_checks = 0');
+    await pool.query('create table t (i int primary key) select 0 as i');
+    await shared.once('import', async (given) => {
+      const tx = given as PoolConnection;
+      await tx.query('insert into t values (1)');
+      await shared.outbox('o').send(tx, { key: 'k', body: 1 });
+      await tx.query('insert ignore into t values (0)');
+    });
+    expect((await pool.query('select i from t, quorate_outbox order by i'))[0]).toEqual([{ i: 0 }, { i: 1 }]);
+  });
+
   test('a quota works with sql_safe_updates', async () => {
     const limit = (await opened('safe', 'sql_safe_updates = 1')).shared.limit('x', { max: 20, windowMs: 60_000 });
     for (let i = 0; i < 10; i++) await limit.take();

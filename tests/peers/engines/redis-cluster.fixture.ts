@@ -10,12 +10,12 @@ export class RedisCluster {
     this.nodes = nodes;
   }
 
-  static async start(program: string): Promise<RedisCluster> {
+  static async start(program: string, ...settings: string[]): Promise<RedisCluster> {
     const nodes: RedisServer[] = [];
     const slots = [0, 5461, 10_923, 16_384];
     for (const i of [0, 1, 2]) {
       const busPort = String((await freePorts(1))[0]);
-      const node = await RedisServer.start(program, '--cluster-enabled', 'yes', '--cluster-port', busPort);
+      const node = await RedisServer.start(program, '--cluster-enabled', 'yes', '--cluster-port', busPort, ...settings);
       nodes.push(node);
       if (i > 0) await nodes[0]!.ask('cluster', 'meet', node.host, String(node.port), busPort);
       const own = Array.from({ length: slots[i + 1]! - slots[i]! }, (_, n) => String(slots[i]! + n));

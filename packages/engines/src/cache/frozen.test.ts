@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { type EngineEnv, pause } from '../world.ts';
+import { encode } from './kept.ts';
 
 const options = { freshMs: 2000, staleMs: 2000, onError() {} };
 
@@ -71,5 +72,23 @@ test.each(['loading', 'reading', 'asking for the time'])('no value is fresh for 
     const cache = open();
     await cache.get('k');
     expect(await cache.get('k')).toBe(2);
+  }),
+);
+
+test.each([
+  ['value', 600_000, {}],
+  ['error', 0, { isFailing: true, failure: { name: 'Error', message: 'long ago' } }],
+])('who was frozen while he waited for another is given no old %s', (_what, staleIfErrorMs, kept) =>
+  simulated(async (_other, env) => {
+    const { shared, freeze } = freezing(env);
+    const { leases, records } = shared.engine;
+    const take = vi.spyOn(leases, 'take').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
+    const given = shared.cache('c', () => 'new', { freshMs: 1000, staleIfErrorMs }).get('k');
+    await pause(env, 500);
+    await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
+    freeze(25_000);
+    await pause(env, 500);
+    take.mockRestore();
+    expect(await given).toBe('new');
   }),
 );

@@ -43,3 +43,14 @@ test.each(['silent', 'refusing'])('after a %s server, only who does not come bac
     expect([...seen]).toEqual(['ab', 'a']);
   }),
 );
+
+test('a reading that gets no answer is warned of after ten seconds', () =>
+  simulated(async (_shared, env) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const rooms = new FollowedRooms(env, new Ears(undefined), 'rooms', () => new Promise(() => {}));
+    using _following = rooms.follow('lobby', () => {});
+    await pause(env, 9000);
+    expect(warn).not.toHaveBeenCalled();
+    await pause(env, 2000);
+    expect(warn).toHaveBeenCalledOnce();
+  }));
