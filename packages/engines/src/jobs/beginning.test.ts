@@ -199,3 +199,19 @@ test('many calls of runNow at once are one write, and one run', () =>
     expect(put).toHaveBeenCalledTimes(3);
     expect(work).toHaveBeenCalledOnce();
   }));
+
+test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs at once does not time out', (call) =>
+  simulated(async (shared, env, { records }) => {
+    const jobs = await Promise.all(
+      Array.from({ length: 400 }, (_, i) => shared.job(`${i}`, { everyMs: 1e10 }, () => {})),
+    );
+    await pause(env, 1000);
+    const get = records.get.bind(records);
+    let queue = Promise.resolve();
+    vi.spyOn(records, 'get').mockImplementation((key) => {
+      queue = queue.then(() => pause(env, 20));
+      return queue.then(() => get(key));
+    });
+    await expect(Promise.all(jobs.map((job) => job[call]()))).resolves.toHaveLength(400);
+  }),
+);

@@ -129,7 +129,7 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** The last runs, the newest first, on whichever instance. */
   async history(): Promise<readonly JobRun[]> {
-    return historyOf((await this.#book.read()).record);
+    return historyOf((await this.#place.running.calls.run(() => this.#book.read())).record);
   }
 
   /**
@@ -137,7 +137,7 @@ export class Job<Tx = never> implements AsyncDisposable {
    * runs, since runs never overlap. Does not wait for the run.
    */
   runNow(): Promise<boolean> {
-    return this.#askings.join(this.name, () => this.#askForRun());
+    return this.#askings.join(this.name, () => this.#place.running.calls.run(() => this.#askForRun()));
   }
 
   async #askForRun(): Promise<boolean> {
@@ -182,12 +182,13 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   async #setPaused(isPaused: true | undefined): Promise<void> {
     this.#isToPause = isPaused;
-    await this.#pausings.join(this.name, async () => {
+    const set = async (): Promise<void> => {
       const wanted = this.#isToPause;
       const now = await this.#book.now();
       // Also when it is so already: the opposite may have timed out, and still be on its way.
       await this.#book.change((record) => withPause(register(record, this.#rules, now), wanted, now));
-    });
+    };
+    await this.#pausings.join(this.name, () => this.#place.running.calls.run(set));
   }
 
   /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end, and within that of a job which this work is stopping. */

@@ -48,6 +48,8 @@ export class Room {
 export class Running {
   /** Many are due together. */
   readonly pace: Pace = new Pace();
+  /** For what the application asks of them: a run that is due does not wait behind that. */
+  readonly calls: Pace = new Pace();
   readonly time: SharedTime = new SharedTime();
   /** How many are at work. */
   count = 0;

@@ -15,6 +15,7 @@ import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
+import { Pace } from '../pace.ts';
 import type { Engine } from '../ports.ts';
 import { drawId } from '../world.ts';
 import type { Deliver, Message } from './delivery.ts';
@@ -79,6 +80,7 @@ const warned = new WeakSet<object>();
 /** Messages that are written in the application's own transaction and delivered once that has committed: neither without the other. */
 export class Outbox<Tx = never, M = unknown> {
   readonly name: string;
+  readonly #unparkings = new Pace();
   readonly #place: Place<Tx>;
   readonly #store: OutboxStore<Tx>;
   readonly #bells: Bells;
@@ -165,7 +167,8 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   async #unpark(key: string, drops: boolean): Promise<number> {
-    const count = await this.#inTime().unpark(this.name, checkName(key, 'key'), drops);
+    checkName(key, 'key');
+    const count = await this.#unparkings.run(() => this.#inTime().unpark(this.name, key, drops));
     this.#bells.ring(this.name);
     return count;
   }
