@@ -11,6 +11,7 @@ const LOOK_MS = 1000;
 const REST_FACTOR = 2;
 /** Loops outlast readings that fail. After so long, what they have told may all be wrong, and that is said once. */
 const FAILING_MS = 10_000;
+const HEARING_MS = 5000;
 
 type See = (view: View | EngineError) => void;
 
@@ -109,8 +110,9 @@ class FollowedRoom {
     this.stop();
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
     const leftMs = (this.#failingSince ?? began) + FAILING_MS - began;
-    if (Number.isFinite(leftMs))
-      this.#after(Math.max(leftMs, LOOK_MS), () => this.#warn('the server is silent or away'));
+    // In two steps: a process that wakes hears its timers before its answers.
+    const warnSoon = (): void => this.#after(HEARING_MS, () => this.#warn('the server is silent or away'));
+    if (Number.isFinite(leftMs)) this.#after(Math.max(leftMs - HEARING_MS, 0), warnSoon);
     // One that fails is made again a moment later.
     const view = await this.#read().then(
       (read) => this.spared.around(read, this.#env.clock.monotonic()),
