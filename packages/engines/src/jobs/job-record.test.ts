@@ -78,3 +78,11 @@ test('two runs that are asked for in one millisecond have two times, though the 
   const second = askFor(claim(done, hourly, now, 'b').record, hourly, now);
   expect([...first.runs, ...second.runs].map((run) => run.scheduledAt)).toEqual([now, now + 1]);
 });
+
+test('runs that are asked for pass a time of the schedule once at most', () => {
+  const rules: JobRules = { ...hourly, missed: 'last', historyMax: 9 };
+  let record = register(undefined, rules, 1);
+  for (const now of [10, 20, 30].map((ms) => HOUR_MS + ms))
+    record = finish(claim(askFor(record, rules, now), rules, now, 'a').record, 'a', { kind: 'done' }, now, rules);
+  expect(record.runs.map((run) => run.scheduledAt - HOUR_MS)).toEqual([10, 0, 30]);
+});

@@ -130,7 +130,11 @@ export function reserve(record: JobRecord, rules: JobRules, now: number, waitedM
 }
 
 /** With a run besides the schedule; what is to be repeated is due at once instead. The same record while it runs. */
-export function askFor(record: JobRecord, { calendar, historyMax }: JobRules, now: number): JobRecord {
+export function askFor(found: JobRecord, rules: JobRules, now: number): JobRecord {
+  const { calendar, historyMax } = rules;
+  // One has gone before a time that is due: others that keep coming would never let it have its turn.
+  const wasPassed = (found.runs.at(-1)?.scheduledAt ?? 0) > (dueAt(found, rules, now) ?? Number.POSITIVE_INFINITY);
+  const record = wasPassed ? reserve(found, rules, now, 0) : found;
   const open = openRun(record);
   if (open?.outcome === 'running') return record;
   const due = { retryAt: now, isAskedFor: true } as const;
