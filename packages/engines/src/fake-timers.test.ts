@@ -17,3 +17,18 @@ test('a value that is exactly freshMs old stands in for no error', async () => {
   await vi.advanceTimersByTimeAsync(60_000);
   await expect(cache.get('k')).rejects.toThrow('down');
 });
+
+test('forget needs no time, wherever it meets a refresh', async () => {
+  for (let turns = 0; turns < 80; turns++) {
+    let value = 'old';
+    const cache = memory().cache('c', () => value, { freshMs: 1000, staleMs: 60_000 });
+    await cache.get('k');
+    await vi.advanceTimersByTimeAsync(2000);
+    await cache.get('k');
+    for (let i = 0; i < turns; i++) await undefined;
+    value = 'new';
+    await cache.forget('k');
+    await vi.advanceTimersByTimeAsync(0);
+    expect(await cache.get('k')).toBe('new');
+  }
+});

@@ -2,7 +2,7 @@ import type { OutboxStore } from './outbox/outbox-store.ts';
 import type { Leases, Logs, Records } from './ports.ts';
 import { type EngineEnv, limited } from './world.ts';
 
-const ANSWER_MS = 5000;
+export const ANSWER_MS = 5000;
 
 /** Methods of ports that ask nobody, and give no promise: what stands before a port leaves them as they are. */
 export const AT_ONCE: readonly PropertyKey[] = ['awaited', 'unheardMs'] satisfies (keyof Leases)[];

@@ -1,6 +1,6 @@
 import { EngineError } from './engine-error.ts';
 
-const AT_A_TIME = 64;
+export const AT_A_TIME = 64;
 
 interface Waiter {
   resolve(): void;
@@ -14,13 +14,19 @@ interface Waiter {
  * Not a `Bulkhead`, which starts who waits in the asynchronous context of who leaves: that says which locks are held.
  */
 export class Pace {
+  /** How many at a time. A change counts when the next one ends. */
+  size: number = AT_A_TIME;
   readonly #waiting = new Set<Waiter>();
   #running = 0;
   #answers = 0;
 
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** What `ask` gives once it is its turn. When one is `timed-out` and no other was answered meanwhile, all who wait reject with that, rather than each wait as long. */
   async run<T>(ask: () => Promise<T>): Promise<T> {
-    if (this.#running < AT_A_TIME) this.#running += 1;
+    if (this.#running < this.size && !this.hasWaiters) this.#running += 1;
     else await new Promise<void>((resolve, reject) => this.#waiting.add({ resolve, reject }));
     const before = this.#answers;
     try {
@@ -39,8 +45,12 @@ export class Pace {
   }
 
   #leave(): void {
-    const [next] = this.#waiting;
-    if (next === undefined) this.#running -= 1;
-    else if (this.#waiting.delete(next)) next.resolve();
+    this.#running -= 1;
+    for (const next of this.#waiting) {
+      if (this.#running >= this.size) return;
+      this.#running += 1;
+      this.#waiting.delete(next);
+      next.resolve();
+    }
   }
 }

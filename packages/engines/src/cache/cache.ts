@@ -21,6 +21,7 @@ import { decode, errorOf, failureOf, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
 import { namesakesIn } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
+import { Silence } from './silence.ts';
 import { Source } from './source.ts';
 import { tellingErrors } from './unseen-errors.ts';
 import { type Waiter, Waiting } from './waiting.ts';
@@ -107,7 +108,7 @@ export class Cache<V> {
       entriesMax,
       // Each part of one has its own limit. A second beside it would only add to what a slow engine has to do.
       refreshMaxMs: Number.MAX_SAFE_INTEGER,
-      ageMs: ({ ageMs }) => ageMs,
+      ageMs: ({ ageMs, fetchedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - fetchedAt),
       onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
     });
     namesakesIn(place.lines).add(name, this.#own);
@@ -157,10 +158,11 @@ export class Cache<V> {
     here.forget(this.name, text);
     try {
       const record = this.#record(text);
-      await here.removing(record, async () => {
+      const removed = here.removing(this.#place.env, this.name, record, async () => {
         await this.#writer.remove(record);
         await this.#forgotten.note(record, this.#writer.keptMs).catch((error) => this.#onError(key, error));
       });
+      await this.#place.lines.leaves(removed);
     } finally {
       // Somebody may have asked meanwhile, and got the old one.
       here.forget(this.name, text);
@@ -300,7 +302,7 @@ export class Cache<V> {
 
   /** A look, once those before it have had theirs. Who has `waited` for as long as `load` may take is better off with that. Undefined after `close`. */
   #inTurn(name: string, attempt: string, known: bigint | undefined, waited: { ms: number }): Promise<Look | undefined> {
-    const { env, lines } = this.#place;
+    const { env, engine, lines } = this.#place;
     const since = env.clock.monotonic();
     const look = async (): Promise<Look | undefined> => {
       const looking = this.#look(name, attempt, known);
@@ -325,9 +327,9 @@ export class Cache<V> {
           'unavailable',
           `${name}: more keys are asked for at once than the engine answers in time`,
         );
-      if (!this.#fetchers.silence.admits(env.clock.monotonic()))
-        throw new EngineError('unavailable', `${name}: the server is silent, or its client has no connection left`);
-      return lines.leaves(look());
+      return Silence.of(engine.leases).ask(name, async () =>
+        lines.closing.aborted ? undefined : lines.leaves(look()),
+      );
     });
   }
 

@@ -8,7 +8,6 @@ import { inTime } from '../in-time.ts';
 import { owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
 import type { Engine, Fence, Leases, Taken } from '../ports.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
-import { Silence } from './silence.ts';
 
 /** Who fetches. */
 export interface Filler extends Fence {
@@ -23,7 +22,6 @@ const RENEW_PART = 3;
 const AGAIN_MS = 200;
 
 export class FetchLeases {
-  readonly silence: Silence;
   readonly #env: EngineEnv;
   readonly #leases: Leases;
   /** The same without a time limit. */
@@ -39,7 +37,6 @@ export class FetchLeases {
     loadMs: number,
     shortestMs: number,
   ) {
-    this.silence = Silence.of(leases);
     this.#env = env;
     this.#leases = inTime(env, leases, ENGINE_MS);
     this.#patient = leases;
@@ -61,13 +58,11 @@ export class FetchLeases {
   async take(name: string, attempt: string, closing: AbortSignal): Promise<Taken> {
     const [env, leases, { ttlMs }] = [this.#env, this.#patient, this];
     const taking = leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
-    taking.then(this.silence.answered, () => {});
     try {
       const taken = await limited(env, ENGINE_MS, `asking for ${name}`, () => taking);
       releaseOwed(env, leases);
       return taken;
     } catch (error) {
-      if (error instanceof EngineError && error.code === 'timed-out') this.silence.missed();
       const giveBack = async (mayBeGiven: boolean): Promise<void> => {
         const release = { name, attempt, until: env.clock.monotonic() + 2 * ttlMs };
         await (mayBeGiven ? this.leave(release, closing) : releaseOrOwe(leases, release));

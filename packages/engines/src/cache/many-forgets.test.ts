@@ -50,3 +50,14 @@ test('who reads a key that is forgotten all the time gets the first load that be
       expect([0, 1, 2, 3]).toContain((await cache.get('k')) - i);
     });
   }));
+
+test('close waits a moment for what is being forgotten', () =>
+  simulated(async (shared, env, { records }) => {
+    const cache = shared.cache('c', () => 1, options);
+    await cache.get('k');
+    const get = records.get.bind(records);
+    vi.spyOn(records, 'get').mockImplementationOnce((key) => pause(env, 100).then(() => get(key)));
+    void cache.forget('k');
+    await shared.close();
+    expect(await get('cache/c/k')).toBeUndefined();
+  }));

@@ -1,6 +1,8 @@
 /** Modules may each declare a cache of one name. Each has copies of its own, and what one forgets, all do. */
-import { Pace } from '../pace.ts';
+import { Calls } from '../calls.ts';
 import { Rounds } from '../rounds.ts';
+import type { EngineEnv } from '../world.ts';
+import { ENGINE_MS } from './fetch-leases.ts';
 
 interface Copies {
   forget(key: string): unknown;
@@ -9,27 +11,28 @@ interface Copies {
 /** Holds none of them: some programs declare their cache anew for each request. */
 export class Namesakes {
   readonly #removals = new Rounds<void>();
-  readonly #pace = new Pace();
-  readonly #byName = new Map<string, Set<WeakRef<Copies>>>();
+  readonly #byName = new Map<string, { readonly all: Set<WeakRef<Copies>>; readonly calls: Calls }>();
   readonly #collected = new FinalizationRegistry<[string, WeakRef<Copies>]>(([name, gone]) => {
-    const all = this.#byName.get(name)!;
+    const { all } = this.#byName.get(name)!;
     all.delete(gone);
     if (all.size === 0) this.#byName.delete(name);
   });
 
   add(name: string, copies: Copies): void {
     const weak = new WeakRef(copies);
-    this.#byName.set(name, (this.#byName.get(name) ?? new Set()).add(weak));
+    if (!this.#byName.has(name)) this.#byName.set(name, { all: new Set(), calls: new Calls() });
+    this.#byName.get(name)!.all.add(weak);
     this.#collected.register(copies, [name, weak]);
   }
 
   forget(name: string, key: string): void {
-    for (const weak of this.#byName.get(name) ?? []) weak.deref()?.forget(key);
+    for (const weak of this.#byName.get(name)!.all) weak.deref()?.forget(key);
   }
 
   /** From the engine. Programs forget a list for each row that they write, and thousands of keys after an import. */
-  removing(record: string, remove: () => Promise<void>): Promise<void> {
-    return this.#removals.join(record, () => this.#pace.run(remove));
+  removing(env: EngineEnv, name: string, record: string, remove: () => Promise<void>): Promise<void> {
+    const { calls } = this.#byName.get(name)!;
+    return this.#removals.join(record, () => calls.run(env, `forgetting ${record}`, ENGINE_MS, remove));
   }
 }
 

@@ -1,15 +1,15 @@
 /** A client keeps all that it is given while its server is silent, and sends that afterwards, ahead of the application's own work. */
+import { EngineError } from '../engine-error.ts';
 import type { Leases } from '../ports.ts';
 
 const UNANSWERED_MAX = 64;
-const PROBE_MS = 2000;
 
 const known = new WeakMap<Leases, Silence>();
 
-/** Not a `CircuitBreaker`: an answer that comes too late for its caller ends it too. */
+/** After many questions without an answer, one is asked at a time. Not a `CircuitBreaker`, which would send the others away though that one succeeds. */
 export class Silence {
   #unanswered = 0;
-  #askedAt = 0;
+  #probe: Promise<void> | undefined;
 
   /** The same for all caches. */
   static of(leases: Leases): Silence {
@@ -17,18 +17,23 @@ export class Silence {
     return known.get(leases)!;
   }
 
-  /** Whether to ask. Now and then in any case: what is unanswered may be on connections that have died. */
-  admits(now: number): boolean {
-    if (this.#unanswered >= UNANSWERED_MAX && now - this.#askedAt < PROBE_MS) return false;
-    this.#askedAt = now;
-    return true;
+  get #lasts(): boolean {
+    return this.#unanswered >= UNANSWERED_MAX;
   }
 
-  missed(): void {
-    this.#unanswered += 1;
+  async ask<T>(name: string, question: () => Promise<T>): Promise<T> {
+    if (this.#lasts && this.#probe !== undefined) {
+      await this.#probe;
+      const message = `${name}: not asked for, since the server is silent, or its client has no connection left`;
+      if (this.#lasts) throw new EngineError('timed-out', message, { outcome: 'not-applied' });
+    }
+    const count = (end: unknown): void => {
+      this.#unanswered = end instanceof EngineError && end.code === 'timed-out' ? this.#unanswered + 1 : 0;
+      if (this.#probe === counted) this.#probe = undefined;
+    };
+    const answer = question();
+    const counted = answer.then(count, count);
+    if (this.#lasts) this.#probe = counted;
+    return answer;
   }
-
-  readonly answered = (): void => {
-    this.#unanswered = 0;
-  };
 }

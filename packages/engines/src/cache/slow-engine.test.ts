@@ -64,7 +64,7 @@ test('little piles up in the client of a silent engine, and values are shared ag
     expect(take.mock.calls.length).toBeLessThan(200);
     take.mockRestore();
     await pause(env, 2000);
-    for (const key of ['a', 'b']) await cache.get(key);
+    await Promise.all([cache.get('a'), cache.get('b')]);
     expect(await records.list('cache/')).toHaveLength(2);
   }));
 

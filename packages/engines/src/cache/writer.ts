@@ -15,6 +15,8 @@ type OnError = (key: string, error: unknown) => void;
 
 /** A source that has failed is asked no sooner, however many want it. */
 export const RETRY_MS = 1000;
+/** A test that fakes time may meet a refresh, and would wait for ever. */
+const TRIES_AT_ONCE = 4;
 const AGAIN_MS = 20;
 
 export class Writer {
@@ -42,9 +44,10 @@ export class Writer {
 
   /** Also what is being fetched. */
   async remove(name: string): Promise<void> {
-    for (let stored = await this.#records.get(name); !(await this.#remove(name, stored)); ) {
+    let stored = await this.#records.get(name);
+    for (let tries = 1; !(await this.#remove(name, stored)); tries++) {
       const before = stored && decode(stored).attempt;
-      await rest(this.#place.env, AGAIN_MS, undefined);
+      if (tries >= TRIES_AT_ONCE) await rest(this.#place.env, AGAIN_MS, undefined);
       stored = await this.#records.get(name);
       const kept = stored && decode(stored);
       // Another instance has forgotten it since this call.

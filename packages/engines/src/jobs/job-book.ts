@@ -50,6 +50,12 @@ export class JobBook<Tx> {
     }
   }
 
+  /** For what the application asks, perhaps of thousands of jobs. */
+  inTurn<T>(call: () => Promise<T>): Promise<T> {
+    const { env, running } = this.#place;
+    return running.calls.run(env, `the job ${this.#name}`, this.#timeoutMs, call);
+  }
+
   #ask<T>(what: string, call: () => Promise<T>): Promise<T> {
     return limited(this.#place.env, this.#timeoutMs, `${what} for the job ${this.#name}`, call);
   }

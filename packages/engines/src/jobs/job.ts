@@ -45,8 +45,8 @@ export type { JobOptions, JobTurn, JobWork } from './options.ts';
 /** `now`: when it was claimed, `at` that instant. */
 type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number; readonly at: Instant };
 
-/** `now`: the engine's time, at some instant from `askedAt` to `at`. */
-type Seen = { readonly page: Page; readonly now: number; readonly askedAt: Instant; readonly at: Instant };
+/** `now`: the engine's time, as heard `at` that instant. */
+type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
 
 /** The record is read so long before a run, and a pool opens its connections then. */
 const AHEAD_MS = 1000;
@@ -129,15 +129,15 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** The last runs, the newest first, on whichever instance. */
   async history(): Promise<readonly JobRun[]> {
-    return historyOf((await this.#place.running.calls.run(() => this.#book.read())).record);
+    return historyOf((await this.#book.inTurn(() => this.#book.read())).record);
   }
 
   /**
-   * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once. False while it
+   * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once, and a time of the schedule is not passed twice: it runs in this one's place. False while it
    * runs, since runs never overlap. Does not wait for the run.
    */
   runNow(): Promise<boolean> {
-    return this.#askings.join(this.name, () => this.#place.running.calls.run(() => this.#askForRun()));
+    return this.#askings.join(this.name, () => this.#book.inTurn(() => this.#askForRun()));
   }
 
   async #askForRun(): Promise<boolean> {
@@ -188,7 +188,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       // Also when it is so already: the opposite may have timed out, and still be on its way.
       await this.#book.change((record) => withPause(register(record, this.#rules, now), wanted, now));
     };
-    await this.#pausings.join(this.name, () => this.#place.running.calls.run(set));
+    await this.#pausings.join(this.name, () => this.#book.inTurn(set));
   }
 
   /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end, and within that of a job which this work is stopping. */
@@ -279,7 +279,6 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number; readonly seen?: Seen }> {
     if (this.#isOver || this.#place.running.isEnding) return { dueInMs: LOOK_MS, othersMs: 0 };
     const { clock } = this.#place.env;
-    const askedAt = clock.monotonic();
     const now = await this.#book.now();
     const at = clock.monotonic();
     const ahead = this.#ahead !== undefined && at - this.#ahead.at < 3 * AHEAD_MS ? this.#ahead : undefined;
@@ -293,7 +292,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     }
     this.#checkTime(record, now);
     const due = dueAt(record, this.#rules, now) ?? Number.POSITIVE_INFINITY;
-    if (due <= now) return { dueInMs: 0, othersMs: this.#othersTurnMs(now), seen: { page, now, askedAt, at } };
+    if (due <= now) return { dueInMs: 0, othersMs: this.#othersTurnMs(now), seen: { page, now, at } };
     if (due - now <= 2 * AHEAD_MS) {
       this.#ahead = ahead ?? { page, at };
       // The calendar remembers it.
@@ -323,8 +322,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #claim(held: Held<Tx>, cameAt: number, seen: Seen): Promise<Begun<Tx>> {
     const { clock } = this.#place.env;
     const token = String(held.token);
-    const isFresh = clock.monotonic() - seen.askedAt < FRESH_MS;
-    const now = isFresh ? seen.now + (clock.monotonic() - seen.at) : await this.#book.now();
+    const ageMs = clock.monotonic() - seen.at;
+    const now = ageMs < FRESH_MS ? seen.now + ageMs : await this.#book.now();
     const at = clock.monotonic();
     let claimed!: Claim;
     // Whether the engine has it must be known: otherwise the run would count as one that vanished.

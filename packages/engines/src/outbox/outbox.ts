@@ -9,13 +9,13 @@ import {
   warnOfSurplus,
 } from '../arguments.ts';
 import { Bells } from '../bells.ts';
+import { Calls } from '../calls.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
-import { inTime } from '../in-time.ts';
+import { ANSWER_MS, inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
 import type { Held } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { Pace } from '../pace.ts';
 import type { Engine } from '../ports.ts';
 import { drawId } from '../world.ts';
 import type { Deliver, Message } from './delivery.ts';
@@ -80,7 +80,7 @@ const warned = new WeakSet<object>();
 /** Messages that are written in the application's own transaction and delivered once that has committed: neither without the other. */
 export class Outbox<Tx = never, M = unknown> {
   readonly name: string;
-  readonly #unparkings = new Pace();
+  readonly #unparkings = new Calls();
   readonly #place: Place<Tx>;
   readonly #store: OutboxStore<Tx>;
   readonly #bells: Bells;
@@ -168,7 +168,8 @@ export class Outbox<Tx = never, M = unknown> {
 
   async #unpark(key: string, drops: boolean): Promise<number> {
     checkName(key, 'key');
-    const count = await this.#unparkings.run(() => this.#inTime().unpark(this.name, key, drops));
+    const unpark = (): Promise<number> => this.#inTime().unpark(this.name, key, drops);
+    const count = await this.#unparkings.run(this.#place.env, `${key} of ${this.name}`, ANSWER_MS, unpark);
     this.#bells.ring(this.name);
     return count;
   }

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { Calls } from './calls.ts';
+import { simulated } from './simulated.fixture.ts';
+import { limited, pause } from './world.ts';
+
+test('an engine that is far away is given as many at a time as come', () =>
+  simulated(async (_shared, env) => {
+    const [calls, since] = [new Calls(), env.clock.monotonic()];
+    const call = () => calls.run(env, 'x', 2000, () => pause(env, 300));
+    await Promise.all(Array.from({ length: 5000 }, (_, ms) => pause(env, ms).then(call)));
+    expect(env.clock.monotonic() - since).toBeLessThan(5500);
+  }));
+
+test('in a silence only those fail who have waited their time, each by his name', () =>
+  simulated(async (_shared, env) => {
+    const [calls, back] = [new Calls(), pause(env, 2500)];
+    const call = (name: string) => calls.run(env, name, 2000, () => limited(env, 2000, name, () => back));
+    const ends = Promise.allSettled(Array.from({ length: 200 }, (_, i) => call(`k${i}`)));
+    await pause(env, 1900);
+    await call('late');
+    expect((await ends).at(-1)).toMatchObject({
+      reason: { code: 'timed-out', outcome: 'not-applied', message: expect.stringContaining('k199') },
+    });
+  }));
