@@ -124,6 +124,8 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
       const address = `redis://${server.host}:${server.port}`;
       const shown = objects(await quorate(['locks', '--json', '--engine', address]));
       expect(shown).toMatchObject([{ name: 'door', token: String(token), since: expect.any(String) }]);
+      const mistyped = await quorate(['locks', '--engine', `${address}/db2`]);
+      expect(mistyped).toMatchObject({ status: 1, err: expect.stringContaining('must be a number') });
       const nowhere = await quorate(['locks', '--engine', `${address}/99`]);
       expect(nowhere).toMatchObject({ status: 1, err: expect.stringContaining('DB index') });
       await client.call('config', 'set', 'requirepass', 'hush');

@@ -16,14 +16,20 @@ const isNode = (hello: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
+function databaseOf(url: URL): number {
+  const text = url.pathname.slice(1) || (url.searchParams.get('db') ?? '');
+  if (!/^\d*\/?$/.test(text)) throw new Error('Redis: the database in the address must be a number');
+  return Number(text.replace('/', ''));
+}
+
 export async function withIoredis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
-  const one = await ready(
-    new library.Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null }),
-    timeoutMs,
-  );
+  const db = databaseOf(url);
+  // Before 5.2.5 it has no name.
+  const Redis = library.Redis ?? library.default;
+  const one = await ready(new Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null }), timeoutMs);
   if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
-  const { host, port, username, password, db, tls, connectTimeout, keyPrefix } = one.client.options;
+  const { host, port, username, password, tls, connectTimeout, keyPrefix } = one.client.options;
   const redisOptions = { username, password, db, connectTimeout, ...(tls && { tls: {} }) };
   // Certificates are made out to names, which it would otherwise replace by their addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
@@ -51,8 +57,7 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
 export async function withNodeRedis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
   const socket = { connectTimeout: timeoutMs, reconnectStrategy: false };
   const keyPrefix = url.searchParams.get('keyPrefix') || undefined;
-  const database = Number(url.pathname.slice(1) || url.searchParams.get('db'));
-  if (!Number.isInteger(database)) throw new Error('Redis: the database in the address must be a number');
+  const database = databaseOf(url);
   const client = library.createClient({ url: url.href, socket, database, keyPrefix });
   // It would list the keys of another.
   if (keyPrefix !== undefined && client._keyPrefix === undefined)
