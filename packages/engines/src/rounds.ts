@@ -7,6 +7,11 @@ interface Round<T> {
 export class Rounds<T> {
   readonly #last = new Map<string, Round<T>>();
 
+  /** Of all calls so far, unless they are done. */
+  last(key: string): Promise<T> | undefined {
+    return this.#last.get(key)?.done;
+  }
+
   /** What a `work` gives that is begun after this call. */
   join(key: string, work: () => Promise<T>): Promise<T> {
     const last = this.#last.get(key);

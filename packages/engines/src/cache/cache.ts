@@ -13,13 +13,14 @@ import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
+import { endOf } from '../settled.ts';
 import { whileQueued } from '../termination.ts';
-import { drawId, orAborted, rest } from '../world.ts';
+import { drawId, limited, orAborted, rest } from '../world.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
 import { decode, errorOf, failureOf, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
-import { namesakesIn } from './namesakes.ts';
+import { type Namesakes, namesakesIn } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
 import { Silence } from './silence.ts';
 import { Source } from './source.ts';
@@ -72,7 +73,11 @@ export class Cache<V> {
   readonly #source: Source<V>;
   readonly #options: Times;
   readonly #onError: (key: string, error: unknown) => void;
-  readonly #own: StaleWhileRevalidate<Known<V>>;
+  readonly #namesakes: Namesakes;
+  readonly #noCopies: () => StaleWhileRevalidate<Known<V>>;
+  /** See `#own`. */
+  #copies: StaleWhileRevalidate<Known<V>>;
+  #forgetsHeard: number;
   readonly #forgotten: Forgotten;
   readonly #time: EngineClock;
   readonly #looks = new Pace();
@@ -101,17 +106,33 @@ export class Cache<V> {
     this.#onError = tellingErrors(name, onError, place.lines.closing);
     this.#writer = new Writer(this.#place, this.#fetchers, this.#time, this.#options, this.#onError);
     const { env } = place;
-    this.#own = new StaleWhileRevalidate(env, {
-      freshMs,
-      staleMs,
-      staleIfErrorMs,
-      entriesMax,
-      // Each part of one has its own limit. A second beside it would only add to what a slow engine has to do.
-      refreshMaxMs: Number.MAX_SAFE_INTEGER,
-      ageMs: ({ ageMs, fetchedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - fetchedAt),
-      onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
-    });
-    namesakesIn(place.lines).add(name, this.#own);
+    this.#noCopies = () =>
+      new StaleWhileRevalidate(env, {
+        freshMs,
+        staleMs,
+        staleIfErrorMs,
+        entriesMax,
+        // Each part of one has its own limit. A second beside it would only add to what a slow engine has to do.
+        refreshMaxMs: Number.MAX_SAFE_INTEGER,
+        ageMs: ({ ageMs, fetchedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - fetchedAt),
+        onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
+      });
+    this.#copies = this.#noCopies();
+    this.#namesakes = namesakesIn(place.lines, name);
+    this.#forgetsHeard = this.#namesakes.count;
+  }
+
+  /** This one's copies, without what any namesake has forgotten. */
+  get #own(): StaleWhileRevalidate<Known<V>> {
+    if (this.#forgetsHeard < this.#namesakes.count) this.#hearForgets();
+    return this.#copies;
+  }
+
+  #hearForgets(): void {
+    const keys = this.#namesakes.forgottenSince(this.#forgetsHeard);
+    this.#forgetsHeard = this.#namesakes.count;
+    if (keys === undefined) this.#copies = this.#noCopies();
+    else for (const key of keys) this.#copies.forget(key);
   }
 
   /** The value of `key`. Rejects with what `load` rejects with when there is no old value that may stand in. When the engine is away, each process fetches for itself. */
@@ -154,18 +175,21 @@ export class Cache<V> {
   /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
   async forget(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
-    const here = namesakesIn(this.#place.lines);
-    here.forget(this.name, text);
+    const forgetHere = (): void => {
+      this.#namesakes.forget(text);
+      this.#hearForgets();
+    };
+    forgetHere();
     try {
       const record = this.#record(text);
-      const removed = here.removing(this.#place.env, this.name, record, async () => {
+      const removed = this.#namesakes.remove(this.#place.env, record, async () => {
         await this.#writer.remove(record);
         await this.#forgotten.note(record, this.#writer.keptMs).catch((error) => this.#onError(key, error));
       });
       await this.#place.lines.leaves(removed);
     } finally {
-      // Somebody may have asked meanwhile, and got the old one.
-      here.forget(this.name, text);
+      // Somebody may have fetched it meanwhile, for himself alone.
+      forgetHere();
     }
   }
 
@@ -194,6 +218,10 @@ export class Cache<V> {
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
     const text = textOfKey(this.name, key);
     const name = this.#record(text);
+    // Until then the engine has the old value.
+    const removal = this.#namesakes.removalOf(name);
+    if (removal !== undefined && (await endOf(limited(env, ENGINE_MS, name, () => removal))).status === 'rejected')
+      return this.#fetchAlone(key, 0n, 0);
     const attempt = drawId(env);
     const own = this.#own.peek(text);
     const known = own?.revision;

@@ -61,3 +61,16 @@ test('close waits a moment for what is being forgotten', () =>
     await shared.close();
     expect(await get('cache/c/k')).toBeUndefined();
   }));
+
+test.each([0, 10_000])('a namesake fetches anew after a forget that is not awaited, with %i others', (others) =>
+  simulated(async (shared) => {
+    let value = 'old';
+    const open = () => shared.cache('c', () => value, options);
+    const [reader, writer] = [open(), open()];
+    await reader.get('0');
+    value = 'new';
+    const forgetting = times(1 + others, (i) => writer.forget(`${i}`));
+    expect(await reader.get('0')).toBe('new');
+    await forgetting;
+  }),
+);

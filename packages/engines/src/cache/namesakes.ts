@@ -4,42 +4,55 @@ import { Rounds } from '../rounds.ts';
 import type { EngineEnv } from '../world.ts';
 import { ENGINE_MS } from './fetch-leases.ts';
 
-interface Copies {
-  forget(key: string): unknown;
-}
+const NOTED_MAX = 4096;
 
-/** Holds none of them: some programs declare their cache anew for each request. */
+/** Knows none of them, since some programs declare their cache anew for each request: each reads here what was forgotten before it uses its copies. */
 export class Namesakes {
   readonly #removals = new Rounds<void>();
-  readonly #byName = new Map<string, { readonly all: Set<WeakRef<Copies>>; readonly calls: Calls }>();
-  readonly #collected = new FinalizationRegistry<[string, WeakRef<Copies>]>(([name, gone]) => {
-    const { all } = this.#byName.get(name)!;
-    all.delete(gone);
-    if (all.size === 0) this.#byName.delete(name);
-  });
+  readonly #calls = new Calls();
+  /** A ring. */
+  readonly #noted: string[] = [];
+  #count = 0;
 
-  add(name: string, copies: Copies): void {
-    const weak = new WeakRef(copies);
-    if (!this.#byName.has(name)) this.#byName.set(name, { all: new Set(), calls: new Calls() });
-    this.#byName.get(name)!.all.add(weak);
-    this.#collected.register(copies, [name, weak]);
+  /** Of all that was ever forgotten. */
+  get count(): number {
+    return this.#count;
   }
 
-  forget(name: string, key: string): void {
-    for (const weak of this.#byName.get(name)!.all) weak.deref()?.forget(key);
+  forget(key: string): void {
+    this.#noted[this.#count++ % NOTED_MAX] = key;
+  }
+
+  /** Undefined: so many that they are not known any more. */
+  forgottenSince(count: number): string[] | undefined {
+    const length = this.#count - count;
+    return length > NOTED_MAX ? undefined : Array.from({ length }, (_, i) => this.#noted[(count + i) % NOTED_MAX]!);
   }
 
   /** From the engine. Programs forget a list for each row that they write, and thousands of keys after an import. */
-  removing(env: EngineEnv, name: string, record: string, remove: () => Promise<void>): Promise<void> {
-    const { calls } = this.#byName.get(name)!;
-    return this.#removals.join(record, () => calls.run(env, `forgetting ${record}`, ENGINE_MS, remove));
+  remove(env: EngineEnv, record: string, work: () => Promise<void>): Promise<void> {
+    return this.#removals.join(record, () => this.#calls.run(env, `forgetting ${record}`, ENGINE_MS, work));
+  }
+
+  removalOf(record: string): Promise<void> | undefined {
+    return this.#removals.last(record);
   }
 }
 
-const known = new WeakMap<object, Namesakes>();
+type ByName = Map<string, WeakRef<Namesakes>>;
+
+const known = new WeakMap<object, ByName>();
+const collected = new FinalizationRegistry<[ByName, string]>(([byName, name]) => {
+  if (byName.get(name)?.deref() === undefined) byName.delete(name);
+});
 
 /** `owner`: what all caches of one coordinator have in common. */
-export function namesakesIn(owner: object): Namesakes {
-  if (!known.has(owner)) known.set(owner, new Namesakes());
-  return known.get(owner)!;
+export function namesakesIn(owner: object, name: string): Namesakes {
+  const byName: ByName = known.get(owner) ?? new Map();
+  const found = byName.get(name)?.deref();
+  if (found !== undefined) return found;
+  const made = new Namesakes();
+  known.set(owner, byName.set(name, new WeakRef(made)));
+  collected.register(made, [byName, name]);
+  return made;
 }

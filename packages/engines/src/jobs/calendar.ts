@@ -52,7 +52,7 @@ function everyCalendar(everyMs: number): Calendar {
 const ISO_DATE = /^\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-][\d:]+)?$/;
 
 /** No job keeps one: each takes 80 KB. */
-const lately = new LruMap<Cron>(32);
+const lately = new LruMap<Cron>(128);
 
 /** Nobody else loads the library. */
 async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
