@@ -86,3 +86,15 @@ test('runs that are asked for pass a time of the schedule once at most', () => {
     record = finish(claim(askFor(record, rules, now), rules, now, 'a').record, 'a', { kind: 'done' }, now, rules);
   expect(record.runs.map((run) => run.scheduledAt - HOUR_MS)).toEqual([10, 0, 30]);
 });
+
+test('a run that is asked for just after a time does not make that one missed', () => {
+  const now = HOUR_MS + 300;
+  const asked = askFor(register(undefined, hourly, 1), hourly, now);
+  const done = finish(claim(asked, hourly, now, 'a').record, 'a', { kind: 'done' }, now, hourly);
+  expect(claim(done, hourly, now, 'b').run).toMatchObject({ scheduledAt: HOUR_MS });
+});
+
+test('one that was asked for by a clock far ahead dates no other', () => {
+  const record = { ...paused, askedUntil: 1000 * HOUR_MS };
+  expect(askFor(record, hourly, 5).runs).toMatchObject([{ scheduledAt: 5 }]);
+});

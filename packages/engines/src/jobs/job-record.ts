@@ -140,7 +140,9 @@ export function askFor(found: JobRecord, rules: JobRules, now: number): JobRecor
   const due = { retryAt: now, isAskedFor: true } as const;
   if (open !== undefined) return replace(record, open, { ...open, ...due });
   // Work takes it for the key of its `once`, so it is that of no other run.
-  const used = [record.askedUntil ?? 0, ...record.runs.map((run) => run.scheduledAt)];
+  const times = [record.askedUntil ?? 0, ...record.runs.map((run) => run.scheduledAt)];
+  // Later ones are of a clock that was wrong.
+  const used = times.filter((at) => at < now + LATE_MS);
   const free = Math.floor(Math.max(now, Math.max(...used) + 1));
   const scheduledAt = calendar.last(free) === free ? free + 1 : free;
   const run: KeptRun = { scheduledAt, attempts: 0, outcome: 'retrying', ...due };
@@ -166,7 +168,9 @@ export function withPause(record: JobRecord, isPaused: true | undefined, now: nu
 
 /** While the run before was not over, or the job was paused. */
 function cameMeanwhile({ runs, resumedAt }: JobRecord, at: number): boolean {
-  return [runs.at(-1)?.endedAt, resumedAt].some((end) => end !== undefined && at < end);
+  // One that was asked for later does not count.
+  const before = runs.findLast(({ scheduledAt }) => scheduledAt <= at);
+  return [before?.endedAt, resumedAt].some((end) => end !== undefined && at < end);
 }
 
 export type End =

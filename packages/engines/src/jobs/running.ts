@@ -1,5 +1,4 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { Calls } from '../calls.ts';
 import { Holdings } from '../holdings.ts';
 import { Pace } from '../pace.ts';
 import { SharedTime } from './shared-time.ts';
@@ -49,8 +48,6 @@ export class Room {
 export class Running {
   /** Many are due together. */
   readonly pace: Pace = new Pace();
-  /** For what the application asks of them: a run that is due does not wait behind that. */
-  readonly calls: Calls = new Calls();
   readonly time: SharedTime = new SharedTime();
   /** How many are at work. */
   count = 0;
