@@ -5,20 +5,28 @@ import { limited, pause } from './world.ts';
 
 test('an engine that is far away is given as many at a time as come', () =>
   simulated(async (_shared, env) => {
-    const [calls, since] = [new Calls(), env.clock.monotonic()];
-    const call = () => calls.run(env, 'x', 2000, () => pause(env, 300));
+    const [calls, since] = [new Calls(env, true), env.clock.monotonic()];
+    const call = () => calls.run('x', 2000, () => pause(env, 300));
     await Promise.all(Array.from({ length: 5000 }, (_, ms) => pause(env, ms).then(call)));
     expect(env.clock.monotonic() - since).toBeLessThan(5500);
   }));
 
 test('in a silence only those fail who have waited their time, each by his name', () =>
   simulated(async (_shared, env) => {
-    const [calls, back] = [new Calls(), pause(env, 2500)];
-    const call = (name: string) => calls.run(env, name, 2000, () => limited(env, 2000, name, () => back));
+    const [calls, back] = [new Calls(env, true), pause(env, 4500)];
+    const call = (name: string) => calls.run(name, 2000, () => limited(env, 2000, name, () => back));
     const ends = Promise.allSettled(Array.from({ length: 200 }, (_, i) => call(`k${i}`)));
-    await pause(env, 1900);
+    await pause(env, 3900);
     await call('late');
     expect((await ends).at(-1)).toMatchObject({
       reason: { code: 'timed-out', outcome: 'not-applied', message: expect.stringContaining('k199') },
     });
+  }));
+
+test('when only those under way time out, as after a pause of the process, all others are sent', () =>
+  simulated(async (_shared, env) => {
+    const [calls, back] = [new Calls(env, false), pause(env, 2001)];
+    const call = () => calls.run('x', 2000, () => limited(env, 2000, 'x', () => back));
+    const ends = await Promise.allSettled(Array.from({ length: 500 }, call));
+    expect(ends.filter(({ status }) => status === 'rejected')).toHaveLength(64);
   }));

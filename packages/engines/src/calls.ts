@@ -1,4 +1,5 @@
 import { EngineError } from './engine-error.ts';
+import type { Place } from './lock/lock.ts';
 import { AT_A_TIME, Pace } from './pace.ts';
 import { endOf } from './settled.ts';
 import type { EngineEnv } from './world.ts';
@@ -7,37 +8,65 @@ import type { EngineEnv } from './world.ts';
 const QUICK_MS = 1000;
 /** A client keeps what has timed out, and sends it later. */
 const IN_SILENCE = 2;
+/** The first may fail because this process has stood still. */
+const FAILURES_MIN = 2;
+
+type Kind = 'cache' | 'job' | 'outbox';
+
+const known = new WeakMap<object, Partial<Record<Kind, Calls>>>();
 
 /** A `Pace` for what the application calls by the thousand, and nobody repeats: so each has all its time, and an error of its own. */
 export class Calls {
+  readonly #env: EngineEnv;
+  readonly #widens: boolean;
   readonly #pace = new Pace();
   #answeredAt = Number.NEGATIVE_INFINITY;
-  #isSilent = false;
+  /** Of calls each of which was begun after the one before had failed. */
+  #failures = 0;
+
+  constructor(env: EngineEnv, widens: boolean) {
+    this.#env = env;
+    this.#widens = widens;
+  }
+
+  /** The same for all of a coordinator. On a pool, more at a time would only stand before the application's own queries. */
+  static at<Tx>({ env, engine, lines }: Place<Tx>, kind: Kind): Calls {
+    const all = known.get(lines) ?? {};
+    known.set(lines, all);
+    all[kind] ??= new Calls(env, engine.meters?.pool === undefined);
+    return all[kind];
+  }
 
   /** `timeoutMs`: who has waited so long without an answer to anybody is not sent any more. */
-  async run<T>({ clock }: EngineEnv, what: string, timeoutMs: number, call: () => Promise<T>): Promise<T> {
-    const [pace, cameAt] = [this.#pace, clock.monotonic()];
+  async run<T>(what: string, timeoutMs: number, call: () => Promise<T>): Promise<T> {
+    const { clock } = this.#env;
+    const cameAt = clock.monotonic();
     const inTurn = async (): Promise<T> => {
-      const begunAt = clock.monotonic();
-      if (this.#isSilent && begunAt - Math.max(cameAt, this.#answeredAt) >= timeoutMs) {
-        const message = `${what}: not begun, since calls before it have had no answer within ${timeoutMs} ms`;
-        throw new EngineError('timed-out', message, { outcome: 'not-applied' });
-      }
-      let isSilent = false;
-      try {
-        return await call();
-      } catch (error) {
-        isSilent = error instanceof EngineError && error.code === 'timed-out';
-        throw error;
-      } finally {
-        this.#isSilent = isSilent;
-        if (!isSilent) this.#answeredAt = clock.monotonic();
-        const hasRoom = !isSilent && clock.monotonic() - begunAt < QUICK_MS;
-        pace.size = Math.max(isSilent ? IN_SILENCE : AT_A_TIME, pace.size + (hasRoom && pace.hasWaiters ? 0.5 : -1));
-      }
+      const unansweredMs = clock.monotonic() - Math.max(cameAt, this.#answeredAt);
+      if (this.#failures < FAILURES_MIN || unansweredMs < timeoutMs) return this.#send(call);
+      const message = `${what}: not begun, since calls before it have had no answer within ${timeoutMs} ms`;
+      throw new EngineError('timed-out', message, { outcome: 'not-applied' });
     };
-    const end = await pace.run(() => endOf(inTurn()));
+    // The pace would hand a time-out to all who wait.
+    const end = await this.#pace.run(() => endOf(inTurn()));
     if (end.status === 'rejected') throw end.reason;
     return end.value;
+  }
+
+  async #send<T>(call: () => Promise<T>): Promise<T> {
+    const [{ clock }, pace] = [this.#env, this.#pace];
+    const [begunAt, failures] = [clock.monotonic(), this.#failures];
+    let isAway = false;
+    try {
+      return await call();
+    } catch (error) {
+      isAway = error instanceof EngineError && (error.code === 'timed-out' || error.code === 'unavailable');
+      throw error;
+    } finally {
+      this.#failures = isAway ? Math.max(this.#failures, failures + 1) : 0;
+      if (!isAway) this.#answeredAt = clock.monotonic();
+      const hasRoom = this.#widens && !isAway && clock.monotonic() - begunAt < QUICK_MS;
+      pace.size = Math.max(isAway ? IN_SILENCE : AT_A_TIME, pace.size + (hasRoom && pace.hasWaiters ? 0.5 : -1));
+    }
   }
 }

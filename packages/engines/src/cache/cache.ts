@@ -5,6 +5,7 @@
 
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
+import { Calls } from '../calls.ts';
 import { EngineClock } from '../engine-clock.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
@@ -20,7 +21,7 @@ import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
 import { decode, errorOf, failureOf, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
-import { type Namesakes, namesakesIn } from './namesakes.ts';
+import { joinNamesakes, type Namesakes } from './namesakes.ts';
 import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
 import { Silence } from './silence.ts';
 import { Source } from './source.ts';
@@ -74,10 +75,8 @@ export class Cache<V> {
   readonly #options: Times;
   readonly #onError: (key: string, error: unknown) => void;
   readonly #namesakes: Namesakes;
-  readonly #noCopies: () => StaleWhileRevalidate<Known<V>>;
-  /** See `#own`. */
-  #copies: StaleWhileRevalidate<Known<V>>;
-  #forgetsHeard: number;
+  /** To be used by `#own`. */
+  readonly #copies: StaleWhileRevalidate<Known<V>>;
   readonly #forgotten: Forgotten;
   readonly #time: EngineClock;
   readonly #looks = new Pace();
@@ -106,33 +105,23 @@ export class Cache<V> {
     this.#onError = tellingErrors(name, onError, place.lines.closing);
     this.#writer = new Writer(this.#place, this.#fetchers, this.#time, this.#options, this.#onError);
     const { env } = place;
-    this.#noCopies = () =>
-      new StaleWhileRevalidate(env, {
-        freshMs,
-        staleMs,
-        staleIfErrorMs,
-        entriesMax,
-        // Each part of one has its own limit. A second beside it would only add to what a slow engine has to do.
-        refreshMaxMs: Number.MAX_SAFE_INTEGER,
-        ageMs: ({ ageMs, fetchedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - fetchedAt),
-        onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
-      });
-    this.#copies = this.#noCopies();
-    this.#namesakes = namesakesIn(place.lines, name);
-    this.#forgetsHeard = this.#namesakes.count;
+    this.#copies = new StaleWhileRevalidate(env, {
+      freshMs,
+      staleMs,
+      staleIfErrorMs,
+      entriesMax,
+      // Each part of one has its own limit. A second beside it would only add to what a slow engine has to do.
+      refreshMaxMs: Number.MAX_SAFE_INTEGER,
+      ageMs: ({ ageMs, fetchedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - fetchedAt),
+      onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
+    });
+    this.#namesakes = joinNamesakes(place.lines, name, this.#copies);
   }
 
   /** This one's copies, without what any namesake has forgotten. */
   get #own(): StaleWhileRevalidate<Known<V>> {
-    if (this.#forgetsHeard < this.#namesakes.count) this.#hearForgets();
+    this.#namesakes.tell(this.#copies);
     return this.#copies;
-  }
-
-  #hearForgets(): void {
-    const keys = this.#namesakes.forgottenSince(this.#forgetsHeard);
-    this.#forgetsHeard = this.#namesakes.count;
-    if (keys === undefined) this.#copies = this.#noCopies();
-    else for (const key of keys) this.#copies.forget(key);
   }
 
   /** The value of `key`. Rejects with what `load` rejects with when there is no old value that may stand in. When the engine is away, each process fetches for itself. */
@@ -175,22 +164,16 @@ export class Cache<V> {
   /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
   async forget(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
-    const forgetHere = (): void => {
-      this.#namesakes.forget(text);
-      this.#hearForgets();
+    const { lines } = this.#place;
+    const record = this.#record(text);
+    this.#namesakes.forget(text);
+    this.#namesakes.tell(this.#copies);
+    const remove = async (): Promise<void> => {
+      await this.#writer.remove(record);
+      await this.#forgotten.note(record, this.#writer.keptMs).catch((error) => this.#onError(key, error));
     };
-    forgetHere();
-    try {
-      const record = this.#record(text);
-      const removed = this.#namesakes.remove(this.#place.env, record, async () => {
-        await this.#writer.remove(record);
-        await this.#forgotten.note(record, this.#writer.keptMs).catch((error) => this.#onError(key, error));
-      });
-      await this.#place.lines.leaves(removed);
-    } finally {
-      // Somebody may have fetched it meanwhile, for himself alone.
-      forgetHere();
-    }
+    const inTurn = () => Calls.at(this.#place, 'cache').run(`forgetting ${record}`, ENGINE_MS, remove);
+    await lines.leaves(this.#namesakes.removals.join(record, inTurn));
   }
 
   #record(key: string): string {
@@ -219,7 +202,7 @@ export class Cache<V> {
     const text = textOfKey(this.name, key);
     const name = this.#record(text);
     // Until then the engine has the old value.
-    const removal = this.#namesakes.removalOf(name);
+    const removal = this.#namesakes.removals.last(name);
     if (removal !== undefined && (await endOf(limited(env, ENGINE_MS, name, () => removal))).status === 'rejected')
       return this.#fetchAlone(key, 0n, 0);
     const attempt = drawId(env);
@@ -406,9 +389,9 @@ export class Cache<V> {
     try {
       const { value, fetchedAt, ageMs: lateMs } = await this.#fetchers.during(filler, this.#source.ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };
-      warnOfResponse(this, value);
+      warnOfResponse(this.#namesakes, value);
       // That there is nothing is an answer, too.
-      if (value !== undefined) checkResult(this, `what load gives for ${key}`, value);
+      if (value !== undefined) checkResult(this.#namesakes, `what load gives for ${key}`, value);
       const kept = { value, at: this.#time.now() - lateMs, freshMs, ...by };
       const answer = await this.#writer.keep(key, filler, kept, revision);
       const ageMs = Math.max(answer === undefined ? freshMs : 0, env.clock.monotonic() - fetchedAt);

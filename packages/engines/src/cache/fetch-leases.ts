@@ -54,9 +54,14 @@ export class FetchLeases {
     return Math.max(this.#ttlMinMs, this.#goesByAge ? Math.min(this.#loadMs, FIXED_MS) : this.#loadMs);
   }
 
+  /** The same for one who only forgets. Where times are fixed, another may cost a connection. */
+  get briefMs(): number {
+    return this.#goesByAge ? this.ttlMs : Math.min(this.ttlMs, ENGINE_MS);
+  }
+
   /** When it rejects, what the engine gives all the same is given back, however late. */
-  async take(name: string, attempt: string, closing: AbortSignal): Promise<Taken> {
-    const [env, leases, { ttlMs }] = [this.#env, this.#patient, this];
+  async take(name: string, attempt: string, closing: AbortSignal, ttlMs: number = this.ttlMs): Promise<Taken> {
+    const [env, leases] = [this.#env, this.#patient];
     const taking = leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
     try {
       const taken = await limited(env, ENGINE_MS, `asking for ${name}`, () => taking);

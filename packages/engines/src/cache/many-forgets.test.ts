@@ -30,8 +30,8 @@ test('thousands of keys are forgotten in turns, so that none times out', () =>
       queue = queue.then(() => pause(env, 5)).then(() => undefined);
       return queue;
     });
-    const cache = shared.cache('c', () => 1, options);
-    await expect(times(2000, (i) => cache.forget(`k${i}`))).resolves.toHaveLength(2000);
+    const forget = (i: number) => shared.cache(`c${i % 60}`, () => 1, options).forget(`k${i}`);
+    await expect(times(2000, forget)).resolves.toHaveLength(2000);
   }));
 
 test('who reads a key that is forgotten all the time gets the first load that begins after he came', () =>
@@ -67,10 +67,13 @@ test.each([0, 10_000])('a namesake fetches anew after a forget that is not await
     let value = 'old';
     const open = () => shared.cache('c', () => value, options);
     const [reader, writer] = [open(), open()];
-    await reader.get('0');
+    await Promise.all([reader.get('0'), reader.get('kept')]);
     value = 'new';
     const forgetting = times(1 + others, (i) => writer.forget(`${i}`));
     expect(await reader.get('0')).toBe('new');
     await forgetting;
+    const get = vi.spyOn(shared.engine.records, 'get');
+    expect([await reader.get('0'), await reader.get('kept')]).toEqual(['new', 'old']);
+    expect(get).not.toHaveBeenCalled();
   }),
 );

@@ -1,58 +1,62 @@
 /** Modules may each declare a cache of one name. Each has copies of its own, and what one forgets, all do. */
-import { Calls } from '../calls.ts';
 import { Rounds } from '../rounds.ts';
-import type { EngineEnv } from '../world.ts';
-import { ENGINE_MS } from './fetch-leases.ts';
+
+interface Copies {
+  forget(key: string): unknown;
+}
 
 const NOTED_MAX = 4096;
 
-/** Knows none of them, since some programs declare their cache anew for each request: each reads here what was forgotten before it uses its copies. */
+/**
+ * Holds none of them, since some programs declare their cache anew for each request. A weak reference that is followed often keeps alive all the same: so what is
+ * forgotten is noted, each reads that before it uses its copies, and all are told only when the notes are many.
+ */
 export class Namesakes {
-  readonly #removals = new Rounds<void>();
-  readonly #calls = new Calls();
-  /** A ring. */
-  readonly #noted: string[] = [];
-  #count = 0;
+  /** From the engine, by record: programs forget a list for each row that they write. */
+  readonly removals: Rounds<void> = new Rounds();
+  readonly all: Set<WeakRef<Copies>> = new Set();
+  /** How many of the notes. */
+  #heard = new WeakMap<Copies, number>();
+  #noted: string[] = [];
 
-  /** Of all that was ever forgotten. */
-  get count(): number {
-    return this.#count;
+  add(copies: Copies): WeakRef<Copies> {
+    const weak = new WeakRef(copies);
+    this.all.add(weak);
+    this.#heard.set(copies, this.#noted.length);
+    return weak;
   }
 
   forget(key: string): void {
-    this.#noted[this.#count++ % NOTED_MAX] = key;
+    if (this.#noted.push(key) < NOTED_MAX) return;
+    for (const weak of this.all) {
+      const copies = weak.deref();
+      if (copies !== undefined) this.tell(copies);
+    }
+    [this.#noted, this.#heard] = [[], new WeakMap()];
   }
 
-  /** Undefined: so many that they are not known any more. */
-  forgottenSince(count: number): string[] | undefined {
-    const length = this.#count - count;
-    return length > NOTED_MAX ? undefined : Array.from({ length }, (_, i) => this.#noted[(count + i) % NOTED_MAX]!);
-  }
-
-  /** From the engine. Programs forget a list for each row that they write, and thousands of keys after an import. */
-  remove(env: EngineEnv, record: string, work: () => Promise<void>): Promise<void> {
-    return this.#removals.join(record, () => this.#calls.run(env, `forgetting ${record}`, ENGINE_MS, work));
-  }
-
-  removalOf(record: string): Promise<void> | undefined {
-    return this.#removals.last(record);
+  tell(copies: Copies): void {
+    const heard = this.#heard.get(copies) ?? 0;
+    if (heard === this.#noted.length) return;
+    for (const key of this.#noted.slice(heard)) copies.forget(key);
+    this.#heard.set(copies, this.#noted.length);
   }
 }
 
-type ByName = Map<string, WeakRef<Namesakes>>;
+type ByName = Map<string, Namesakes>;
 
 const known = new WeakMap<object, ByName>();
-const collected = new FinalizationRegistry<[ByName, string]>(([byName, name]) => {
-  if (byName.get(name)?.deref() === undefined) byName.delete(name);
+const collected = new FinalizationRegistry<[ByName, string, WeakRef<Copies>]>(([byName, name, gone]) => {
+  const { all } = byName.get(name)!;
+  all.delete(gone);
+  if (all.size === 0) byName.delete(name);
 });
 
 /** `owner`: what all caches of one coordinator have in common. */
-export function namesakesIn(owner: object, name: string): Namesakes {
+export function joinNamesakes(owner: object, name: string, copies: Copies): Namesakes {
   const byName: ByName = known.get(owner) ?? new Map();
-  const found = byName.get(name)?.deref();
-  if (found !== undefined) return found;
-  const made = new Namesakes();
-  known.set(owner, byName.set(name, new WeakRef(made)));
-  collected.register(made, [byName, name]);
-  return made;
+  const namesakes = byName.get(name) ?? new Namesakes();
+  known.set(owner, byName.set(name, namesakes));
+  collected.register(copies, [byName, name, namesakes.add(copies)]);
+  return namesakes;
 }

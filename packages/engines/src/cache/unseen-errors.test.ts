@@ -8,8 +8,8 @@ test.each(['not-prepared', 'invalid-argument'] as const)(
     simulated(async (shared, _env, engine) => {
       using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       engine.leases.take = () => Promise.reject(new EngineError(code, 'call prepare()'));
-      const cache = shared.cache('rates', (key) => key, { freshMs: 1000 });
-      expect([await cache.get('a'), await cache.get('b')]).toEqual(['a', 'b']);
+      const open = () => shared.cache('rates', (key) => key, { freshMs: 1000 });
+      expect([await open().get('a'), await open().get('b')]).toEqual(['a', 'b']);
       expect(warn.mock.calls).toEqual([[expect.stringContaining('call prepare()'), { code: 'QUORATE_CACHE' }]]);
     }),
 );

@@ -15,7 +15,7 @@ export function tellingErrors(
   onError: Listener | undefined,
   closing: AbortSignal,
 ): (key: string, error: unknown) => void {
-  const listener = onError ?? warningOfRefusal(name);
+  const listener = onError ?? warningOfRefusal(name, closing);
   return (key, error) => {
     // No news to who closes it.
     if (closing.aborted && [error, (error as Error | undefined)?.cause].includes(closing.reason)) return;
@@ -24,11 +24,14 @@ export function tellingErrors(
   };
 }
 
-function warningOfRefusal(name: string): Listener {
-  let hasWarned = false;
+/** Names, for each coordinator: a cache may be declared anew for each request. */
+const warned = new WeakMap<object, Set<string>>();
+
+function warningOfRefusal(name: string, owner: object): Listener {
   return (_key, error) => {
-    if (hasWarned || !(error instanceof EngineError && REFUSALS.includes(error.code))) return;
-    hasWarned = true;
+    const names = warned.get(owner) ?? new Set();
+    if (names.has(name) || !(error instanceof EngineError && REFUSALS.includes(error.code))) return;
+    warned.set(owner, names.add(name));
     warn(`the cache ${name} was refused by its engine, so each instance fetches for itself: ${error.message}`);
   };
 }

@@ -63,7 +63,7 @@ export class Writer {
     const attempt = drawId(this.#place.env);
     if (stored !== undefined) await leases.release(name, decode(stored).attempt);
     try {
-      const isFetched = (await this.#fetchers.take(name, attempt, closing)).kind === 'busy';
+      const isFetched = (await this.#fetchers.take(name, attempt, closing, this.#fetchers.briefMs)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
       if (isFetched) await prolong(records, name, stored?.revision ?? 0n, this.keptMs);
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);

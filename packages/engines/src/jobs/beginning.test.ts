@@ -215,3 +215,15 @@ test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs at on
     await expect(Promise.all(jobs.map((job) => job[call]()))).resolves.toHaveLength(400);
   }),
 );
+
+test('a job goes on whose history outgrows the engine', () =>
+  simulated(async (shared, env, { records }) => {
+    const put = records.put.bind(records);
+    vi.spyOn(records, 'put').mockImplementation((key, value, ...rest) =>
+      value!.length > 40_000 ? Promise.reject(new EngineError('refused', 'too large')) : put(key, value, ...rest),
+    );
+    const work = vi.fn().mockRejectedValue(new Error('x'.repeat(500)));
+    await shared.job('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);
+    await pause(env, 200_500);
+    expect(work.mock.calls.length).toBeGreaterThanOrEqual(200);
+  }));

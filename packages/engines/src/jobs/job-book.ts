@@ -1,3 +1,6 @@
+import { Calls } from '../calls.ts';
+import { isDenied } from '../denial.ts';
+import { EngineError } from '../engine-error.ts';
 import type { Place } from '../lock/lock.ts';
 import type { Fence } from '../ports.ts';
 import { limited } from '../world.ts';
@@ -11,6 +14,8 @@ export interface Page {
 
 /** May be asked several times, and gives the same record when there is nothing to do. */
 type Change = (record: JobRecord | undefined) => JobRecord | undefined;
+
+const LARGE_BYTES = 32_768;
 
 /** The record of one job on its engine, and the time there. */
 export class JobBook<Tx> {
@@ -39,21 +44,31 @@ export class JobBook<Tx> {
 
   /** `guess`: what was read a while ago. It counts only where a write shows that it still holds. */
   async change(change: Change, under?: Fence, guess?: Page): Promise<void> {
-    const { records } = this.#place.engine;
     for (let page = guess ?? (await this.read()); ; page = await this.read()) {
       const { record, revision } = page;
       const changed = change(record);
       if (changed !== undefined && changed !== record) {
-        const put = () => records.put(JOBS + this.#name, encodeRecord(changed), revision, under);
-        if ((await this.#ask('writing', put)).stored) return;
+        if (await this.#write(changed, revision, under)) return;
       } else if (page !== guess) return;
+    }
+  }
+
+  /** A history that has outgrown what the engine takes loses its older half: else the job would never run again. */
+  async #write(record: JobRecord, revision: bigint, under: Fence | undefined): Promise<boolean> {
+    const { records } = this.#place.engine;
+    const bytes = encodeRecord(record);
+    try {
+      return (await this.#ask('writing', () => records.put(JOBS + this.#name, bytes, revision, under))).stored;
+    } catch (error) {
+      const isRefused = error instanceof EngineError && error.code === 'refused' && !isDenied(error);
+      if (!isRefused || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
+      return this.#write({ ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) }, revision, under);
     }
   }
 
   /** For what the application asks, perhaps of thousands of jobs. */
   inTurn<T>(call: () => Promise<T>): Promise<T> {
-    const { env, running } = this.#place;
-    return running.calls.run(env, `the job ${this.#name}`, this.#timeoutMs, call);
+    return Calls.at(this.#place, 'job').run(`the job ${this.#name}`, this.#timeoutMs, call);
   }
 
   #ask<T>(what: string, call: () => Promise<T>): Promise<T> {

@@ -19,7 +19,7 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
   readonly runMaxMs?: number;
   /** It waits while so many jobs with the same `runningMax` run on this instance. For many that are due together and use the application's pool: fewer than that has connections. Default: no bound. */
   readonly runningMax?: number;
-  /** How many runs are kept to be looked at. Default 50. */
+  /** How many runs are kept to be looked at; fewer when the engine takes no record of that size. Default 50. */
   readonly historyMax?: number;
   /** Told of each run that fails, and of errors of the engine that do not pass by themselves. Default: a warning of the process. */
   readonly onError?: (error: unknown, run?: JobRun) => void;

@@ -80,7 +80,6 @@ const warned = new WeakSet<object>();
 /** Messages that are written in the application's own transaction and delivered once that has committed: neither without the other. */
 export class Outbox<Tx = never, M = unknown> {
   readonly name: string;
-  readonly #unparkings = new Calls();
   readonly #place: Place<Tx>;
   readonly #store: OutboxStore<Tx>;
   readonly #bells: Bells;
@@ -169,7 +168,7 @@ export class Outbox<Tx = never, M = unknown> {
   async #unpark(key: string, drops: boolean): Promise<number> {
     checkName(key, 'key');
     const unpark = (): Promise<number> => this.#inTime().unpark(this.name, key, drops);
-    const count = await this.#unparkings.run(this.#place.env, `${key} of ${this.name}`, ANSWER_MS, unpark);
+    const count = await Calls.at(this.#place, 'outbox').run(`${key} of ${this.name}`, ANSWER_MS, unpark);
     this.#bells.ring(this.name);
     return count;
   }
