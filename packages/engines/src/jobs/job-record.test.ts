@@ -90,8 +90,7 @@ test('runs that are asked for pass a time of the schedule once at most', () => {
 test('a run that is asked for just after a time does not make that one missed', () => {
   const now = HOUR_MS + 300;
   const asked = askFor(register(undefined, hourly, 1), hourly, now);
-  const done = finish(claim(asked, hourly, now, 'a').record, 'a', { kind: 'done' }, now, hourly);
-  expect(claim(done, hourly, now, 'b').run).toMatchObject({ scheduledAt: HOUR_MS });
+  expect(claim(asked, hourly, now, 'a').run).toMatchObject({ scheduledAt: HOUR_MS });
 });
 
 test('one that was asked for by a clock far ahead dates no other', () => {

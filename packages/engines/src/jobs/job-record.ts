@@ -134,7 +134,8 @@ export function askFor(found: JobRecord, rules: JobRules, now: number): JobRecor
   const { calendar, historyMax } = rules;
   // One has gone before a time that is due: others that keep coming would never let it have its turn.
   const wasPassed = (found.runs.at(-1)?.scheduledAt ?? 0) > (dueAt(found, rules, now) ?? Number.POSITIVE_INFINITY);
-  const record = wasPassed ? reserve(found, rules, now, 0) : found;
+  // With `none`, the first would make it a missed one.
+  const record = wasPassed || rules.missed === 'none' ? reserve(found, rules, now, 0) : found;
   const open = openRun(record);
   if (open?.outcome === 'running') return record;
   const due = { retryAt: now, isAskedFor: true } as const;
@@ -168,9 +169,7 @@ export function withPause(record: JobRecord, isPaused: true | undefined, now: nu
 
 /** While the run before was not over, or the job was paused. */
 function cameMeanwhile({ runs, resumedAt }: JobRecord, at: number): boolean {
-  // One that was asked for later does not count.
-  const before = runs.findLast(({ scheduledAt }) => scheduledAt <= at);
-  return [before?.endedAt, resumedAt].some((end) => end !== undefined && at < end);
+  return [runs.at(-1)?.endedAt, resumedAt].some((end) => end !== undefined && at < end);
 }
 
 export type End =

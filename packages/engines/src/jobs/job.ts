@@ -133,7 +133,8 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once, and a time of the schedule is not passed twice: it runs in this one's place. False while it
+   * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once.
+   * A time that is due runs in this one's place, if one has passed it before, or with `missed: 'none'`. False while it
    * runs, since runs never overlap. Does not wait for the run.
    */
   runNow(): Promise<boolean> {
