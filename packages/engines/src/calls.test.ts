@@ -30,3 +30,11 @@ test('when only those under way time out, as after a pause of the process, all o
     const ends = await Promise.allSettled(Array.from({ length: 500 }, call));
     expect(ends.filter(({ status }) => status === 'rejected')).toHaveLength(64);
   }));
+
+test('where each call takes more than a second, more are let go all the same', () =>
+  simulated(async (_shared, env) => {
+    const [calls, since] = [new Calls(env, true), env.clock.monotonic()];
+    await calls.run('x', 2000, async () => {});
+    await Promise.all(Array.from({ length: 3000 }, () => calls.run('x', 2000, () => pause(env, 1200))));
+    expect(env.clock.monotonic() - since).toBeLessThan(12_000);
+  }));

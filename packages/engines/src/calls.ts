@@ -6,6 +6,8 @@ import type { EngineEnv } from './world.ts';
 
 /** While calls take less, more are let go at a time: an engine may be far away, and yet have room. */
 const QUICK_MS = 1000;
+/** Or so many times the quickest since they had to take turns. */
+const QUICK_FACTOR = 1.5;
 /** A client keeps what has timed out, and sends it later. */
 const IN_SILENCE = 2;
 /** The first may fail because this process has stood still. */
@@ -23,6 +25,7 @@ export class Calls {
   #answeredAt = Number.NEGATIVE_INFINITY;
   /** Of calls each of which was begun after the one before had failed. */
   #failures = 0;
+  #quickestMs = Number.POSITIVE_INFINITY;
 
   constructor(env: EngineEnv, widens: boolean) {
     this.#env = env;
@@ -65,7 +68,10 @@ export class Calls {
     } finally {
       this.#failures = isAway ? Math.max(this.#failures, failures + 1) : 0;
       if (!isAway) this.#answeredAt = clock.monotonic();
-      const hasRoom = this.#widens && !isAway && clock.monotonic() - begunAt < QUICK_MS;
+      const tookMs = clock.monotonic() - begunAt;
+      const isCalm = !pace.hasWaiters && pace.size <= AT_A_TIME;
+      if (!isAway) this.#quickestMs = isCalm ? Number.POSITIVE_INFINITY : Math.min(this.#quickestMs, tookMs);
+      const hasRoom = this.#widens && !isAway && tookMs < Math.max(QUICK_MS, QUICK_FACTOR * this.#quickestMs);
       pace.size = Math.max(isAway ? IN_SILENCE : AT_A_TIME, pace.size + (hasRoom && pace.hasWaiters ? 0.5 : -1));
     }
   }

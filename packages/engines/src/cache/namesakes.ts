@@ -2,6 +2,9 @@
 import { Rounds } from '../rounds.ts';
 
 interface Copies {
+  readonly size: number;
+  readonly fetching: number;
+  keys(): Iterable<string>;
   forget(key: string): unknown;
 }
 
@@ -18,6 +21,8 @@ export class Namesakes {
   /** How many of the notes. */
   #heard = new WeakMap<Copies, number>();
   #noted: string[] = [];
+  /** Where each key is noted last. */
+  #places = new Map<string, number>();
 
   add(copies: Copies): WeakRef<Copies> {
     const weak = new WeakRef(copies);
@@ -27,18 +32,21 @@ export class Namesakes {
   }
 
   forget(key: string): void {
+    this.#places.set(key, this.#noted.length);
     if (this.#noted.push(key) < NOTED_MAX) return;
     for (const weak of this.all) {
       const copies = weak.deref();
       if (copies !== undefined) this.tell(copies);
     }
-    [this.#noted, this.#heard] = [[], new WeakMap()];
+    [this.#noted, this.#places, this.#heard] = [[], new Map(), new WeakMap()];
   }
 
   tell(copies: Copies): void {
     const heard = this.#heard.get(copies) ?? 0;
     if (heard === this.#noted.length) return;
-    for (const key of this.#noted.slice(heard)) copies.forget(key);
+    const hasFewer = copies.size + copies.fetching < this.#noted.length - heard;
+    for (const key of hasFewer ? copies.keys() : this.#noted.slice(heard))
+      if ((this.#places.get(key) ?? -1) >= heard) copies.forget(key);
     this.#heard.set(copies, this.#noted.length);
   }
 }

@@ -24,6 +24,11 @@ export class LruMap<V, K = string> {
     return this.#nodes.size;
   }
 
+  /** In no order of use. */
+  keys(): IterableIterator<K> {
+    return this.#nodes.keys();
+  }
+
   /** Counts as a use. */
   get(key: K): V | undefined {
     const node = this.#nodes.get(key);

@@ -228,3 +228,10 @@ describe('a stale-while-revalidate cache', () => {
     expect((await cache.get('k', fetch)).value).toBe(1);
   });
 });
+
+test('its keys are those that are kept or being fetched', async () => {
+  const { cache, fetch } = setUp({ entriesMax: 1 });
+  for (const key of ['pushed out', 'kept']) await cache.get(key, fetch);
+  void cache.get('fetched', () => new Promise(() => {}));
+  expect([...cache.keys()]).toEqual(['kept', 'fetched']);
+});

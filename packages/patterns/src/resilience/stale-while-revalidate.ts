@@ -150,6 +150,11 @@ export class StaleWhileRevalidate<V, K = string> {
     return this.#entries.peek(key)?.value;
   }
 
+  /** Those that are kept or being fetched. O(n). */
+  keys(): Set<K> {
+    return new Set([...this.#entries.keys(), ...this.#fetches.keys(), ...this.#overdue.keys()]);
+  }
+
   /** The next `get` fetches. A fetch under way is not kept. */
   forget(key: K): void {
     this.#entries.delete(key);
