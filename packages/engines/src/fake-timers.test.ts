@@ -4,10 +4,13 @@ import { memory } from './memory/index.ts';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test('hundreds of refusals come without any time passing', async () => {
+test('hundreds of refusals come without any time passing, and leave no timer', async () => {
   const lock = memory().lock('a');
   await using _held = await lock.take();
+  await vi.advanceTimersByTimeAsync(0);
+  const timers = vi.getTimerCount();
   for (let i = 0; i < 300; i++) expect(await lock.tryTake()).toBeUndefined();
+  expect(vi.getTimerCount()).toBe(timers);
 });
 
 test('a value that is exactly freshMs old stands in for no error', async () => {

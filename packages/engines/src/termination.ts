@@ -35,10 +35,12 @@ export function brakeIn(env: EngineEnv): () => Promise<void> {
   let refusals = 0;
   return async () => {
     if (++refusals % REFUSALS_AT_ONCE !== 0 || !ofProcess.has(env)) return;
+    let timer: ReturnType<typeof setTimeout> | undefined;
     await new Promise<void>((resolve) => {
-      setTimeout(resolve, 1);
+      timer = setTimeout(resolve, 1);
       if (typeof MessageChannel === 'function') soon(resolve);
     });
+    clearTimeout(timer);
   };
 }
 
