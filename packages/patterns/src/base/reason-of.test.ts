@@ -4,6 +4,8 @@ import { reasonOf } from './index.ts';
 const refused = Object.assign(new Error('connect ECONNREFUSED 127.0.0.1:80'), { code: 'ECONNREFUSED' });
 const itself = new Error('round');
 itself.cause = itself;
+const answer = { status: 402, request: {} };
+answer.request = { answer };
 
 test.each<[string, unknown, string]>([
   ['an error', new Error('no paper'), 'no paper'],
@@ -13,6 +15,8 @@ test.each<[string, unknown, string]>([
   ['an error without a message', new TypeError(), 'TypeError'],
   ['only a code', { code: 'ETIMEDOUT' }, 'ETIMEDOUT'],
   ['an object', { status: 402 }, '{"status":402}'],
+  ['an object that contains itself', answer, '{"status":402}'],
+  ['an object with a BigInt', { token: 7n }, '{"token":"7"}'],
   ['a response', new Response(null, { status: 402 }), 'status 402'],
   ['text', 'no paper', 'no paper'],
   ['nothing', undefined, 'undefined'],

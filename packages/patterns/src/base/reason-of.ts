@@ -17,7 +17,7 @@ export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
     if (text === '' && Array.isArray(errors) && depth > 0)
       text = errors.map((each) => reasonOf(each, depth - 1)).join(', ');
     if (text === '') text = String(code ?? (error instanceof Error ? error.name : error));
-    if (text === '[object Object]') text = JSON.stringify(error);
+    if (text === '[object Object]') text = jsonOf(error as object);
     if (text === '[object Response]') text = `status ${Object(error).status}`;
     // It is written into journals and tables, which refuse what is too large.
     if (text.length > 10_000) text = `${text.slice(0, 10_000)}…`;
@@ -26,5 +26,15 @@ export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
     return text.includes(why) ? text : `${text}: ${why}`;
   } catch {
     return 'an object that cannot be shown';
+  }
+}
+
+/** Of what contains itself, as the response of an HTTP client does, or a BigInt: its simple fields. */
+function jsonOf(object: object): string {
+  try {
+    return JSON.stringify(object);
+  } catch {
+    const simple = Object.entries(object).filter(([, value]) => Object(value) !== value);
+    return JSON.stringify(Object.fromEntries(simple), (_, value) => (typeof value === 'bigint' ? `${value}` : value));
   }
 }
