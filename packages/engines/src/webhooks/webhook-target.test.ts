@@ -121,7 +121,10 @@ test('options beside the receiver are warned of', () => {
   });
 });
 
-test('a failure without words is told as what it may be', async () => {
-  const fetch = (): Promise<never> => Promise.reject(new TypeError('fetch failed', { cause: new Error() }));
-  await expect(webhookTarget({ url: 'https://shop.example/', secret, fetch })(message)).rejects.toThrow('407');
+test.each([
+  ['', '407'],
+  ['bad response', '100 Continue'],
+])('a failure with the words "%s" is told as what it may be', async (words, hint) => {
+  const fetch = (): Promise<never> => Promise.reject(new TypeError('fetch failed', { cause: new Error(words) }));
+  await expect(webhookTarget({ url: 'https://shop.example/', secret, fetch })(message)).rejects.toThrow(hint);
 });

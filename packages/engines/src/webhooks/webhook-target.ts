@@ -28,6 +28,11 @@ export type WebhookFetch = (
 
 const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true };
 
+const HINTS = new Map([
+  ['fetch failed: Error', ', which is all that fetch says of the status 407'],
+  ['fetch failed: bad response', ', as fetch calls a 100 Continue that it has not asked for: give another { fetch }'],
+]);
+
 /**
  * For `outbox.relay`: posts the body of each message as JSON, with `webhook-id`, the same each time, `webhook-timestamp` and `webhook-signature`. It is delivered once the
  * receiver answers with 2xx; after 410, which says that it wants nothing more, it is parked at once; `Retry-After` is followed. `to`: the receiver, or who finds out that of a message.
@@ -65,7 +70,7 @@ export function webhookTarget<M = unknown>(
     } catch (cause) {
       // node-fetch repeats the address, whose path may be a secret.
       const why = reasonOf(cause).replaceAll(href, host);
-      const hint = why === 'fetch failed: Error' ? ', which is all that fetch says of the status 407' : '';
+      const hint = HINTS.get(why) ?? '';
       throw new EngineError('unavailable', `${host} did not take the message: ${why}${hint}`, { cause });
     }
     if (status >= 200 && status < 300) return;
