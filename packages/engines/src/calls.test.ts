@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Calls } from './calls.ts';
 import { simulated } from './simulated.fixture.ts';
 import { limited, pause } from './world.ts';
@@ -37,4 +37,16 @@ test('where each call takes more than a second, more are let go all the same', (
     await calls.run('x', 2000, async () => {});
     await Promise.all(Array.from({ length: 3000 }, () => calls.run('x', 2000, () => pause(env, 1200))));
     expect(env.clock.monotonic() - since).toBeLessThan(12_000);
+  }));
+
+test('retries of more parked keys than the engine answers in one time limit all succeed', () =>
+  simulated(async (shared, env, { outboxes }) => {
+    let line = Promise.resolve(1);
+    vi.spyOn(outboxes, 'unpark').mockImplementation(() => {
+      line = line.then(() => pause(env, 10)).then(() => 1);
+      return line;
+    });
+    const outbox = shared.outbox('mail');
+    const counts = await Promise.all(Array.from({ length: 1000 }, (_, key) => outbox.retry(`${key}`)));
+    expect(new Set(counts)).toEqual(new Set([1]));
   }));

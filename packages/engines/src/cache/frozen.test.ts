@@ -1,5 +1,6 @@
 import { Instant, WallTime } from '@quorate/patterns/base';
 import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
 import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { type EngineEnv, pause } from '../world.ts';
@@ -92,3 +93,18 @@ test.each([
     expect(await given).toBe('new');
   }),
 );
+
+test('who stands still for good within a forget keeps others from fetching for two seconds, not for loadMs', () =>
+  simulated(async (shared, env, engine) => {
+    const slow = { ...options, loadMs: 60_000 };
+    const { take } = engine.leases;
+    vi.spyOn(engine.leases, 'take').mockImplementationOnce((request) =>
+      take.call(engine.leases, request).then(() => new Promise(() => {})),
+    );
+    const failed = expect(shared.cache('c', () => 1, slow).forget('k')).rejects.toMatchObject({ code: 'timed-out' });
+    await pause(env, 10);
+    const since = env.clock.monotonic();
+    expect(await new Coordinator(engine, env).cache('c', () => 2, slow).get('k')).toBe(2);
+    expect(env.clock.monotonic() - since).toBeLessThan(2500);
+    await failed;
+  }));

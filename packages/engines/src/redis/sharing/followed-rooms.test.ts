@@ -1,7 +1,8 @@
+import { Instant } from '@quorate/patterns/base';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { EngineError } from '../../engine-error.ts';
 import { simulated } from '../../simulated.fixture.ts';
-import { pause } from '../../world.ts';
+import { type EngineEnv, pause } from '../../world.ts';
 import { Ears } from './ears.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 
@@ -53,4 +54,19 @@ test('a reading that gets no answer is warned of after ten seconds', () =>
     expect(warn).not.toHaveBeenCalled();
     await pause(env, 2000);
     expect(warn).toHaveBeenCalledOnce();
+  }));
+
+test('a process that has slept hears its answer before it warns', () =>
+  simulated(async (_shared, env) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const wakesAt = Instant.add(env.clock.monotonic(), 60_000);
+    const timers: EngineEnv['timers'] = {
+      at: (when, fire) => env.timers.at(Instant.add(when, Math.max(0, wakesAt - when)), fire),
+    };
+    const read = vi.fn(async () => new Map()).mockImplementationOnce(() => pause(env, 60_010).then(() => new Map()));
+    const see = vi.fn();
+    using _following = new FollowedRooms({ ...env, timers }, new Ears(undefined), 'rooms', read).follow('lobby', see);
+    await pause(env, 70_000);
+    expect(see).toHaveBeenCalled();
+    expect(warn).not.toHaveBeenCalled();
   }));
