@@ -1,6 +1,6 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { MemoryEngine, memory } from '../memory/index.ts';
@@ -194,3 +194,18 @@ test.each([
     await shared.close();
   }),
 );
+
+test('what was delivered of a key is gone before its next message is parked', () =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    const shared = new Coordinator(engine, env);
+    vi.spyOn(engine.outboxes, 'remove').mockImplementationOnce(() => pause(env, 5000));
+    const outbox = shared.outbox('x');
+    await outbox.send(undefined, { key: 'a', body: 'good' }, { key: 'a', body: 'bad' });
+    void outbox.relay(({ body }) => {
+      if (body === 'bad') throw Object.assign(new Error('too large'), { retryable: false });
+    });
+    await pause(env, 1000);
+    expect(await engine.outboxes.list?.()).toEqual([{ name: 'x', waiting: 0, parked: 1 }]);
+    await shared.close();
+  }));

@@ -186,7 +186,7 @@ export class RelayTerm<Tx, M> {
     const { env, engine } = this.#parts;
     if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
     else if (effect.kind === 'send') withBreath(env, engine, () => this.#send(effect)).catch(this.#fail);
-    else this.#park(effect).catch(this.#fail);
+    else this.#park(effect, message?.position === effect.position ? message.key : undefined).catch(this.#fail);
   }
 
   async #read({ after, limit, id, key, keys }: Effect<'read'>): Promise<void> {
@@ -215,10 +215,15 @@ export class RelayTerm<Tx, M> {
   }
 
   /** Until it is answered, and nothing is read meanwhile: the message may be parked already, and its key may have been let go on under other positions. */
-  async #park({ position, holdsKey, why }: Effect<'park'>): Promise<void> {
+  async #park({ position, holdsKey, why }: Effect<'park'>, key: string | undefined): Promise<void> {
     const { env, store, outbox, pollMs } = this.#parts;
     const park = (): Promise<boolean | undefined> =>
-      this.#ask('parking', async () => (await store.park(outbox, position, holdsKey, why, this.#term)) !== false);
+      this.#ask('parking', async () => {
+        // All that is left of a held key is numbered anew when that goes on, and a receiver would take these for new ones.
+        const before = holdsKey ? this.#delivered.filter((each) => key === undefined || each.key === key) : [];
+        if (before.length > 0) await this.#delete(before);
+        return (await store.park(outbox, position, holdsKey, why, this.#term)) !== false;
+      });
     await this.#inTurn(async () => {
       let isFound = await park();
       for (; isFound === undefined && !this.#isStopping; isFound = await park())
@@ -288,7 +293,7 @@ export class RelayTerm<Tx, M> {
       controller.abort(new EngineError('timed-out', `message ${id} was not taken within ${this.#sendMs} ms`));
       if (this.#deliveries > deliveries && this.#sending.size > 1) this.#warnOfLine();
       // Whether it ends or not.
-      this.#step({ kind: 'failed', position, isPoison: false, why: 'no answer came in time', attempt });
+      this.#step({ kind: 'failed', position, isPoison: false, why: 'no answer came in time', attempt }, message);
       this.#leave(controller);
     });
     let answer: OutboxRelayInput<NumberedMessage> = { kind: 'delivered', position };
@@ -338,13 +343,12 @@ export class RelayTerm<Tx, M> {
 
   /** All that were delivered meanwhile in one statement. Should it be in vain, they come again. */
   async #remove(): Promise<void> {
-    const { env, store, outbox } = this.#parts;
+    const { env, outbox } = this.#parts;
     await undefined;
     while (this.#delivered.length > 0) {
       const messages = [...this.#delivered];
-      const [positions, ids] = [messages.map(({ position }) => position), messages.map(({ id }) => id)];
       try {
-        await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => store.remove(outbox, positions, ids));
+        await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => this.#delete(messages));
         this.#delivered.splice(0, messages.length);
       } catch (error) {
         // Else all would be delivered again by whoever takes over, and nobody would know why.
@@ -357,6 +361,11 @@ export class RelayTerm<Tx, M> {
       }
     }
     this.#removing = undefined;
+  }
+
+  #delete(messages: readonly NumberedMessage[]): Promise<void> {
+    const [positions, ids] = [messages.map(({ position }) => position), messages.map(({ id }) => id)];
+    return this.#parts.store.remove(this.#parts.outbox, positions, ids);
   }
 
   async #listen(signal: AbortSignal): Promise<void> {
