@@ -1,4 +1,5 @@
 /** The addresses of one service that is spoken to over HTTP, such as the members of a cluster. One of them has to answer. Its times are real ones, like those of its sockets. */
+import { constants } from 'node:buffer';
 import {
   type IncomingHttpHeaders,
   type IncomingMessage,
@@ -221,7 +222,12 @@ export class Endpoints {
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
         const chunks: Buffer[] = [];
-        response.on('data', (chunk: Buffer) => chunks.push(chunk));
+        let size = 0;
+        response.on('data', (chunk: Buffer) => {
+          size += chunk.length;
+          if (size <= constants.MAX_STRING_LENGTH) chunks.push(chunk);
+          else response.destroy(new Error('the answer is larger than a text can be'));
+        });
         response.on('error', fail);
         response.on('end', () => {
           const { statusCode: status = 0, headers } = response;

@@ -114,7 +114,7 @@ export interface Records {
   ): Promise<{ readonly stored: boolean; readonly revision: bigint }>;
   /** All keys that begin so, in the order of their UTF-8 bytes. */
   list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
-  /** Those of `list`, in any order: where revisions cost a question each. */
+  /** Those of `list`, in any order: where revisions cost a question each, or come with all values. */
   keys?(prefix: string): Promise<readonly string[]>;
   /** The least that is not below `from`, by their bytes: for who would pass over millions. */
   firstKey?(from: string): Promise<string | undefined>;

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { consul } from '@quorate/engines/consul';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { ConsulServer, consulProgram } from './consul-server.fixture.ts';
 
@@ -62,6 +62,18 @@ describe.skipIf(path === undefined)('Consul', () => {
     expect(await logs.read('x', 0n, 9)).toEqual([Uint8Array.of(1)]);
   });
 
+  test.each(['orders', 'ü %2F?#', '..'])('sagas named %s are listed without reading all records', async (name) => {
+    const shared = consul({ endpoints: endpoints(), prefix: `listed${name.length}` });
+    const list = vi.spyOn(shared.engine.records, 'list');
+    const mail = { name: 'mail', attemptsMax: 1, run: () => Promise.reject(new Error('down')) };
+    await shared.sagas(name, [{ name: 'pay', run() {} }, mail]).run('a//b', {});
+    list.mockClear();
+    const stuck = [{ name, id: 'a//b', state: 'stuck' }];
+    expect([await shared.openSagas(), await shared.openSagas(name)]).toMatchObject([stuck, stuck]);
+    expect(list).not.toHaveBeenCalledWith('saga/');
+    await shared.close();
+  });
+
   test('what a token may not read is not taken for absent', async () => {
     const acl = { enabled: true, default_policy: 'allow', tokens: { master: 'master' } };
     const guarded = await ConsulServer.start(path!, { primary_datacenter: 'dc1', acl });
@@ -88,6 +100,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     expect([await reader.records.list('y'), await reader.logs.read('y', 0n, 9)]).toEqual([[], []]);
     await expect(blind.records.get('x')).rejects.toThrow(/permission denied/i);
     await expect(blind.records.list('x')).rejects.toThrow(/permission denied/i);
+    await expect(blind.records.keys!('x')).rejects.toThrow(/permission denied/i);
     await expect(blind.logs.read('x', 0n, 9)).rejects.toThrow(/permission denied/i);
   });
 

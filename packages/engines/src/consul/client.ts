@@ -51,7 +51,7 @@ const OF_TRANSACTION = saying({ 200: OUTCOME, 409: OUTCOME });
 const OF_CREATION = saying({ 200: /^\s*\{\s*"ID"/ });
 const OF_RENEWAL = saying({ 200: /^\s*\[\s*\{.*"TTL"/s, 404: /^Session id / });
 const OF_END = saying({ 200: /^\s*(?:true|false)\s*$/ });
-const OF_CHANGE: Expected = ({ status, headers }) => [200, 404].includes(status) && 'x-consul-index' in headers;
+const OF_KEYS: Expected = ({ status, headers }) => [200, 404].includes(status) && 'x-consul-index' in headers;
 
 export class ConsulClient {
   readonly #endpoints: Endpoints;
@@ -110,6 +110,15 @@ export class ConsulClient {
     return read();
   }
 
+  /** Those of `readAll`, without fetching their values where that is possible. */
+  async keys(prefix: string): Promise<readonly string[]> {
+    const path = `/v1/kv/${encodeURIComponent(prefix)}?keys&consistent`;
+    // A token may be allowed to read and not to list, and some keys make no path.
+    const answer = await this.#ask({ method: 'GET', path, isRepeatable: true }, OF_KEYS).catch(() => undefined);
+    const keys = answer?.status === 200 ? (JSON.parse(answer.text) as string[]) : [];
+    return keys.length > 0 ? keys : (await this.readAll(prefix)).map(({ Key }) => Key);
+  }
+
   /** A session whose keys are gone with it, and free after `delayMs`. It does not depend on the health of the agent's machine, but ends when the agent leaves. */
   async createSession(ttlMs: number, delayMs: number): Promise<string> {
     const LockDelay = `${Math.min(delayMs, LOCK_DELAY_MAX_MS)}ms`;
@@ -133,7 +142,7 @@ export class ConsulClient {
   async change(key: string, index: string, signal: AbortSignal): Promise<{ index: string; isThere: boolean }> {
     const path = `/v1/kv/${encodeURIComponent(key)}?index=${index}&wait=${WAIT_MS}ms`;
     const question = { method: 'GET', path, signal, patienceMs: WAIT_MS + WAIT_LATE_MS } as const;
-    const { status, headers } = await this.#ask(question, OF_CHANGE);
+    const { status, headers } = await this.#ask(question, OF_KEYS);
     return { index: String(headers['x-consul-index'] ?? '0'), isThere: status === 200 };
   }
 

@@ -85,6 +85,10 @@ export class ConsulRecords implements Records {
       revision: BigInt(ModifyIndex),
     }));
   }
+
+  async keys(prefix: string): Promise<readonly string[]> {
+    return (await this.#place.client.keys(this.#prefix + prefix)).map((key) => key.slice(this.#prefix.length));
+  }
 }
 
 export class ConsulLogs implements Logs {

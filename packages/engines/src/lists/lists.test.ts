@@ -63,3 +63,11 @@ test('a list is asked for by a name that is text, and not empty for anything els
     await expect(shared.locks(name)).rejects.toMatchObject({ code: 'invalid-argument' });
   }
 });
+
+test('a saga is listed by the end of its journal, however long that is', () =>
+  simulated(async (shared) => {
+    const steps = Array.from({ length: 510 }, (_, i) => ({ name: `item ${i}`, run() {} }));
+    const mail = { name: 'mail', attemptsMax: 1, run: () => Promise.reject(new Error('down')) };
+    await shared.sagas('orders', [...steps, mail]).run('1', {});
+    expect(await shared.openSagas()).toMatchObject([{ state: 'stuck', step: 'mail' }]);
+  }));

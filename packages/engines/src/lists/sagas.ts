@@ -1,7 +1,7 @@
 import type { SagaRecord } from '@quorate/patterns/transactions';
 import { inTime } from '../in-time.ts';
 import type { Engine, Records } from '../ports.ts';
-import { type Begun, decode } from '../saga/journal.ts';
+import { type Begun, readJournal } from '../saga/journal.ts';
 import type { EngineEnv } from '../world.ts';
 import { readEach } from './read-each.ts';
 
@@ -22,8 +22,6 @@ export interface SagaStatus {
   readonly since?: Date;
 }
 
-/** Journals have some entries for each step. */
-const ENTRIES_MAX = 1000;
 const OPEN = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 
 type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
@@ -41,10 +39,10 @@ export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: st
     if (name !== undefined && id !== undefined) ids.set(`${name}/${id}`, [name, id]);
   }
   return readEach([...ids.values()], async ([name, id]) => {
-    const journal = await logs.read(`saga/${name}/log/${id}`, 0n, ENTRIES_MAX);
+    const journal = await readJournal((from, limit) => logs.read(`saga/${name}/log/${id}`, from, limit));
     // It has ended since, or its runner died before it had begun.
     if (journal.length === 0) return undefined;
-    return { name, id, ...progressOf(journal.map((entry) => decode<Entry>(entry))) };
+    return { name, id, ...progressOf(journal) };
   });
 }
 
