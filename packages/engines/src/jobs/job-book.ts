@@ -17,6 +17,11 @@ type Change = (record: JobRecord | undefined) => JobRecord | undefined;
 
 const LARGE_BYTES = 32_768;
 
+/** MySQL may hang up before its refusal is heard. */
+const mayBeOfSize = (error: unknown): boolean =>
+  error instanceof EngineError &&
+  (error.code === 'refused' ? !isDenied(error) : error.message.includes('max_allowed_packet'));
+
 /** The record of one job on its engine, and the time there. */
 export class JobBook<Tx> {
   readonly #place: Place<Tx>;
@@ -60,9 +65,11 @@ export class JobBook<Tx> {
     try {
       return (await this.#ask('writing', () => records.put(JOBS + this.#name, bytes, revision, under))).stored;
     } catch (error) {
-      const isRefused = error instanceof EngineError && error.code === 'refused' && !isDenied(error);
-      if (!isRefused || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
-      return this.#write({ ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) }, revision, under);
+      if (!mayBeOfSize(error) || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
+      const shorter = { ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) };
+      const write = (): Promise<boolean> => this.#write(shorter, revision, under);
+      // It may get the connection on which the server has hung up.
+      return write().catch((next) => (Object(next).code === 'unavailable' ? write() : Promise.reject(next)));
     }
   }
 
