@@ -131,5 +131,10 @@ function end(): void {
   process.off('uncaughtException', ignore).off('unhandledRejection', ignore).off('SIGTERM', terminate);
   // The first process of a container is not ended by a signal that it does not handle.
   if (process.pid === 1) process.exit(TERMINATED);
-  process.kill(process.pid, 'SIGTERM');
+  try {
+    process.kill(process.pid, 'SIGTERM');
+  } catch {
+    // Deno may want a permission for it.
+    process.exit(TERMINATED);
+  }
 }
