@@ -1,6 +1,6 @@
 import { EngineError } from './engine-error.ts';
 import type { Place } from './lock/lock.ts';
-import { AT_A_TIME, Pace } from './pace.ts';
+import { AT_A_TIME, Pace, roomOf } from './pace.ts';
 import { endOf } from './settled.ts';
 import type { EngineEnv } from './world.ts';
 
@@ -21,22 +21,25 @@ const known = new WeakMap<object, Partial<Record<Kind, Calls>>>();
 export class Calls {
   readonly #env: EngineEnv;
   readonly #widens: boolean;
+  readonly #atATime: number;
   readonly #pace = new Pace();
   #answeredAt = Number.NEGATIVE_INFINITY;
   /** Of calls each of which was begun after the one before had failed. */
   #failures = 0;
   #quickestMs = Number.POSITIVE_INFINITY;
 
-  constructor(env: EngineEnv, widens: boolean) {
+  constructor(env: EngineEnv, widens: boolean, room: number = AT_A_TIME) {
     this.#env = env;
     this.#widens = widens;
+    this.#atATime = Math.min(room, AT_A_TIME);
+    this.#pace.size = this.#atATime;
   }
 
   /** The same for all of a coordinator. On a pool, more at a time would only stand before the application's own queries. */
   static at<Tx>({ env, engine, lines }: Place<Tx>, kind: Kind): Calls {
     const all = known.get(lines) ?? {};
     known.set(lines, all);
-    all[kind] ??= new Calls(env, engine.meters?.pool === undefined);
+    all[kind] ??= new Calls(env, engine.meters?.pool === undefined, roomOf(engine));
     return all[kind];
   }
 
@@ -69,10 +72,10 @@ export class Calls {
       this.#failures = isAway ? Math.max(this.#failures, failures + 1) : 0;
       if (!isAway) this.#answeredAt = clock.monotonic();
       const tookMs = clock.monotonic() - begunAt;
-      const isCalm = !pace.hasWaiters && pace.size <= AT_A_TIME;
+      const isCalm = !pace.hasWaiters && pace.size <= this.#atATime;
       if (!isAway) this.#quickestMs = isCalm ? Number.POSITIVE_INFINITY : Math.min(this.#quickestMs, tookMs);
       const hasRoom = this.#widens && !isAway && tookMs < Math.max(QUICK_MS, QUICK_FACTOR * this.#quickestMs);
-      pace.size = Math.max(isAway ? IN_SILENCE : AT_A_TIME, pace.size + (hasRoom && pace.hasWaiters ? 0.5 : -1));
+      pace.size = Math.max(isAway ? IN_SILENCE : this.#atATime, pace.size + (hasRoom && pace.hasWaiters ? 0.5 : -1));
     }
   }
 }

@@ -30,6 +30,7 @@ import { checkOptions } from './options.ts';
 import { tellingOutages } from './outages.ts';
 import { Outbox } from './outbox/outbox.ts';
 import type { OutboxStatus } from './outbox/outbox-store.ts';
+import { paceOn } from './pace.ts';
 import type { Engine, Guarantees } from './ports.ts';
 import { Instances, type InstancesOptions } from './registry/instances.ts';
 import { type RegisterOptions, Registration } from './registry/registration.ts';
@@ -63,7 +64,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #lines: Lines;
   readonly #limits: Limits<LimitLine>;
-  readonly #running = new Running();
+  readonly #running: Running;
   readonly #holdings: Holds<Held<Tx>>;
   /** Calls of `once` that need no lease. */
   readonly #transactions = new Holdings<Promise<unknown>>();
@@ -79,6 +80,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#followed = engine.name === 'memory' ? engine : tellingOutages(env, engine);
     this.#env = env;
     this.#own = own;
+    this.#running = new Running(paceOn(engine, 'job'));
     this.#lines = new Lines(brakeIn(env));
     this.#limits = new Limits(this.#lines, Questions.to(env, engine.meters?.pool));
     // What is in memory ends with the process, and keeps nobody waiting.

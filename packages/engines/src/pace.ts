@@ -1,4 +1,5 @@
 import { EngineError } from './engine-error.ts';
+import type { Engine, PoolUse } from './ports.ts';
 
 export const AT_A_TIME = 64;
 
@@ -19,6 +20,12 @@ export class Pace {
   readonly #waiting = new Set<Waiter>();
   #running = 0;
   #answers = 0;
+  readonly #within: Pace | undefined;
+
+  /** `within`: one that it shares with others, where none has more in line than its own size. */
+  constructor(within?: Pace) {
+    this.#within = within;
+  }
 
   get hasWaiters(): boolean {
     return this.#waiting.size > 0;
@@ -30,7 +37,7 @@ export class Pace {
     else await new Promise<void>((resolve, reject) => this.#waiting.add({ resolve, reject }));
     const before = this.#answers;
     try {
-      const answer = await ask();
+      const answer = await (this.#within?.run(ask) ?? ask());
       this.#answers += 1;
       return answer;
     } catch (error) {
@@ -53,4 +60,23 @@ export class Pace {
       next.resolve();
     }
   }
+}
+
+type Asked = Pick<Engine, 'leases' | 'meters'>;
+/** Each has time limits of its own, and so waits for no other. */
+type Kind = 'saga' | 'job' | 'cache look' | 'cache write';
+
+const ofPools = new WeakMap<PoolUse, Partial<Record<Kind, Pace>>>();
+
+/** How many questions keep the pool of that engine busy, if it has one. */
+export const roomOf = ({ meters, leases }: Asked): number | undefined => meters?.pool && leases.takesMax;
+
+/** On a pool, all of one kind together ask no more than that has room for. */
+export function paceOn(engine: Asked, kind: Kind): Pace {
+  const [pool, size] = [engine.meters?.pool, roomOf(engine)];
+  if (pool === undefined || size === undefined) return new Pace();
+  const all = ofPools.get(pool) ?? {};
+  ofPools.set(pool, all);
+  all[kind] ??= Object.assign(new Pace(), { size });
+  return new Pace(all[kind]);
 }

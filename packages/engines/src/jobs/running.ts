@@ -47,7 +47,7 @@ export class Room {
 /** What the jobs of one process have in common. */
 export class Running {
   /** Many are due together. */
-  readonly pace: Pace = new Pace();
+  readonly pace: Pace;
   readonly time: SharedTime = new SharedTime();
   /** How many are at work. */
   count = 0;
@@ -60,6 +60,10 @@ export class Running {
   readonly #rooms = new Map<number, Room>();
   /** By name, of the job that was started last. */
   readonly #schedules = new Map<string, { readonly text: string }>();
+
+  constructor(pace: Pace = new Pace()) {
+    this.pace = pace;
+  }
 
   /** Until `stopped`. A second schedule is taken for that of another deployment, whose times are not made up for. */
   noteSchedule(name: string, text: string, stopped: AbortSignal): void {

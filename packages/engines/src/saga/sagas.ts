@@ -9,7 +9,7 @@ import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
-import { Pace } from '../pace.ts';
+import { paceOn } from '../pace.ts';
 import type { Records } from '../ports.ts';
 import { orAborted, rest, wait } from '../world.ts';
 import { type Begun, type Claim, decode, readJournal } from './journal.ts';
@@ -111,7 +111,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       keys,
       edition,
       keepMs,
-      pace: new Pace(),
+      pace: paceOn(place.engine, 'saga'),
       suspects: new Suspects(),
       stepsOf: (number) => versions.get(number),
     };

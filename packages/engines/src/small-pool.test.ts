@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { Coordinator } from './coordinator.ts';
+import type { MemoryEngine } from './memory/index.ts';
+import { simulated } from './simulated.fixture.ts';
+import { type EngineEnv, pause } from './world.ts';
+
+/** One that gets through a question in 50 ms. */
+function behindPool(env: EngineEnv, engine: MemoryEngine): Coordinator {
+  let line = Promise.resolve();
+  const slow = <Port extends object>(port: Port, ...methods: (keyof Port)[]): void => {
+    for (const method of methods) {
+      const ask = (port[method] as (...given: unknown[]) => unknown).bind(port);
+      Reflect.set(port, method, (...given: unknown[]) => {
+        line = line.then(() => pause(env, 50));
+        return line.then(() => ask(...given));
+      });
+    }
+  };
+  slow(engine.leases, 'take', 'renew', 'release');
+  slow(engine.records, 'get', 'put');
+  slow(engine.logs, 'append', 'read');
+  Object.assign(engine.leases, { takesMax: 16 });
+  Object.assign(engine.meters, { pool: { questionsMin: 16 } });
+  return new Coordinator(engine, env);
+}
+
+const names = (length: number): string[] => Array.from({ length }, (_, i) => `n${i}`);
+const steps = [{ name: 'pay', run() {} }];
+const kinds: Record<string, (shared: Coordinator, name: string) => (key: string) => Promise<unknown>> = {
+  sagas(shared, name) {
+    const sagas = shared.sagas(name, steps);
+    return (id) => sagas.run(id, {});
+  },
+  gets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000, onError() {} }).get(key),
+  forgets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000 }).forget(key),
+};
+
+test.each(Object.keys(kinds))('%s of many names on a small pool all end, and cost no lock', (kind) =>
+  simulated(async (_shared, env, engine) => {
+    const shared = behindPool(env, engine);
+    const held = await shared.lock('other').take();
+    await Promise.all(names(6).flatMap((name) => names(60).map(kinds[kind]!(shared, name))));
+    await pause(env, 10_000);
+    expect(held.signal.aborted).toBe(false);
+    await held.release();
+    await shared.close();
+  }),
+);
+
+test('a saga does not wait for all of a batch of another name', () =>
+  simulated(async (_shared, env, engine) => {
+    const shared = behindPool(env, engine);
+    const run = kinds['sagas']!(shared, 'batch');
+    const batch = names(1000).map((id) => run(id).then(() => 'batch'));
+    const single = shared.sagas('single', steps).run('1', {});
+    expect(await Promise.race([...batch, single])).toMatchObject({ kind: 'completed' });
+    await Promise.all(batch);
+    await shared.close();
+  }));
