@@ -175,8 +175,10 @@ export class SagaWorker<Tx, I, R> {
     const work = async (): Promise<void> => {
       for (const id of ids) {
         if (this.isOver) return;
-        while (this.#beginning.has(id)) await this.#beginning.get(id)!.catch(() => {});
-        if (this.#running.has(id)) continue;
+        // Who has begun it runs it, in his asynchronous context.
+        let hasRunner = false;
+        while (!hasRunner && this.#beginning.has(id)) hasRunner = await this.#beginning.get(id)!.catch(() => false);
+        if (hasRunner || this.#running.has(id)) continue;
         const ended = new AbortController();
         // Since it was listed, it may have turned out to be another's.
         const run = async (): Promise<Ended<R> | undefined> => {
