@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
@@ -207,5 +208,74 @@ test('what was delivered of a key is gone before its next message is parked', ()
     });
     await pause(env, 1000);
     expect(await engine.outboxes.list?.()).toEqual([{ name: 'x', waiting: 0, parked: 1 }]);
+    await shared.close();
+  }));
+
+test('a relay that begins anew parks nothing more of before', () =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    const shared = new Coordinator(engine, env);
+    const park = engine.outboxes.park.bind(engine.outboxes);
+    const later = async (...given: Parameters<typeof park>) => {
+      await pause(env, 10);
+      return (await park(...given)) !== false;
+    };
+    vi.spyOn(engine.outboxes, 'park')
+      .mockImplementation(later)
+      .mockImplementationOnce((): Promise<boolean> => pause(env, 10).then(() => false));
+    const [outbox, refused] = [shared.outbox('x'), new Set<string>()];
+    await outbox.send(undefined, ...[...'abcde'].map((key) => ({ key, body: 1 })));
+    void outbox.relay(async ({ key }) => {
+      if (refused.has(key)) return pause(env, 100);
+      refused.add(key);
+      throw Object.assign(new Error('refused'), { retryable: false });
+    });
+    await pause(env, 1000);
+    expect(await engine.outboxes.list?.()).toEqual([]);
+    await shared.close();
+  }));
+
+test('many that are to be parked hold up no other key, are parked once each, and no more after close', () =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    const shared = new Coordinator(engine, env);
+    const park = vi
+      .spyOn(engine.outboxes, 'park')
+      .mockImplementation((): Promise<boolean> => pause(env, 10).then(() => true));
+    const [outbox, delivered] = [shared.outbox('x'), vi.fn()];
+    const sendBad = (of: string) =>
+      outbox.send(undefined, ...Array.from({ length: 500 }, (_, i) => ({ key: of + i, body: 0 })));
+    await sendBad('a');
+    void outbox.relay(({ body }) => (body === 0 ? Promise.reject(new Error('away')) : delivered()), {
+      attemptsMax: 1,
+      sendMs: 1000,
+    });
+    await pause(env, 500);
+    await outbox.send(undefined, { key: 'good', body: 1 });
+    await pause(env, 200);
+    expect(delivered).toHaveBeenCalledOnce();
+    await pause(env, 6000);
+    expect(park).toHaveBeenCalledTimes(500);
+    await sendBad('b');
+    await pause(env, 500);
+    await shared.close();
+    park.mockClear();
+    await pause(env, 6000);
+    expect(park).not.toHaveBeenCalled();
+  }));
+
+test('deliveries have the context of relay(), in whichever its timers fire', () =>
+  simulated(async (env) => {
+    const tenant = new AsyncLocalStorage<string>();
+    const shared = memory({
+      ...env,
+      timers: { at: (when, fire) => env.timers.at(when, () => tenant.run('other', fire)) },
+    });
+    const [outbox, seen] = [shared.outbox('x'), [] as unknown[]];
+    void tenant.run('relay', () => outbox.relay(() => void seen.push(tenant.getStore())));
+    await pause(env, 1000);
+    await outbox.send(undefined, { key: 'a', body: 1 });
+    await pause(env, 1000);
+    expect(seen).toEqual(['relay']);
     await shared.close();
   }));

@@ -13,6 +13,7 @@ import { withBreath } from '../breath.ts';
 import { EngineError } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
+import { outsideAllFromHere } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
@@ -86,6 +87,12 @@ export class RelayTerm<Tx, M> {
   readonly #delivered: NumberedMessage[] = [];
   /** Reads and parks, one after the other: what is read must know what is parked. */
   #asking: Promise<unknown> = Promise.resolve();
+  /** Parks join that line one at a time: else a read would wait for thousands. */
+  #parking: Promise<void> = Promise.resolve();
+  /** Their positions. The kernel asks anew when it has waited for too long. */
+  readonly #toPark = new Set<number>();
+  /** Timers fire in the asynchronous context of whoever has set one before, with his locks and his tenant. */
+  readonly #apart = outsideAllFromHere();
   #removing: Promise<void> | undefined;
   #timer: Disposable | undefined;
   #poll: Disposable | undefined;
@@ -146,6 +153,8 @@ export class RelayTerm<Tx, M> {
       for (const each of this.#sending) each.abort(signal.reason);
     }
     await this.#removing;
+    // The next term has the same lease, which would let this one park what that delivers.
+    if (this.#isAstray) await this.#asking;
     return !this.#isAstray;
   }
 
@@ -167,7 +176,7 @@ export class RelayTerm<Tx, M> {
     const out: OutboxRelayEffect<NumberedMessage>[] = [];
     const { env } = this.#parts;
     this.#kernel.step(input, env.clock.monotonic(), out);
-    for (const effect of out) this.#carryOut(effect, message);
+    for (const effect of out) this.#apart(() => this.#carryOut(effect, message));
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
     this.#timer = this.#isStopping || deadline === undefined ? undefined : env.timers.at(deadline, this.#tick);
@@ -186,7 +195,14 @@ export class RelayTerm<Tx, M> {
     const { env, engine } = this.#parts;
     if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
     else if (effect.kind === 'send') withBreath(env, engine, () => this.#send(effect)).catch(this.#fail);
-    else this.#park(effect, message?.position === effect.position ? message.key : undefined).catch(this.#fail);
+    else this.#parkInTurn(effect, message?.position === effect.position ? message.key : undefined);
+  }
+
+  #parkInTurn(effect: Effect<'park'>, key: string | undefined): void {
+    if (this.#toPark.has(effect.position)) return;
+    this.#toPark.add(effect.position);
+    const park = (): Promise<void> => this.#park(effect, key).finally(() => this.#toPark.delete(effect.position));
+    this.#parking = (this.#toPark.size === 1 ? park() : this.#parking.then(park)).catch(this.#fail);
   }
 
   async #read({ after, limit, id, key, keys }: Effect<'read'>): Promise<void> {
@@ -225,6 +241,7 @@ export class RelayTerm<Tx, M> {
         return (await store.park(outbox, position, holdsKey, why, this.#term)) !== false;
       });
     await this.#inTurn(async () => {
+      if (this.#isAstray || this.#term.isOver) return;
       let isFound = await park();
       for (; isFound === undefined && !this.#isStopping; isFound = await park())
         await rest(env, pollMs, this.#term.signal);

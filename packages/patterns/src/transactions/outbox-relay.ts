@@ -101,9 +101,12 @@ interface Reading {
   readonly limit: number;
   /** None: of all. */
   readonly keys: readonly string[];
-  /** What it brings may be out of date. */
-  isStale: boolean;
+  /** Keys that have been parked since: what it brings of them may be out of date. */
+  readonly held: Set<string>;
 }
+
+const isStale = ({ keys, held }: Reading, entries: readonly OutboxEntry<unknown>[]): boolean =>
+  keys.some((key) => held.has(key)) || entries.some(({ key }) => held.has(key));
 
 /** Of one key at a time, and of several. */
 const KEY_READ_MAX = 100;
@@ -235,7 +238,7 @@ export class OutboxRelay<M> {
     this.#reads += 1;
     const id = this.#reads;
     const limit = keys.length === 0 ? room : Math.min(room, KEY_READ_MAX * keys.length, KEYS_READ_MAX);
-    this.#reading = { id, until: now + this.#sendMs, limit, keys, isStale: false };
+    this.#reading = { id, until: now + this.#sendMs, limit, keys, held: new Set() };
     if (keys.length === 0) {
       this.#hasMore = false;
       out.push({ kind: 'read', after: this.#readTo, limit, id });
@@ -300,7 +303,7 @@ export class OutboxRelay<M> {
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
     const isOfKeys = reading !== undefined && reading.keys.length > 0;
     if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
-    if (reading?.isStale === true) return this.#readAgain(reading);
+    if (reading !== undefined && isStale(reading, entries)) return this.#readAgain(reading);
     if (isOfKeys) return this.#takeRest(entries, reading);
     // There may be more behind; an empty answer is the end, until something is stored.
     if (entries.length > 0) this.#hasMore = true;
@@ -410,8 +413,7 @@ export class OutboxRelay<M> {
       }
       this.#queues.delete(item.entry.key);
       this.#cut.delete(item.entry.key);
-      // It may bring messages of the key that have been set aside since.
-      if (this.#reading !== undefined) this.#reading.isStale = true;
+      this.#reading?.held.add(item.entry.key);
     } else this.#settle(item);
     if (!this.#isEach) this.#advance(out);
   }
