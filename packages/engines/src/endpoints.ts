@@ -241,6 +241,8 @@ export class Endpoints {
         });
       });
       request.on('socket', (socket) => {
+        // After an answer that came before all was written, Node.js listens no more, and the rest may fail.
+        socket.off('error', ignore).on('error', ignore);
         const reached = (): void => {
           peer = socket.remoteAddress;
         };
@@ -275,6 +277,8 @@ export class Endpoints {
     });
   }
 }
+
+function ignore(): void {}
 
 function parsed(endpoint: string, example: string): URL {
   const text = typeof endpoint === 'string' && !endpoint.includes('://') ? `http://${endpoint}` : endpoint;
