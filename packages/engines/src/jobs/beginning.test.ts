@@ -216,20 +216,16 @@ test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs at on
   }),
 );
 
-test.each([
-  ['refused', 'too large'],
-  ['unavailable', 'MySQL: read ECONNRESET: see that max_allowed_packet is above 80000'],
-] as const)('a job goes on whose history outgrows an engine that says %s', (code, why) =>
+test('a job goes on whose history outgrows the engine, also one that hangs up then', () =>
   simulated(async (shared, env, { records }) => {
     const put = records.put.bind(records);
     const spy = vi.spyOn(records, 'put').mockImplementation((key, value, ...rest) => {
       if (value!.length <= 40_000) return put(key, value, ...rest);
       spy.mockRejectedValueOnce(new EngineError('unavailable', 'write EPIPE'));
-      return Promise.reject(new EngineError(code, why));
+      return Promise.reject(new EngineError('refused', 'too large'));
     });
     const work = vi.fn().mockRejectedValue(new Error('x'.repeat(500)));
     await shared.job('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);
     await pause(env, 200_500);
     expect(work.mock.calls.length).toBeGreaterThanOrEqual(200);
-  }),
-);
+  }));

@@ -17,11 +17,6 @@ type Change = (record: JobRecord | undefined) => JobRecord | undefined;
 
 const LARGE_BYTES = 32_768;
 
-/** MySQL may hang up before its refusal is heard. */
-const mayBeOfSize = (error: unknown): boolean =>
-  error instanceof EngineError &&
-  (error.code === 'refused' ? !isDenied(error) : error.message.includes('max_allowed_packet'));
-
 /** The record of one job on its engine, and the time there. */
 export class JobBook<Tx> {
   readonly #place: Place<Tx>;
@@ -65,10 +60,11 @@ export class JobBook<Tx> {
     try {
       return (await this.#ask('writing', () => records.put(JOBS + this.#name, bytes, revision, under))).stored;
     } catch (error) {
-      if (!mayBeOfSize(error) || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
+      const isRefused = error instanceof EngineError && error.code === 'refused' && !isDenied(error);
+      if (!isRefused || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
       const shorter = { ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) };
       const write = (): Promise<boolean> => this.#write(shorter, revision, under);
-      // It may get the connection on which the server has hung up.
+      // MySQL hangs up after its refusal, and this may get that connection.
       return write().catch((next) => (Object(next).code === 'unavailable' ? write() : Promise.reject(next)));
     }
   }

@@ -150,8 +150,8 @@ export function saysReadOnly(error: unknown): boolean {
   return ONLY_READS.has((told as { errno?: unknown } | undefined)?.errno);
 }
 
-/** Nearly half of the least `max_allowed_packet` that is usual: bytes are sent as digits. */
-const LARGE_BYTES = 500_000;
+/** Half of the least `max_allowed_packet` that is usual: bytes are sent as digits. */
+const LARGE_BYTES = 512 * 1024;
 
 /** The server hangs up on a statement that is too large, often before its reason is read. */
 function adviceOnSize(values: readonly unknown[]): string {
