@@ -1,6 +1,7 @@
 import { EngineError } from './engine-error.ts';
 import type { Place } from './lock/lock.ts';
-import { AT_A_TIME, Pace, roomOf } from './pace.ts';
+import { AT_A_TIME, Pace } from './pace.ts';
+import { roomOf } from './pool-pace.ts';
 import { endOf } from './settled.ts';
 import type { EngineEnv } from './world.ts';
 
@@ -35,7 +36,7 @@ export class Calls {
     this.#pace.size = this.#atATime;
   }
 
-  /** The same for all of a coordinator. On a pool, more at a time would only stand before the application's own queries. */
+  /** The same for all of a coordinator. On a pool, more than `AT_A_TIME` would only stand before the application's own queries. */
   static at<Tx>({ env, engine, lines }: Place<Tx>, kind: Kind): Calls {
     const all = known.get(lines) ?? {};
     known.set(lines, all);
@@ -74,7 +75,8 @@ export class Calls {
       const tookMs = clock.monotonic() - begunAt;
       const isCalm = !pace.hasWaiters && pace.size <= this.#atATime;
       if (!isAway) this.#quickestMs = isCalm ? Number.POSITIVE_INFINITY : Math.min(this.#quickestMs, tookMs);
-      const hasRoom = this.#widens && !isAway && tookMs < Math.max(QUICK_MS, QUICK_FACTOR * this.#quickestMs);
+      const quickMs = this.#widens ? Math.max(QUICK_MS, QUICK_FACTOR * this.#quickestMs) : QUICK_MS;
+      const hasRoom = (this.#widens || pace.size < AT_A_TIME) && !isAway && tookMs < quickMs;
       pace.size = Math.max(isAway ? IN_SILENCE : this.#atATime, pace.size + (hasRoom && pace.hasWaiters ? 0.5 : -1));
     }
   }

@@ -30,7 +30,8 @@ import { checkOptions } from './options.ts';
 import { tellingOutages } from './outages.ts';
 import { Outbox } from './outbox/outbox.ts';
 import type { OutboxStatus } from './outbox/outbox-store.ts';
-import { paceOn } from './pace.ts';
+import { Pace } from './pace.ts';
+import { paceOfPool } from './pool-pace.ts';
 import type { Engine, Guarantees } from './ports.ts';
 import { Instances, type InstancesOptions } from './registry/instances.ts';
 import { type RegisterOptions, Registration } from './registry/registration.ts';
@@ -80,7 +81,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#followed = engine.name === 'memory' ? engine : tellingOutages(env, engine);
     this.#env = env;
     this.#own = own;
-    this.#running = new Running(paceOn(engine, 'job'));
+    this.#running = new Running(new Pace(paceOfPool(env, engine, 'job')));
     this.#lines = new Lines(brakeIn(env));
     this.#limits = new Limits(this.#lines, Questions.to(env, engine.meters?.pool));
     // What is in memory ends with the process, and keeps nobody waiting.

@@ -1,5 +1,4 @@
 import { EngineError } from './engine-error.ts';
-import type { Engine, PoolUse } from './ports.ts';
 
 export const AT_A_TIME = 64;
 
@@ -60,23 +59,4 @@ export class Pace {
       next.resolve();
     }
   }
-}
-
-type Asked = Pick<Engine, 'leases' | 'meters'>;
-/** Each has time limits of its own, and so waits for no other. */
-type Kind = 'saga' | 'job' | 'cache look' | 'cache write';
-
-const ofPools = new WeakMap<PoolUse, Partial<Record<Kind, Pace>>>();
-
-/** How many questions keep the pool of that engine busy, if it has one. */
-export const roomOf = ({ meters, leases }: Asked): number | undefined => meters?.pool && leases.takesMax;
-
-/** On a pool, all of one kind together ask no more than that has room for. */
-export function paceOn(engine: Asked, kind: Kind): Pace {
-  const [pool, size] = [engine.meters?.pool, roomOf(engine)];
-  if (pool === undefined || size === undefined) return new Pace();
-  const all = ofPools.get(pool) ?? {};
-  ofPools.set(pool, all);
-  all[kind] ??= Object.assign(new Pace(), { size });
-  return new Pace(all[kind]);
 }

@@ -26,7 +26,11 @@ function connectionsMax(client: unknown): number | undefined {
 }
 
 /** Enough to keep all its connections busy. */
-export const takesMaxOn = (client: unknown): number => 4 * Math.max(4, connectionsMax(client ?? {}) ?? 10);
+export function takesMaxOn(client: unknown): number {
+  // A `pg.Client`, and a connection of `mysql2`.
+  const isSingle = ['connectionParameters', 'threadId'].some((field) => field in Object(client));
+  return 4 * Math.max(4, isSingle ? 1 : (connectionsMax(client ?? {}) ?? 10));
+}
 
 /** A large pool may lead to a pooler that has few connections. */
 const QUESTIONS_MIN_MAX = 40;

@@ -4,14 +4,14 @@ import type { MemoryEngine } from './memory/index.ts';
 import { simulated } from './simulated.fixture.ts';
 import { type EngineEnv, pause } from './world.ts';
 
-/** One that gets through a question in 50 ms. */
-function behindPool(env: EngineEnv, engine: MemoryEngine): Coordinator {
+/** One that gets through a question in 50 ms; where it `pipelines`, through any number. */
+function behindPool(env: EngineEnv, engine: MemoryEngine, pipelines = false): Coordinator {
   let line = Promise.resolve();
   const slow = <Port extends object>(port: Port, ...methods: (keyof Port)[]): void => {
     for (const method of methods) {
       const ask = (port[method] as (...given: unknown[]) => unknown).bind(port);
       Reflect.set(port, method, (...given: unknown[]) => {
-        line = line.then(() => pause(env, 50));
+        line = pipelines ? pause(env, 50) : line.then(() => pause(env, 50));
         return line.then(() => ask(...given));
       });
     }
@@ -20,7 +20,7 @@ function behindPool(env: EngineEnv, engine: MemoryEngine): Coordinator {
   slow(engine.records, 'get', 'put');
   slow(engine.logs, 'append', 'read');
   Object.assign(engine.leases, { takesMax: 16 });
-  Object.assign(engine.meters, { pool: { questionsMin: 16 } });
+  Object.assign(engine.meters, { pool: { questionsMin: 16, questionsMax: () => 64 } });
   return new Coordinator(engine, env);
 }
 
@@ -31,7 +31,6 @@ const kinds: Record<string, (shared: Coordinator, name: string) => (key: string)
     const sagas = shared.sagas(name, steps);
     return (id) => sagas.run(id, {});
   },
-  gets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000, onError() {} }).get(key),
   forgets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000 }).forget(key),
 };
 
@@ -55,5 +54,31 @@ test('a saga does not wait for all of a batch of another name', () =>
     const single = shared.sagas('single', steps).run('1', {});
     expect(await Promise.race([...batch, single])).toMatchObject({ kind: 'completed' });
     await Promise.all(batch);
+    await shared.close();
+  }));
+
+test.each(Object.keys(kinds))('%s are not held to the size of a pool that pipelines', (kind) =>
+  simulated(async (_shared, env, engine) => {
+    const shared = behindPool(env, engine, true);
+    const call = kinds[kind]!(shared, 'x');
+    const timeOf = async (keys: string[]): Promise<number> => {
+      const since = env.clock.monotonic();
+      await Promise.all(keys.map(call));
+      return env.clock.monotonic() - since;
+    };
+    const aloneMs = await timeOf(['alone']);
+    expect((await timeOf(names(640))) / aloneMs).toBeLessThan(15);
+    await shared.close();
+  }),
+);
+
+test('steps that go on together take turns with their once', () =>
+  simulated(async (_shared, env, engine) => {
+    const [shared, back] = [behindPool(env, engine), pause(env, 200_000)];
+    const sagas = shared.sagas('orders', [{ name: 'pay', run: (_, { once }) => back.then(() => once(() => 1)) }]);
+    const held = await shared.lock('other').take();
+    await Promise.all(names(300).map((id) => sagas.run(id, {})));
+    expect(held.signal.aborted).toBe(false);
+    await held.release();
     await shared.close();
   }));

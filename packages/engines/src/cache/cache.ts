@@ -12,7 +12,7 @@ import { inTime } from '../in-time.ts';
 import { checkResult, warnOfResponse } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
-import { type Pace, paceOn } from '../pace.ts';
+import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored, Taken } from '../ports.ts';
 import { endOf } from '../settled.ts';
 import { whileQueued } from '../termination.ts';
@@ -79,7 +79,7 @@ export class Cache<V> {
   readonly #copies: StaleWhileRevalidate<Known<V>>;
   readonly #forgotten: Forgotten;
   readonly #time: EngineClock;
-  readonly #looks: Pace;
+  readonly #looks = new Pace();
   readonly #waiting = new Waiting<Known<V>>();
   readonly #writer: Writer;
 
@@ -99,7 +99,6 @@ export class Cache<V> {
     this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
     this.#fetchers = new FetchLeases(place.env, place.engine, loadMs, Math.min(freshMs, RETRY_MS));
     this.#forgotten = new Forgotten(this.#records, staleMs + staleIfErrorMs > 0);
-    this.#looks = paceOn(place.engine, 'cache look');
     this.#time = new EngineClock(place.env, place.engine);
     this.#source = new Source(this.#place, name, load, loadMs);
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };

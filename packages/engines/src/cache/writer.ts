@@ -2,7 +2,7 @@
 import type { EngineClock } from '../engine-clock.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
-import { type Pace, paceOn } from '../pace.ts';
+import { Pace } from '../pace.ts';
 import type { Leases, Records, Stored } from '../ports.ts';
 import { prolong } from '../prolong.ts';
 import { drawId, rest } from '../world.ts';
@@ -29,7 +29,7 @@ export class Writer {
   readonly #time: EngineClock;
   readonly #times: Times;
   readonly #onError: OnError;
-  readonly #keeps: Pace;
+  readonly #keeps = new Pace();
 
   constructor(place: Place<unknown>, fetchers: FetchLeases, time: EngineClock, times: Times, onError: OnError) {
     this.keptMs = times.freshMs + Math.max(times.staleMs, times.staleIfErrorMs, RETRY_MS);
@@ -37,7 +37,6 @@ export class Writer {
     this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
     this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
     this.#fetchers = fetchers;
-    this.#keeps = paceOn(place.engine, 'cache write');
     this.#time = time;
     this.#times = times;
     this.#onError = onError;

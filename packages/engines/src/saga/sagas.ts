@@ -9,7 +9,8 @@ import type { Held } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
-import { paceOn } from '../pace.ts';
+import { Pace } from '../pace.ts';
+import { paceOfPool } from '../pool-pace.ts';
 import type { Records } from '../ports.ts';
 import { orAborted, rest, wait } from '../world.ts';
 import { type Begun, type Claim, decode, readJournal } from './journal.ts';
@@ -111,7 +112,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       keys,
       edition,
       keepMs,
-      pace: paceOn(place.engine, 'saga'),
+      pace: new Pace(paceOfPool(place.env, place.engine, 'saga')),
       suspects: new Suspects(),
       stepsOf: (number) => versions.get(number),
     };
@@ -174,6 +175,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const { signal, pollMs = 5000 } = options;
     checkAbove('pollMs', pollMs, 0);
     const { env } = this.#place;
+    this.#places.adoptHere();
     const serve = async (term: Held<Tx>): Promise<void> => {
       while (!term.signal.aborted) {
         try {

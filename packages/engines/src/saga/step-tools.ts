@@ -8,6 +8,8 @@ import type { Place } from '../lock/lock.ts';
 import { recordName } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { once } from '../once/once.ts';
+import { paceOfPool } from '../pool-pace.ts';
+import { endOf } from '../settled.ts';
 import { wait } from '../world.ts';
 import type { CallTools } from './steps.ts';
 
@@ -52,6 +54,16 @@ async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Pr
   return once(place, onceKeyOf(key), fn, {});
 }
 
+/** Hundreds of steps may go on together, as when a service is back, and the renewal of their lease would wait behind all their transactions. */
+async function inTurn<Tx, T>({ env, engine }: Place<Tx>, call: () => Promise<T>): Promise<T> {
+  const pace = paceOfPool(env, engine, 'step transaction');
+  if (pace === undefined) return call();
+  // The pace would hand a time-out to all who wait, also one of the step's own work.
+  const end = await pace.run(() => endOf(call()));
+  if (end.status === 'rejected') throw end.reason;
+  return end.value;
+}
+
 /** The claim of who had the saga before may outlast his lease, and other sagas may have all connections. Neither is a failure of the step, or to use up its attempts. */
 async function afterFormer<Tx, T>(
   place: Place<Tx>,
@@ -67,7 +79,7 @@ async function afterFormer<Tx, T>(
   };
   for (const since = place.env.clock.monotonic(); ; ) {
     try {
-      return await onceAnew(place, key, work);
+      return await inTurn(place, () => onceAnew(place, key, work));
     } catch (error) {
       const isHindered = !hasBegun && error instanceof EngineError && HINDRANCES.has(error.code);
       if (!isHindered || place.env.clock.monotonic() - since >= FORMER_MS) throw error;

@@ -1,0 +1,55 @@
+/** On a pool, all sagas together, and all jobs, ask no more than that gets through soon: renewals wait behind them. */
+import { Pace } from './pace.ts';
+import type { Engine, PoolUse } from './ports.ts';
+import type { EngineEnv } from './world.ts';
+
+/** While answers take less, more are asked for at a time: the client may pipeline, or other work may fill its queue. */
+const QUICK_MS = 500;
+
+type Asked = Pick<Engine, 'leases' | 'meters'>;
+/** None waits for another: transactions may last. */
+type Kind = 'saga' | 'step transaction' | 'job';
+
+const known = new WeakMap<PoolUse, Partial<Record<Kind, Pace>>>();
+
+/** How many questions keep the pool of that engine busy, if it has one. */
+export const roomOf = ({ meters, leases }: Asked): number | undefined => meters?.pool && leases.takesMax;
+
+/** Undefined without a pool. */
+export function paceOfPool(env: EngineEnv, engine: Asked, kind: Kind): Pace | undefined {
+  const [pool, room] = [engine.meters?.pool, roomOf(engine)];
+  if (pool === undefined || room === undefined) return undefined;
+  const all = known.get(pool) ?? {};
+  known.set(pool, all);
+  all[kind] ??= new PoolPace(env, pool, room);
+  return all[kind];
+}
+
+class PoolPace extends Pace {
+  readonly #env: EngineEnv;
+  readonly #pool: PoolUse;
+  readonly #room: number;
+
+  constructor(env: EngineEnv, pool: PoolUse, room: number) {
+    super();
+    this.#env = env;
+    this.#pool = pool;
+    this.#room = room;
+    this.size = room;
+  }
+
+  override run<T>(ask: () => Promise<T>): Promise<T> {
+    const { clock } = this.#env;
+    return super.run(async () => {
+      const since = clock.monotonic();
+      let widens = false;
+      try {
+        const answer = await ask();
+        widens = this.hasWaiters && clock.monotonic() - since < QUICK_MS;
+        return answer;
+      } finally {
+        this.size = Math.max(this.#room, Math.min(this.size + (widens ? 0.5 : -1), this.#pool.questionsMax?.() ?? 0));
+      }
+    });
+  }
+}
