@@ -27,6 +27,8 @@ export interface OutboxRelayOptions<M = never> {
   readonly aheadSize?: { readonly max: number; of(message: M): number };
   /** An answer is waited for so long; then the message is sent again. So are those to `read` and `park`, which are asked for again. */
   readonly sendMs: number;
+  /** After which a read is asked anew. Default: `sendMs`. With `aheadSize`, no more is asked for than comes in a quarter of it. */
+  readonly readMs?: number;
   /** False: a `send` is waited for until it is answered. For a driver that begins it later, and says `failed` when its time is up. Default true. */
   readonly timesSends?: boolean;
   /** How often a message is sent before it is parked. Default 10. */
@@ -121,6 +123,7 @@ const defaultDelayMs = (attempt: number): number => Math.min(30_000, 100 * 2 ** 
 
 export class OutboxRelay<M> {
   readonly #sendMs: number;
+  readonly #readMs: number;
   readonly #timesSends: boolean;
   readonly #sendingMax: number;
   readonly #aheadMax: number;
@@ -159,6 +162,7 @@ export class OutboxRelay<M> {
   constructor(options: OutboxRelayOptions<M>) {
     this.#aheadSize = options.aheadSize;
     this.#sendMs = options.sendMs;
+    this.#readMs = options.readMs ?? options.sendMs;
     this.#timesSends = options.timesSends ?? true;
     this.#sendingMax = options.sendingMax ?? 64;
     this.#aheadMax = options.aheadMax ?? 1024;
@@ -169,6 +173,7 @@ export class OutboxRelay<M> {
     this.#keysMax = options.keysMax ?? 1;
     assert(this.#keysMax >= 1, `keysMax must be >= 1, not ${this.#keysMax}`);
     assert(this.#sendMs > 0, `sendMs must be > 0, not ${this.#sendMs}`);
+    assert(this.#readMs > 0, `readMs must be > 0, not ${this.#readMs}`);
     assert(this.#sendingMax >= 1, `sendingMax must be >= 1, not ${this.#sendingMax}`);
     assert(this.#aheadMax >= 1, `aheadMax must be >= 1, not ${this.#aheadMax}`);
     assert(this.#attemptsMax >= 1, `attemptsMax must be >= 1, not ${this.#attemptsMax}`);
@@ -207,7 +212,7 @@ export class OutboxRelay<M> {
         this.#hasMore = true;
         break;
       case 'entries':
-        this.#take(input.entries, input.id);
+        this.#take(input.entries, input.id, now);
         break;
       case 'delivered':
         this.#delivered(input.position, out);
@@ -238,7 +243,7 @@ export class OutboxRelay<M> {
     this.#reads += 1;
     const id = this.#reads;
     const limit = keys.length === 0 ? room : Math.min(room, KEY_READ_MAX * keys.length, KEYS_READ_MAX);
-    this.#reading = { id, until: now + this.#sendMs, limit, keys, held: new Set() };
+    this.#reading = { id, until: now + this.#readMs, limit, keys, held: new Set() };
     if (keys.length === 0) {
       this.#hasMore = false;
       out.push({ kind: 'read', after: this.#readTo, limit, id });
@@ -295,14 +300,16 @@ export class OutboxRelay<M> {
     for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 
-  #take(entries: readonly OutboxEntry<M>[], id: number | undefined): void {
+  #take(entries: readonly OutboxEntry<M>[], id: number | undefined, now: Instant): void {
     const reading = this.#reading;
     // To a question that was asked again meanwhile.
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
     const isOfKeys = reading !== undefined && reading.keys.length > 0;
-    if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
+    const tookPart = reading === undefined ? 0 : 1 - (reading.until - now) / this.#readMs;
+    const next = Math.ceil(entries.length * (tookPart > 1 / 16 ? 1 / 4 / tookPart : 4));
+    if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, next);
     if (reading !== undefined && isStale(reading, entries)) return this.#readAgain(reading);
     if (isOfKeys) return this.#takeRest(entries, reading);
     // There may be more behind; an empty answer is the end, until something is stored.
@@ -447,6 +454,7 @@ export class OutboxRelay<M> {
     if (this.#reading !== undefined && now >= this.#reading.until) {
       const reading = this.#reading;
       this.#reading = undefined;
+      this.#readMax = FIRST_READ_MAX;
       this.#readAgain(reading);
     }
   }
