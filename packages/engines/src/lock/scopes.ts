@@ -11,8 +11,10 @@ interface Scope {
 }
 
 /** Undefined where there is no such module, as in a browser: there nobody is warned. An import would keep everything from being loaded. */
-const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
-const scopes: AsyncLocalStorage<Scope | undefined> | undefined = hooks && new hooks.AsyncLocalStorage();
+const scopes: AsyncLocalStorage<Scope | undefined> | undefined = (() => {
+  const module = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+  return module && new module.AsyncLocalStorage<Scope | undefined>();
+})();
 
 /** Runs `fn` within `held`, and gives what that gives. */
 export async function runWithin<Tx, T>(
@@ -53,15 +55,6 @@ export async function runAndRelease<Tx, T>(
 /** Runs `fn` as code that is within nothing. */
 export function outsideAll<T>(fn: () => T): T {
   return scopes?.getStore() === undefined ? fn() : scopes.run(undefined, fn);
-}
-
-/** The same, later, with all else of the asynchronous context as it is now: the application may keep a tenant there, or a transaction. */
-export function outsideAllFromHere(): <T>(fn: () => T) => T {
-  if (hooks === undefined) return outsideAll;
-  const here = outsideAll(() => new hooks.AsyncResource('quorate'));
-  // Else test runners report it as an open handle. It keeps its context.
-  here.emitDestroy?.();
-  return (fn) => here.runInAsyncScope(fn);
 }
 
 /** What `fn` leaves running is within nothing once it has ended, since its caller does not wait for that. */

@@ -58,8 +58,7 @@ export class MemoryOutboxes implements OutboxStore<never> {
     this.#leases.check(under);
     const [entry] = this.#outbox(outbox).after(position - 1, 1);
     if (entry?.position !== position) return this.#outbox(outbox).park(position, holdsKey, why);
-    if (!this.#outbox(outbox).park(position, holdsKey, why))
-      throw new EngineError('unavailable', `no more messages of outbox ${outbox} can be parked`);
+    this.#outbox(outbox).park(position, holdsKey, why);
     this.#aside.set(entry.message.id, { ...entry.message, why, holdsKey });
     return true;
   }
@@ -91,7 +90,7 @@ export class MemoryOutboxes implements OutboxStore<never> {
   }
 
   #outbox(name: string): Outbox<OutboxMessage> {
-    const outbox = this.#outboxes.get(name) ?? new Outbox<OutboxMessage>();
+    const outbox = this.#outboxes.get(name) ?? new Outbox<OutboxMessage>({ parkedMax: Number.POSITIVE_INFINITY });
     this.#outboxes.set(name, outbox);
     return outbox;
   }

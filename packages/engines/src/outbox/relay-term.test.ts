@@ -279,3 +279,25 @@ test('deliveries have the context of relay(), in whichever its timers fire', () 
     expect(seen).toEqual(['relay']);
     await shared.close();
   }));
+
+test.each([
+  ['takes longer than sendMs', () => 600],
+  ['has a narrow link', (count: number) => 12 * count],
+])('all is delivered from a store that %s', (_what, takesMs) =>
+  simulated(async (env) => {
+    const engine = new MemoryEngine(env);
+    const shared = new Coordinator(engine, env);
+    const read = engine.outboxes.read.bind(engine.outboxes);
+    vi.spyOn(engine.outboxes, 'read').mockImplementation(async (...given) => {
+      const found = await read(...given);
+      await pause(env, takesMs(found.length));
+      return found;
+    });
+    const [outbox, deliver] = [shared.outbox('x'), vi.fn()];
+    await outbox.send(undefined, ...Array.from({ length: 1500 }, (_, i) => ({ key: `${i}`, body: 0 })));
+    void outbox.relay(deliver, { sendMs: 500 });
+    await pause(env, 25_000);
+    expect(deliver).toHaveBeenCalledTimes(1500);
+    await shared.close();
+  }),
+);

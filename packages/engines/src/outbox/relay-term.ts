@@ -13,8 +13,8 @@ import { withBreath } from '../breath.ts';
 import { EngineError } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
-import { outsideAllFromHere } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
+import { OwnContext } from '../own-context.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
@@ -92,7 +92,7 @@ export class RelayTerm<Tx, M> {
   /** Their positions. The kernel asks anew when it has waited for too long. */
   readonly #toPark = new Set<number>();
   /** Timers fire in the asynchronous context of whoever has set one before, with his locks and his tenant. */
-  readonly #apart = outsideAllFromHere();
+  readonly #context = new OwnContext();
   #removing: Promise<void> | undefined;
   #timer: Disposable | undefined;
   #poll: Disposable | undefined;
@@ -115,6 +115,7 @@ export class RelayTerm<Tx, M> {
     this.#sendMs = sendMs;
     const own = {
       sendMs,
+      readMs: 3 * STORE_TIMEOUT_MS,
       timesSends: false,
       attemptsMax,
       delayMs: pauseOf(parts.outbox, delayMs, defaultDelayMs),
@@ -176,7 +177,7 @@ export class RelayTerm<Tx, M> {
     const out: OutboxRelayEffect<NumberedMessage>[] = [];
     const { env } = this.#parts;
     this.#kernel.step(input, env.clock.monotonic(), out);
-    for (const effect of out) this.#apart(() => this.#carryOut(effect, message));
+    for (const effect of out) this.#carryOut(effect, message);
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
     this.#timer = this.#isStopping || deadline === undefined ? undefined : env.timers.at(deadline, this.#tick);
@@ -194,7 +195,8 @@ export class RelayTerm<Tx, M> {
     if (this.#isStopping) return;
     const { env, engine } = this.#parts;
     if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
-    else if (effect.kind === 'send') withBreath(env, engine, () => this.#send(effect)).catch(this.#fail);
+    else if (effect.kind === 'send')
+      this.#context.run(() => withBreath(env, engine, () => this.#send(effect))).catch(this.#fail);
     else this.#parkInTurn(effect, message?.position === effect.position ? message.key : undefined);
   }
 

@@ -3,7 +3,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
-import { outsideAllFromHere } from '../lock/scopes.ts';
+import { OwnContext } from '../own-context.ts';
 import { rest } from '../world.ts';
 import { StrangeEdition } from './steps.ts';
 import { type SagaParts, SagaWorker } from './worker.ts';
@@ -30,7 +30,7 @@ export class SagaPlaces<Tx, I, R> {
   readonly #warned = new Set<string>();
   readonly #lookingAgain = new Set<SagaWorker<Tx, I, R>>();
   /** What others have left must not run as part of the request that happens to take their place. */
-  #apart = outsideAllFromHere();
+  #context = new OwnContext();
 
   constructor(parts: SagaParts<Tx, I, R>, lockOptions: LockOptions) {
     this.#parts = parts;
@@ -53,7 +53,7 @@ export class SagaPlaces<Tx, I, R> {
 
   /** What is taken over from now on runs in the caller's asynchronous context. */
   adoptHere(): void {
-    this.#apart = outsideAllFromHere();
+    this.#context = new OwnContext();
   }
 
   /** Goes on with what is open at places that nobody has. */
@@ -137,7 +137,7 @@ export class SagaPlaces<Tx, I, R> {
       this.#failed(worker.number, id, error);
       if (!this.#strange.has(id)) void this.#lookAgain(worker);
     };
-    return this.#apart(() => worker.adopt(failed)).catch(() => void this.#lookAgain(worker));
+    return this.#context.run(() => worker.adopt(failed)).catch(() => void this.#lookAgain(worker));
   }
 
   /** A failure may have left a saga without a runner, and nobody else gets at it while other sagas keep its place taken. */
