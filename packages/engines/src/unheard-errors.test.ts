@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
+import { mysql } from './mysql/index.ts';
 import { postgres } from './postgres/index.ts';
 import { redis } from './redis/index.ts';
 
@@ -90,4 +91,13 @@ test('the only connection of an application ends its process when it breaks, as 
   const client = pgClient();
   await using _shared = postgres(client);
   expect(() => client.emit('error', new Error('for ever'))).toThrow('for ever');
+});
+
+test('a connection of a pool of mysql2 may tell of its end twice', async () => {
+  const pool = Object.assign(new EventEmitter(), { query: async () => [[], []], getConnection: nothing });
+  const [shared, connection] = [mysql(pool as never), new EventEmitter()];
+  pool.emit('acquire', connection);
+  expect([1, 2].map(() => connection.emit('error', new Error('write EPIPE')))).toEqual([true, true]);
+  await shared.close();
+  expect(pool.eventNames()).toEqual([]);
 });

@@ -68,7 +68,7 @@ class Ear {
     });
   };
 
-  /** `pg.Pool` hears its connections only while they are idle. Of one that breaks within a transaction the next statement tells. */
+  /** `pg.Pool` hears its connections only while they are idle, and `mysql2` only their first error. Of one that breaks within a transaction the next statement tells. */
   readonly #quieten = (connection: Emitter): void => {
     if (this.#quiet.has(connection)) return;
     this.#quiet.add(connection);

@@ -155,7 +155,7 @@ const LARGE_BYTES = 512 * 1024;
 
 /** The server hangs up on a statement that is too large, often before its reason is read. */
 function adviceOnSize(values: readonly unknown[]): string {
-  const size = values.reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0);
+  const size = values.flat().reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0);
   return size < LARGE_BYTES ? '' : `: should that come again, see that max_allowed_packet is above ${2 * size}`;
 }
 

@@ -26,6 +26,7 @@ import type {
   TakeRequest,
 } from '../ports.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
+import { hearErrors } from '../unheard-errors.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { EngineEnv } from '../world.ts';
 import {
@@ -432,5 +433,9 @@ export function mysql<Own extends MysqlPromiseClient>(
 ): TypedCoordinator<MysqlClient, Own>;
 export function mysql(client: MysqlClient, options?: MysqlOptions): Coordinator<MysqlClient>;
 export function mysql(client: MysqlClient, options: MysqlOptions = {}): Coordinator<MysqlClient> {
-  return new Coordinator(new MysqlEngine(client, options), options.env ?? ownEnv());
+  return new Coordinator(
+    new MysqlEngine(client, options),
+    options.env ?? ownEnv(),
+    hearErrors('getConnection' in client ? client : undefined),
+  );
 }
