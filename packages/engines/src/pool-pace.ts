@@ -1,5 +1,5 @@
 /** On a pool, all sagas together, and all jobs, ask no more than that gets through soon: renewals wait behind them. */
-import { Pace } from './pace.ts';
+import { AT_A_TIME, Pace } from './pace.ts';
 import type { Engine, PoolUse } from './ports.ts';
 import type { EngineEnv } from './world.ts';
 
@@ -19,9 +19,13 @@ export const roomOf = ({ meters, leases }: Asked): number | undefined => meters?
 export function paceOfPool(env: EngineEnv, engine: Asked, kind: Kind): Pace | undefined {
   const [pool, room] = [engine.meters?.pool, roomOf(engine)];
   if (pool === undefined || room === undefined) return undefined;
+  // A transaction must not wait while a connection is free: those before it may be waiting for it.
+  const least = kind === 'step transaction' ? pool.connectionsMax : 0;
+  if (least === undefined) return undefined;
   const all = known.get(pool) ?? {};
   known.set(pool, all);
-  all[kind] ??= new PoolPace(env, pool, room);
+  // A large pool may lead to a pooler that has few connections.
+  all[kind] ??= new PoolPace(env, pool, Math.max(least, Math.min(room, AT_A_TIME)));
   return all[kind];
 }
 

@@ -44,7 +44,11 @@ function useOf(client: object, prepares: boolean): PoolUse {
   const { max_pipeline = 0, prepare } = (client as Pool).options ?? {};
   const each = Math.max(2, prepares && prepare !== false ? max_pipeline : 0);
   const most = Math.max(4 * questionsMin, each * (connectionsMax(client) ?? 0));
-  return { questionsMin, questionsMax: () => Math.max(most, waitingIn(client) / 2) };
+  return {
+    questionsMin,
+    connectionsMax: connectionsMax(client),
+    questionsMax: () => Math.max(most, waitingIn(client) / 2),
+  };
 }
 
 /** For a connection; 0 where it does not say. */

@@ -208,6 +208,8 @@ export interface Engine<Tx = never> {
 export interface PoolUse {
   /** So many may always be under way. */
   readonly questionsMin: number;
+  /** Undefined: there is no bound, or it is not known. */
+  readonly connectionsMax?: number | undefined;
   /** And no more than so many, however quickly it answers. */
   questionsMax?(): number;
   /** Set by the limits; the engine calls it for each statement of theirs that is answered. */

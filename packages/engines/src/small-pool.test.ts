@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
 import type { MemoryEngine } from './memory/index.ts';
 import { simulated } from './simulated.fixture.ts';
@@ -20,7 +20,7 @@ function behindPool(env: EngineEnv, engine: MemoryEngine, pipelines = false): Co
   slow(engine.records, 'get', 'put');
   slow(engine.logs, 'append', 'read');
   Object.assign(engine.leases, { takesMax: 16 });
-  Object.assign(engine.meters, { pool: { questionsMin: 16, questionsMax: () => 64 } });
+  Object.assign(engine.meters, { pool: { questionsMin: 16, connectionsMax: 2, questionsMax: () => 64 } });
   return new Coordinator(engine, env);
 }
 
@@ -81,4 +81,33 @@ test('steps that go on together take turns with their once', () =>
     expect(held.signal.aborted).toBe(false);
     await held.release();
     await shared.close();
+  }));
+
+test('steps that wait for their turn at close use up no attempt', () =>
+  simulated(async (next, env, engine) => {
+    const [shared, work] = [behindPool(env, engine, true), vi.fn(() => pause(env, 3000))];
+    const runAll = (on: Coordinator) => {
+      const sagas = on.sagas('orders', [
+        { name: 'pay', attemptsMax: 1, compensate() {}, run: (_, { once }) => once(work) },
+      ]);
+      void sagas.recover();
+      return Promise.all(names(100).map(async (id) => (await sagas.run(id, {})).kind));
+    };
+    runAll(shared).catch(() => {});
+    await pause(env, 3000);
+    await shared.close();
+    expect(work).toHaveBeenCalledTimes(16);
+    expect(new Set(await runAll(next))).toEqual(new Set(['completed']));
+    await next.close();
+  }));
+
+test('on a pool without a bound, no step waits for the transactions of others', () =>
+  simulated(async (_shared, env, engine) => {
+    const [shared, work] = [behindPool(env, engine, true), vi.fn(() => pause(env, 20_000))];
+    Object.assign(engine.meters.pool!, { connectionsMax: undefined });
+    const sagas = shared.sagas('orders', [{ name: 'pay', run: (_, { once }) => once(work) }]);
+    const ends = Promise.all(names(50).map((id) => sagas.run(id, {})));
+    await pause(env, 10_000);
+    expect(work).toHaveBeenCalledTimes(50);
+    await ends;
   }));

@@ -10,7 +10,7 @@ import { fingerprintOf } from '../once/fingerprint.ts';
 import { once } from '../once/once.ts';
 import { paceOfPool } from '../pool-pace.ts';
 import { endOf } from '../settled.ts';
-import { wait } from '../world.ts';
+import { orAborted, wait } from '../world.ts';
 import type { CallTools } from './steps.ts';
 
 /** Longer than the claim of a process that has vanished lasts on any engine. */
@@ -55,11 +55,21 @@ async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Pr
 }
 
 /** Hundreds of steps may go on together, as when a service is back, and the renewal of their lease would wait behind all their transactions. */
-async function inTurn<Tx, T>({ env, engine }: Place<Tx>, call: () => Promise<T>): Promise<T> {
+async function inTurn<Tx, T>({ env, engine }: Place<Tx>, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
   const pace = paceOfPool(env, engine, 'step transaction');
   if (pace === undefined) return call();
+  let [hasBegun, hasLeft] = [false, false];
+  const begin = async (): Promise<T> => {
+    if (hasLeft) throw signal.reason;
+    hasBegun = true;
+    return call();
+  };
   // The pace would hand a time-out to all who wait, also one of the step's own work.
-  const end = await pace.run(() => endOf(call()));
+  const turn = pace.run(() => endOf(begin()));
+  const end = await orAborted(turn, signal).catch((reason: unknown) => {
+    hasLeft = !hasBegun;
+    return hasLeft ? Promise.reject(reason) : turn;
+  });
   if (end.status === 'rejected') throw end.reason;
   return end.value;
 }
@@ -79,7 +89,7 @@ async function afterFormer<Tx, T>(
   };
   for (const since = place.env.clock.monotonic(); ; ) {
     try {
-      return await inTurn(place, () => onceAnew(place, key, work));
+      return await inTurn(place, signal, () => onceAnew(place, key, work));
     } catch (error) {
       const isHindered = !hasBegun && error instanceof EngineError && HINDRANCES.has(error.code);
       if (!isHindered || place.env.clock.monotonic() - since >= FORMER_MS) throw error;
