@@ -281,9 +281,11 @@ test('deliveries have the context of relay(), in whichever its timers fire', () 
   }));
 
 test.each([
-  ['takes longer than sendMs', () => 600],
-  ['has a narrow link', (count: number) => 12 * count],
-])('all is delivered from a store that %s', (_what, takesMs) =>
+  ['takes longer than sendMs', () => 600, 10_000],
+  ['is slow whatever it reads', () => 5500, 60_000],
+  ['has a narrow link', (count: number) => 12 * count, 40_000],
+  ['has large messages on such a link', (count: number) => 750 * count, 2_000_000],
+])('all is delivered from a store that %s', (_what, takesMs, withinMs) =>
   simulated(async (env) => {
     const engine = new MemoryEngine(env);
     const shared = new Coordinator(engine, env);
@@ -296,7 +298,7 @@ test.each([
     const [outbox, deliver] = [shared.outbox('x'), vi.fn()];
     await outbox.send(undefined, ...Array.from({ length: 1500 }, (_, i) => ({ key: `${i}`, body: 0 })));
     void outbox.relay(deliver, { sendMs: 500 });
-    await pause(env, 25_000);
+    await pause(env, withinMs);
     expect(deliver).toHaveBeenCalledTimes(1500);
     await shared.close();
   }),

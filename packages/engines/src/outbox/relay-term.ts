@@ -97,8 +97,6 @@ export class RelayTerm<Tx, M> {
   #timer: Disposable | undefined;
   #poll: Disposable | undefined;
   #pauseMs = SOON_MS;
-  /** The kernel's last question. */
-  #readId = 0;
   #readTo = 0;
   #deliveries = 0;
   #hasWarned = false;
@@ -209,19 +207,17 @@ export class RelayTerm<Tx, M> {
 
   async #read({ after, limit, id, key, keys }: Effect<'read'>): Promise<void> {
     const { env, store, outbox, pollMs } = this.#parts;
-    this.#readId = id;
     const read = (): Promise<readonly NumberedMessage[]> =>
       keys === undefined
         ? store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key, this.#readTo)
         : store.readOf!(outbox, after, limit, keys);
-    const ask = (): Promise<readonly NumberedMessage[] | undefined> => this.#inTurn(() => this.#ask('reading', read));
-    let found = await ask();
-    // No answer is not an empty one. The kernel asks anew when it has waited for too long.
-    while (found === undefined && !this.#isStopping && id === this.#readId) {
+    const found = await this.#inTurn(() => this.#ask('reading', read));
+    if (this.#isStopping) return;
+    // No answer is not an empty one.
+    if (found === undefined) {
       await rest(env, pollMs, this.#term.signal);
-      found = await ask();
+      return this.#step({ kind: 'unread', id });
     }
-    if (found === undefined || this.#isStopping) return;
     this.#readTo = Math.max(this.#readTo, found.at(-1)?.position ?? 0);
     const entries = found.map((message) => {
       const { position } = message;

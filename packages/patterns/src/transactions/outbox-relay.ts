@@ -17,74 +17,9 @@ import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 import { DeadlineHeap, type Due } from '../leases/deadline-heap.ts';
 import type { OutboxEntry } from './outbox.ts';
+import type { OutboxRelayEffect, OutboxRelayInput, OutboxRelayOptions } from './outbox-relay-types.ts';
 
-export interface OutboxRelayOptions<M = never> {
-  /** Messages that are being sent at once. Default 64. */
-  readonly sendingMax?: number;
-  /** Messages that are read beyond what is acknowledged; with `each`, that are read and not settled. Default 1,024. */
-  readonly aheadMax?: number;
-  /** The same for their size together. How many fit is judged by the largest of those that were read last, so one read may bring more. Default: no bound. */
-  readonly aheadSize?: { readonly max: number; of(message: M): number };
-  /** An answer is waited for so long; then the message is sent again. So are those to `read` and `park`, which are asked for again. */
-  readonly sendMs: number;
-  /** After which a read is asked anew. Default: `sendMs`. With `aheadSize`, no more is asked for than comes in a quarter of it. */
-  readonly readMs?: number;
-  /** False: a `send` is waited for until it is answered. For a driver that begins it later, and says `failed` when its time is up. Default true. */
-  readonly timesSends?: boolean;
-  /** How often a message is sent before it is parked. Default 10. */
-  readonly attemptsMax?: number;
-  /** How long to wait after attempt `attempt`, from 1; at least 0. Default: 100 ms, doubled each time, to 30 s. */
-  readonly delayMs?: (attempt: number) => number;
-  /** A poison message is set aside: with all later ones of its key (`hold-key`, order is kept), or alone. Default `hold-key`. */
-  readonly whenPoisoned?: 'hold-key' | 'skip';
-  /**
-   * What an `acknowledge` speaks of. `up-to`: everything up to that position, which suits a log. `each`: that message alone, which suits a table: what one receiver does
-   * not take keeps nothing else, neither there nor from being read. Of a key that fails only the first message is kept here, and the rest is read again, by its key, when
-   * that has been taken; likewise the first few of a key that fills `aheadMax`. What was parked is not acknowledged. Default `up-to`.
-   */
-  readonly acknowledges?: 'up-to' | 'each';
-  /** With `each`: how many keys are read again in one `read`, which names them as `keys`. For outboxes in which that is a search through all that waits. Default 1. */
-  readonly keysMax?: number;
-}
-
-export type OutboxRelayInput<M> =
-  /** First. `acknowledgedTo`: what the outbox says. */
-  | { readonly kind: 'start'; readonly acknowledgedTo: number }
-  /** There may be more in the outbox. */
-  | { readonly kind: 'stored' }
-  /** What `Outbox.after` gave for the `read` with this `id`; without one, for the last. */
-  | { readonly kind: 'entries'; readonly entries: readonly OutboxEntry<M>[]; readonly id?: number }
-  /** The receiver has it, now or from before. */
-  | { readonly kind: 'delivered'; readonly position: number }
-  /** `isPoison`: it will never be taken. `attempt`: which one has failed, so that what comes late does not count for the one under way; without it, that one. */
-  | {
-      readonly kind: 'failed';
-      readonly position: number;
-      readonly isPoison: boolean;
-      readonly why: string;
-      readonly attempt?: number;
-      /** The receiver does not want it again before that. */
-      readonly retryAfterMs?: number;
-    }
-  /** What `Outbox.park` gave for a `park`. */
-  | { readonly kind: 'parked'; readonly position: number; readonly isDone: boolean }
-  | { readonly kind: 'tick' };
-
-export type OutboxRelayEffect<M> =
-  /** Call `Outbox.after`. One at a time. `key`, with `each` only: messages of that key alone. `keys`, with `keysMax` only: of these. */
-  | {
-      readonly kind: 'read';
-      readonly after: number;
-      readonly limit: number;
-      readonly id: number;
-      readonly key?: string;
-      readonly keys?: readonly string[];
-    }
-  | { readonly kind: 'send'; readonly entry: OutboxEntry<M>; readonly attempt: number }
-  /** Call `Outbox.acknowledge`; with `each`, `Outbox.remove`. Of several `up-to` the last is enough. None need be durable soon. */
-  | { readonly kind: 'acknowledge'; readonly position: number }
-  /** Call `Outbox.park`. */
-  | { readonly kind: 'park'; readonly position: number; readonly holdsKey: boolean; readonly why: string };
+export type { OutboxRelayEffect, OutboxRelayInput, OutboxRelayOptions } from './outbox-relay-types.ts';
 
 interface Item<M> {
   readonly entry: OutboxEntry<M>;
@@ -134,6 +69,8 @@ export class OutboxRelay<M> {
   #largest = 1;
   /** Grows step by step, for the next may be larger. */
   #readMax = FIRST_READ_MAX;
+  /** A read that fails may have been too large for its time. */
+  #bearable = Number.POSITIVE_INFINITY;
   readonly #attemptsMax: number;
   readonly #holdsKey: boolean;
   readonly #isEach: boolean;
@@ -212,7 +149,10 @@ export class OutboxRelay<M> {
         this.#hasMore = true;
         break;
       case 'entries':
-        this.#take(input.entries, input.id, now);
+        this.#take(input.entries, input.id);
+        break;
+      case 'unread':
+        if (input.id === this.#reading?.id) this.#unread(this.#reading);
         break;
       case 'delivered':
         this.#delivered(input.position, out);
@@ -268,7 +208,7 @@ export class OutboxRelay<M> {
   get #room(): number {
     const room = this.#aheadMax - this.#items.size;
     if (this.#aheadSize === undefined) return room;
-    return Math.min(room, this.#readMax, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
+    return Math.min(room, this.#readMax, this.#bearable, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
   }
 
   /** A key that is delivered faster than it is read leaves a little room all the time, and takes that again. */
@@ -300,16 +240,15 @@ export class OutboxRelay<M> {
     for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 
-  #take(entries: readonly OutboxEntry<M>[], id: number | undefined, now: Instant): void {
+  #take(entries: readonly OutboxEntry<M>[], id: number | undefined): void {
     const reading = this.#reading;
     // To a question that was asked again meanwhile.
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
     const isOfKeys = reading !== undefined && reading.keys.length > 0;
-    const tookPart = reading === undefined ? 0 : 1 - (reading.until - now) / this.#readMs;
-    const next = Math.ceil(entries.length * (tookPart > 1 / 16 ? 1 / 4 / tookPart : 4));
-    if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, next);
+    this.#bearable = Math.ceil(1.25 * this.#bearable);
+    if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
     if (reading !== undefined && isStale(reading, entries)) return this.#readAgain(reading);
     if (isOfKeys) return this.#takeRest(entries, reading);
     // There may be more behind; an empty answer is the end, until something is stored.
@@ -451,12 +390,13 @@ export class OutboxRelay<M> {
       else if (item.phase === 'sending')
         this.#failed({ position: item.entry.position, isPoison: false, why: 'no answer came in time' }, now, out);
     }
-    if (this.#reading !== undefined && now >= this.#reading.until) {
-      const reading = this.#reading;
-      this.#reading = undefined;
-      this.#readMax = FIRST_READ_MAX;
-      this.#readAgain(reading);
-    }
+    if (this.#reading !== undefined && now >= this.#reading.until) this.#unread(this.#reading);
+  }
+
+  #unread(reading: Reading): void {
+    this.#reading = undefined;
+    this.#bearable = Math.ceil(reading.limit / 4);
+    this.#readAgain(reading);
   }
 
   /** The item is first of its key. */
