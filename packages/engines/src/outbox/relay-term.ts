@@ -1,6 +1,6 @@
 /** Drives an `OutboxRelay` over the store of an engine for as long as one instance has the office. */
 
-import { Instant, reasonOf } from '@quorate/patterns/base';
+import { Instant, OwnContext, reasonOf } from '@quorate/patterns/base';
 import {
   OutboxRelay,
   type OutboxRelayEffect,
@@ -14,7 +14,6 @@ import { EngineError } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
-import { OwnContext } from '../own-context.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';

@@ -1,9 +1,9 @@
 /** The numbered places under which sagas run: that of this process, and those that others have left. */
-import { reasonOf } from '@quorate/patterns/base';
+import { OwnContext, reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
-import { OwnContext } from '../own-context.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import { rest } from '../world.ts';
 import { StrangeEdition } from './steps.ts';
 import { type SagaParts, SagaWorker } from './worker.ts';
@@ -30,7 +30,7 @@ export class SagaPlaces<Tx, I, R> {
   readonly #warned = new Set<string>();
   readonly #lookingAgain = new Set<SagaWorker<Tx, I, R>>();
   /** What others have left must not run as part of the request that happens to take their place. */
-  #context = new OwnContext();
+  #context = outsideAll(() => new OwnContext());
 
   constructor(parts: SagaParts<Tx, I, R>, lockOptions: LockOptions) {
     this.#parts = parts;
@@ -53,7 +53,7 @@ export class SagaPlaces<Tx, I, R> {
 
   /** What is taken over from now on runs in the caller's asynchronous context. */
   adoptHere(): void {
-    this.#context = new OwnContext();
+    this.#context = outsideAll(() => new OwnContext());
   }
 
   /** Goes on with what is open at places that nobody has. */

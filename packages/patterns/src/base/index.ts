@@ -8,6 +8,7 @@ export { isBytes } from './is-bytes.ts';
 export { isPlain } from './is-plain.ts';
 export { ANSWER_MS, type Kernel, type KernelRun, type KernelSubject, tryKernel } from './kernel-trial.ts';
 export type {} from './language-types.ts';
+export { OwnContext } from './own-context.ts';
 export { type RandomNumber, randomBelow, randomBits, randomSample } from './random-choice.ts';
 export { reasonOf } from './reason-of.ts';
 export { shownValue } from './shown-value.ts';

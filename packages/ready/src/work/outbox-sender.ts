@@ -1,5 +1,5 @@
 /** Runs `OutboxRelay` over a list or a table: it has the order, the attempts and the waits; here is what is done. */
-import { Instant } from '@quorate/patterns/base';
+import { Instant, OwnContext } from '@quorate/patterns/base';
 import { Call, type CallContext } from '@quorate/patterns/resilience';
 import {
   type OutboxEntry,
@@ -32,6 +32,8 @@ export class Sender<M> implements OutboxSender {
   /** The last attempt to send each. */
   readonly #calls = new Map<number, Call>();
   readonly #underWay = new Set<Promise<void>>();
+  /** Who wakes it may be within a transaction that is rolled back. */
+  readonly #context = new OwnContext();
   #positions = 0;
   #reading: number | undefined;
   /** The last read has found nothing new. */
@@ -83,7 +85,10 @@ export class Sender<M> implements OutboxSender {
     for (const effect of effects) {
       // What is acknowledged has been deleted, one by one.
       if (effect.kind === 'acknowledge') continue;
-      const work: Promise<void> = this.#carryOut(effect).finally(() => this.#underWay.delete(work));
+      if (effect.kind === 'read') this.#reading = effect.id;
+      const work: Promise<void> = this.#context
+        .run(() => this.#carryOut(effect))
+        .finally(() => this.#underWay.delete(work));
       this.#underWay.add(work);
     }
     this.#arm();
@@ -96,7 +101,6 @@ export class Sender<M> implements OutboxSender {
   }
 
   async #read({ id, limit }: Effect<M, 'read'>): Promise<void> {
-    this.#reading = id;
     this.#lately.clear();
     let found: readonly M[] = [];
     let isRead = false;

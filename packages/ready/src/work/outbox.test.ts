@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, test } from 'vitest';
 import { simulated } from '../platform/simulated.fixture.ts';
 import { outbox } from './index.ts';
@@ -9,6 +10,17 @@ interface Message {
 const message = (id: number, order = 'a'): Message => ({ id, order });
 
 describe('an outbox', () => {
+  test('reads and sends in the context in which it was made, not in the transaction of who wakes it', async () => {
+    const [scope, seen, rows] = [new AsyncLocalStorage<string>(), new Set<unknown>(), new Set<Message>()];
+    const noted = <T>(value: T): T => seen.add(scope.getStore()) && value;
+    const table = { read: () => noted([...rows]), sent: (row: Message) => noted(rows.delete(row)) };
+    const relay = scope.run('start', () => outbox(table, noted));
+    await relay.idle();
+    rows.add(message(1));
+    await scope.run('request', () => relay.idle());
+    await relay.close();
+    expect([rows.size, ...seen]).toEqual([0, 'start']);
+  });
   test('sends what is in a list, in order, and takes it out', async () => {
     const messages = ['one', 'two', 'two'];
     const sent: string[] = [];

@@ -26,7 +26,7 @@ const RULES: Rules<OutboxOptions<unknown>> = {
 
 /**
  * Sends the messages that a program stored together with what they speak of, each at least once, in order, as long as this process runs; what is left then is sent when one begins
- * again. A message may come twice, so its receiver has to tell by its id. Run one sender for a table.
+ * again. A message may come twice, so its receiver has to tell by its id. Run one sender for a table. It reads and sends in the asynchronous context of this call.
  */
 export function outbox<M>(
   messages: M[] | OutboxMessages<M>,

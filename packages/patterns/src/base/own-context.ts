@@ -1,7 +1,5 @@
-import { outsideAll } from './lock/scopes.ts';
-
 /**
- * The asynchronous context in which it is made, without its locks: the application may keep a tenant there, or a transaction. A promise holds it, since all libraries
+ * The asynchronous context in which it is made: the application may keep a tenant there, or a transaction. A promise holds it, since all libraries
  * follow those. An `AsyncResource` would be an open handle to test runners, and let work change it for all that comes after.
  */
 export class OwnContext {
@@ -9,7 +7,7 @@ export class OwnContext {
   #wake: () => void = () => {};
 
   constructor() {
-    outsideAll(() => this.#sleep());
+    this.#sleep();
   }
 
   /** Begins `work` there in a moment, in the order of the calls. */
