@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import type { Held } from './lock/held.ts';
-import { obstacleOf, warnOfOnly } from './pool.ts';
+import { obstacleOf, takesMaxOn, warnOfOnly } from './pool.ts';
 import { simulated } from './simulated.fixture.ts';
 import { pause } from './world.ts';
 
@@ -46,3 +46,7 @@ test('a job that loses its lease while the pool has no connection is one warning
     await shared.close();
     warnings.mockRestore();
   }));
+
+test('a single connection is asked as little as the smallest pool, and a client of unknown size as a usual one', () => {
+  expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(takesMaxOn)).toEqual([16, 16, 16, 40]);
+});

@@ -111,3 +111,14 @@ test('on a pool without a bound, no step waits for the transactions of others', 
     expect(work).toHaveBeenCalledTimes(50);
     await ends;
   }));
+
+test('a large pool that leads to a pooler with few connections costs no lock', () =>
+  simulated(async (_shared, env, engine) => {
+    const shared = behindPool(env, engine);
+    Object.assign(engine.leases, { takesMax: 400 });
+    const held = await shared.lock('other').take();
+    await Promise.all(names(6).flatMap((name) => names(60).map(kinds['sagas']!(shared, name))));
+    expect(held.signal.aborted).toBe(false);
+    await held.release();
+    await shared.close();
+  }));

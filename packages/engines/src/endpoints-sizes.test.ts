@@ -1,0 +1,34 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Endpoints } from './endpoints.ts';
+
+vi.mock('node:buffer', async (real) => ({ ...(await real<object>()), constants: { MAX_STRING_LENGTH: 1000 } }));
+
+async function endpointsOf(server: Server): Promise<Endpoints> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
+}
+
+test('an answer that is larger than a text can be is an error of its question', async () => {
+  const endpoints = await endpointsOf(createServer(({ url }, answer) => answer.end('x'.repeat(Number(url!.slice(1))))));
+  await expect(endpoints.ask({ method: 'GET', path: '/1001' })).rejects.toThrow('larger than a text can be');
+  expect((await endpoints.ask({ method: 'GET', path: '/1000' })).text).toHaveLength(1000);
+});
+
+test('a proxy that refuses a body before it is written, and hangs up, does not end the process', async () => {
+  const proxy = createServer(({ socket }) => {
+    socket.pause();
+    socket.write('HTTP/1.1 413 Too Large\r\ncontent-length: 0\r\n\r\n');
+    socket.end(() => socket.destroy());
+  });
+  const endpoints = await endpointsOf(proxy);
+  const hungUp = once(proxy, 'connection').then(([socket]) => once(socket, 'close'));
+  const end = await endpoints.ask({ method: 'PUT', path: '/', body: new Uint8Array(32e6) }).catch((error) => error);
+  // The write may fail before the answer is read.
+  expect(end.status ?? end.code).toBeOneOf([413, 'unavailable']);
+  await hungUp;
+  expect((await endpoints.ask({ method: 'PUT', path: '/', isRepeatable: true })).status).toBe(413);
+});
