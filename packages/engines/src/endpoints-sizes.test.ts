@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { Readable } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
 import { Endpoints } from './endpoints.ts';
-
-vi.mock('node:buffer', async (real) => ({ ...(await real<object>()), constants: { MAX_STRING_LENGTH: 1000 } }));
 
 async function endpointsOf(server: Server): Promise<Endpoints> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -13,9 +12,9 @@ async function endpointsOf(server: Server): Promise<Endpoints> {
 }
 
 test('an answer that is larger than a text can be is an error of its question', async () => {
-  const endpoints = await endpointsOf(createServer(({ url }, answer) => answer.end('x'.repeat(Number(url!.slice(1))))));
-  await expect(endpoints.ask({ method: 'GET', path: '/1001' })).rejects.toThrow('larger than a text can be');
-  expect((await endpoints.ask({ method: 'GET', path: '/1000' })).text).toHaveLength(1000);
+  const megabytes = Readable.from(Array(513).fill(Buffer.alloc(2 ** 20)));
+  const endpoints = await endpointsOf(createServer((_request, response) => megabytes.pipe(response)));
+  await expect(endpoints.ask({ method: 'GET', path: '/' })).rejects.toThrow('larger than a text can be');
 });
 
 test('a proxy that refuses a body before it is written, and hangs up, does not end the process', async () => {

@@ -186,7 +186,6 @@ export function testSessions(port: () => number): void {
     const held = await shared.lock('relay').take();
     const read = () => outboxStoreOf(shared).read('o', 0, 10, held);
     const calls = {
-      'insert on quorate_outbox_number': read,
       'update on quorate_lease': () => leases.take({ name: 'x', attempt: 'a', ttlMs: 1000, waits: false }),
       'insert on quorate_record': () => records.put('k', Uint8Array.of(1), 0n),
       'update on quorate_meter': () => meters!.spend('m', 1, { perSecond: 1, burst: 1 }),
@@ -197,6 +196,9 @@ export function testSessions(port: () => number): void {
       await expect(call(), event).rejects.toThrow('drop the triggers');
       await pool.query('drop trigger audit');
     }
+    await pool.query(
+      'create trigger audit after update on quorate_outbox_number for each row insert into audit values (1)',
+    );
     expect(await read()).toMatchObject([{ position: 1 }]);
     await held.release();
   });

@@ -7,6 +7,7 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../outbox/outbox-store.ts';
+import { countFitting, cutAt } from '../outbox/read-size.ts';
 import type { Fence } from '../ports.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 
@@ -34,9 +35,11 @@ export class MemoryOutboxes implements OutboxStore<never> {
     limit: number,
     under: Fence,
     key: string | undefined,
+    _readTo?: number,
+    sizeMax?: number,
   ): Promise<readonly NumberedMessage[]> {
     this.#leases.check(under);
-    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key]);
+    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
   }
 
   async readOf(
@@ -44,10 +47,14 @@ export class MemoryOutboxes implements OutboxStore<never> {
     position: number,
     limit: number,
     keys: readonly string[] | undefined,
+    sizeMax: number = Number.POSITIVE_INFINITY,
   ): Promise<readonly NumberedMessage[]> {
-    return this.#outbox(outbox)
+    const found = this.#outbox(outbox)
       .after(position, limit, keys)
       .map((entry) => ({ ...entry.message, position: entry.position }));
+    const sizes = found.map(({ body }) => body.length);
+    const count = countFitting(sizes, sizeMax);
+    return count < found.length ? cutAt(found, count) : found;
   }
 
   async remove(outbox: string, positions: readonly number[]): Promise<void> {

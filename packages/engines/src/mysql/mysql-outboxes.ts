@@ -1,6 +1,7 @@
 /**
  * Messages in a table, of which one relay at a time numbers what has been committed. What is new is found by a read that locks nothing: a statement that changes what it
- * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`.
+ * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`. A relay opens no transaction: should it stand
+ * still within one, the server would keep its locks for hours, and nobody could take over.
  */
 import type { Transactions } from '../once/transactions.ts';
 import type {
@@ -10,8 +11,9 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../outbox/outbox-store.ts';
+import { countFitting, cutAt } from '../outbox/read-size.ts';
 import type { Fence } from '../ports.ts';
-import { broughtBack, untilDone } from './client.ts';
+import { untilDone } from './client.ts';
 import { ALL, bytes, INSERT, SELECT_BY_KEYS, unchecked } from './expressions.ts';
 import { ZERO_IF_WITHIN } from './within.ts';
 
@@ -19,18 +21,18 @@ type Row = Readonly<Record<string, unknown>>;
 type Ask = (
   sql: string,
   values?: readonly unknown[],
-) => Promise<{ readonly rows: readonly Row[]; readonly count: number; readonly id: bigint }>;
+) => Promise<{ readonly rows: readonly Row[]; readonly count: number }>;
 
 export interface MysqlOutboxParts<Tx> {
-  /** Of messages, and of the last number that each outbox has given. */
-  readonly tables: { readonly outbox: string; readonly number: string };
+  /** Of messages, of the last number that each outbox has given, and of the tokens of leases. */
+  readonly tables: { readonly outbox: string; readonly number: string; readonly fence: string };
   readonly ask: Ask;
   /** In a transaction of the application. */
   within(tx: Tx): Ask;
   writeWithin(tx: Tx, sql: string, values: readonly unknown[]): Promise<void>;
   readonly transactions: Transactions<Tx>;
-  /** Keeps others from taking the lease until the transaction ends; rejects when it is lost. */
-  guard(tx: Tx, under: Fence): Promise<void>;
+  /** Rejects when that lease is lost, or the client is none for a relay. */
+  check(under: Fence): Promise<void>;
 }
 
 /** Text as bytes: whatever the connection's character set. */
@@ -58,14 +60,21 @@ const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
   body: String(body),
 });
 
+const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
+
+const valuesOf = ({ name, token }: Fence): unknown[] => [bytes(name), Number(token)];
+
 export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
   readonly #parts: MysqlOutboxParts<Tx>;
   /** The messages of an outbox whose keys are not held, in order. Left to itself a server reads and sorts all that waits, each time. */
   readonly #free: string;
+  /** One row unless another has had the lease since, which nobody can take during the statement. Its parameters: `valuesOf`. */
+  readonly #fenced: string;
 
   constructor(parts: MysqlOutboxParts<Tx>) {
     this.#parts = parts;
-    const { outbox } = parts.tables;
+    const { outbox, fence } = parts.tables;
+    this.#fenced = `(select 1 as held from ${fence} where name = ? and token = ? limit 1 lock in share mode) fenced`;
     this.#free = `${outbox} o force index (next) where name = ?
 and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.holds = 1 and h.word = o.word limit 1) is null`;
   }
@@ -84,39 +93,58 @@ and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.ho
     under: Fence,
     key: string | undefined,
     readTo: number = 0,
+    sizeMax?: number,
   ): Promise<readonly NumberedMessage[]> {
-    const { ask } = this.#parts;
-    const fresh = `select seq from ${this.#free} and pos is null order by seq limit ?`;
-    const { rows: found } = await ask(fresh, [bytes(outbox), limit]);
+    const { ask, tables } = this.#parts;
+    const fresh = `select seq, (select last from ${tables.number} where name = ?) as last
+from ${this.#free} and pos is null order by seq limit ?`;
+    const { rows: found } = await ask(fresh, [bytes(outbox), bytes(outbox), limit]);
     if (found.length > 0) await this.#number(outbox, under, found, readTo);
-    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key]);
+    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
   }
 
+  /** Bodies that would fit in any case come at once. Of others first the sizes. */
   async readOf(
     outbox: string,
     position: number,
     limit: number,
     keys: readonly string[] | undefined,
+    sizeMax: number = Number.MAX_SAFE_INTEGER,
   ): Promise<readonly NumberedMessage[]> {
     // MariaDB would make a join of a long list.
     const ofKeys = keys === undefined ? '' : 'and (word in (?)) is true';
-    const next = `select pos, id, word, body from ${this.#free} and pos > ? and why is null ${ofKeys} order by pos limit ?`;
-    const values = [bytes(outbox), position, ...(keys === undefined ? [] : [keys.map(bytes)]), limit];
-    const { rows } = await this.#parts.ask(next, values);
-    return rows.map((row) => ({ ...messageOf(row), position: Number(row['pos']) }));
+    const values = [bytes(outbox), position, ...(keys === undefined ? [] : [keys.map(bytes)])];
+    const read = async (columns: string, most: number): Promise<readonly Row[]> => {
+      const next = `select pos, id, word, ${columns} from ${this.#free} and pos > ? and why is null ${ofKeys} order by pos limit ?`;
+      return (await this.#parts.ask(next, [...values, most])).rows;
+    };
+    const share = Math.floor(sizeMax / Math.max(1, limit));
+    const seen = await read(`length(body) as size, if(length(body) <= ${share}, body, null) as body`, limit);
+    const sizes = seen.map(({ size }) => Number(size));
+    if (sizes.every((size) => size <= share)) return seen.map(numberedOf);
+    const count = countFitting(sizes, sizeMax);
+    const found = (await read('body', count)).map(numberedOf);
+    return count < sizes.length ? cutAt(found, count) : found;
   }
 
-  #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
-    const { tables, within, transactions, guard } = this.#parts;
-    return transactions.run(async (tx) => {
-      await guard(tx, under);
-      const ask = within(tx);
-      const count = `insert into ${tables.number} values (?, last_insert_id(?))
-on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
-      const { id } = await ask(count, [bytes(outbox), readTo + found.length, readTo, found.length]);
-      const number = (rows: string): string => `update ${rows} set pos = ? + place where pos is null`;
-      await this.#each(ask, found, number, [Number(broughtBack(id, tables.number)) - found.length]);
-    });
+  /** Each part only if nobody has numbered since: what was given up may still be under way, and a failover may have lost the part before. */
+  async #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
+    const { tables, ask, check } = this.#parts;
+    const name = bytes(outbox);
+    await check(under);
+    let last = Number(found[0]!['last'] ?? 0);
+    if (last === 0) await ask(`${INSERT} ignore into ${tables.number} values (?, 0)`, [name]);
+    // The counter comes last: with it before the list, MySQL changes only the first message.
+    const number = (rows: string): string => `update ${this.#fenced}
+straight_join (select name from ${tables.number} where name = ? and last = ? limit 1 for update) seen
+straight_join ${rows} straight_join ${tables.number} n force index (primary) on n.name = seen.name
+set n.last = ?, pos = ? + place where pos is null`;
+    for (let at = 0; at < found.length; at += ROWS_MAX) {
+      const [part, from] = [found.slice(at, at + ROWS_MAX), Math.max(last, readTo)];
+      const values = [...valuesOf(under), name, last, from + part.length, from];
+      if ((await this.#each(ask, part, number, values)).count === 0) return check(under);
+      last = from + part.length;
+    }
   }
 
   async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {
@@ -126,15 +154,17 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
-    const { within, transactions, guard } = this.#parts;
+    const { ask, check } = this.#parts;
+    await check(under);
     const found = await this.#at(outbox, [position]);
-    return transactions.run(async (tx) => {
-      await guard(tx, under);
-      const park = (rows: string): string => `update ${rows} set why = ?, holds = ? where pos = ?`;
-      await this.#each(within(tx), found, park, [bytes(why), holdsKey ? 1 : 0, position]);
-      const look = (rows: string): string => `select seq from ${rows} where pos = ? for update`;
-      return (await this.#each(within(tx), found, look, [position])).length > 0;
-    });
+    const park = (rows: string): string =>
+      `update ${this.#fenced} straight_join ${rows} set why = ?, holds = ? where pos = ?`;
+    const { count } = await this.#each(ask, found, park, [...valuesOf(under), bytes(why), holdsKey ? 1 : 0, position]);
+    if (count > 0) return true;
+    await check(under);
+    // A client may count only rows that have changed.
+    const look = (rows: string): string => `select seq from ${rows} where pos = ? and why is not null`;
+    return (await this.#each(ask, found, look, [position])).rows.length > 0;
   }
 
   /**
@@ -146,13 +176,15 @@ on duplicate key update last = last_insert_id(greatest(last, ?) + ?)`;
     rows: readonly Row[],
     about: (rows: string) => string,
     values?: readonly unknown[],
-  ): Promise<Row[]> {
-    const answers: Row[] = [];
+  ): ReturnType<Ask> {
+    const all = { rows: [] as Row[], count: 0 };
     for (const list of listsOf(rows.map(({ seq }) => Number(seq)))) {
       const joined = `${list} straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
-      answers.push(...(await ask(unchecked(about(joined)), values)).rows);
+      const answer = await ask(unchecked(about(joined)), values);
+      all.rows.push(...answer.rows);
+      all.count += answer.count;
     }
-    return answers;
+    return all;
   }
 
   /** By their range, or one by one where a backlog lies between them. For `pos in (…)` a server reads all that waits. */
@@ -213,7 +245,7 @@ from ${tables.outbox} group by name order by name ${ALL}`;
     return transactions.run(async (tx) => {
       const ask = within(tx);
       const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null ${ALL} for update`;
-      const aside = await this.#each(ask, found, lock);
+      const { rows: aside } = await this.#each(ask, found, lock);
       // Those behind what was held were numbered and not read: they are numbered again.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
       const again = isHeld ? (await ask(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;

@@ -44,7 +44,7 @@ import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
-import { CLAIMS, MysqlTransactions } from './transactions.ts';
+import { CLAIMS, MysqlTransactions, poolOf } from './transactions.ts';
 import { queryWithin, writeWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
@@ -366,7 +366,11 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
       within: queryWithin,
       writeWithin,
       transactions: this.transactions,
-      guard: (tx, under) => checkHeld(queryWithin(tx), tables, under),
+      check: async (under) => {
+        // On a single connection it would read what the application has not committed.
+        poolOf(client);
+        await checkHeld(query, tables, under);
+      },
     });
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),

@@ -35,6 +35,14 @@ function endedEarly(error: unknown): unknown {
   return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
 }
 
+/** Throws for a single connection. */
+export function poolOf(client: MysqlClient): Pool {
+  const pool = ('promise' in client ? client.promise() : client) as Partial<Pool>;
+  if (pool.getConnection !== undefined) return pool as Pool;
+  const message = 'a single connection has one transaction at a time: give mysql() a pool, or hand on yours as tx';
+  throw new EngineError('unsupported', message);
+}
+
 export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly client: MysqlClient;
   readonly #record: string;
@@ -53,12 +61,8 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   }
 
   async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
-    const pool = ('promise' in this.client ? this.client.promise() : this.client) as Partial<Pool>;
-    if (pool.getConnection === undefined) {
-      const message = 'a single connection has one transaction at a time: give mysql() a pool, or hand on yours as tx';
-      throw new EngineError('unsupported', message);
-    }
-    const connection = await asked(() => (pool as Pool).getConnection());
+    const pool = poolOf(this.client);
+    const connection = await asked(() => pool.getConnection());
     const query = queryOf(connection, 'client');
     const loan = new Loan();
     const tx = lend(loan, connection, ['query', 'execute', 'prepare'], undoneBy);

@@ -12,6 +12,8 @@ export interface OutboxMessage {
 export interface NumberedMessage extends OutboxMessage {
   /** From 1, ascending; given after the commit, so that no reader passes one by that commits late. */
   readonly position: number;
+  /** The read has ended here for its `sizeMax`: there may be more. */
+  readonly isLastThatFits?: true;
 }
 
 export interface AsideMessage extends OutboxMessage {
@@ -38,6 +40,7 @@ export interface OutboxStore<Tx> {
    * Numbers what has been committed since, and gives the first messages after `position`, of `key` or of all, in order. Those of a key that is held are neither given
    * nor numbered: an `unpark` at the same moment would not see that number, and put the earlier ones behind it. Rejects with `lease-lost` when there is something to number and that lease is not held.
    * `readTo`: the greatest position that this relay has been given. A failover may have set the numbers back: it gives none up to that, or rejects with `mismatch`.
+   * `sizeMax`: it gives no more than fit into about so many bytes, but one in any case. A store may ignore that.
    */
   read(
     outbox: string,
@@ -46,6 +49,7 @@ export interface OutboxStore<Tx> {
     under: Fence,
     key: string | undefined,
     readTo?: number,
+    sizeMax?: number,
   ): Promise<readonly NumberedMessage[]>;
   /** The same of several keys in one search, of what has been numbered. Without it, keys that have failed catch up one by one. */
   readOf?(
@@ -53,6 +57,7 @@ export interface OutboxStore<Tx> {
     position: number,
     limit: number,
     keys: readonly string[],
+    sizeMax?: number,
   ): Promise<readonly NumberedMessage[]>;
   /** These have been delivered, perhaps by a former relay. What has been set aside meanwhile stays: others may wait behind it. `ids`: theirs, for after a failover another message may have such a position. */
   remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void>;

@@ -18,6 +18,7 @@ import { warnOfUndone, whole } from '../undone.ts';
 import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
+import { cutAt, ReadSize } from './read-size.ts';
 
 export interface RelayParts<Tx, M> {
   readonly env: EngineEnv;
@@ -38,7 +39,6 @@ const AHEAD_MAX = 5000;
 /** The same in characters. */
 const AHEAD_SIZE = { max: 32_000_000, of: ({ body }: NumberedMessage): number => body.length };
 /** In one statement. */
-const READ_MAX = 1000;
 const KEYS_MAX = 1000;
 /** After something has been sent here, its transaction is soon committed. */
 const SOON_MS = 20;
@@ -92,6 +92,7 @@ export class RelayTerm<Tx, M> {
   readonly #toPark = new Set<number>();
   /** Timers fire in the asynchronous context of whoever has set one before, with his locks and his tenant. */
   readonly #context = new OwnContext();
+  readonly #readSize = new ReadSize();
   #removing: Promise<void> | undefined;
   #timer: Disposable | undefined;
   #poll: Disposable | undefined;
@@ -99,6 +100,8 @@ export class RelayTerm<Tx, M> {
   #readTo = 0;
   #deliveries = 0;
   #hasWarned = false;
+  /** Since a read last brought something. */
+  #silences = 0;
   #isStopping = false;
   #isAstray = false;
   #settle: () => void = () => {};
@@ -204,13 +207,10 @@ export class RelayTerm<Tx, M> {
     this.#parking = (this.#toPark.size === 1 ? park() : this.#parking.then(park)).catch(this.#fail);
   }
 
-  async #read({ after, limit, id, key, keys }: Effect<'read'>): Promise<void> {
-    const { env, store, outbox, pollMs } = this.#parts;
-    const read = (): Promise<readonly NumberedMessage[]> =>
-      keys === undefined
-        ? store.read(outbox, after, Math.min(limit, READ_MAX), this.#term, key, this.#readTo)
-        : store.readOf!(outbox, after, limit, keys);
-    const found = await this.#inTurn(() => this.#ask('reading', read));
+  async #read(effect: Effect<'read'>): Promise<void> {
+    const { env, pollMs } = this.#parts;
+    const { id, key, keys } = effect;
+    const found = await this.#inTurn(() => this.#fetch(effect));
     if (this.#isStopping) return;
     // No answer is not an empty one.
     if (found === undefined) {
@@ -222,9 +222,25 @@ export class RelayTerm<Tx, M> {
       const { position } = message;
       return { position, id: position, key: message.key, message };
     });
+    if (entries.length > 0) this.#silences = 0;
     if (entries.length > 0) this.#pauseMs = SOON_MS;
     else if (key === undefined && keys === undefined) this.#pollLater();
-    this.#step({ kind: 'entries', entries, id });
+    this.#step({ kind: 'entries', entries, id, isCut: found.at(-1)?.isLastThatFits === true });
+  }
+
+  async #fetch({ after, limit, key, keys }: Effect<'read'>): Promise<readonly NumberedMessage[] | undefined> {
+    const { env, store, outbox } = this.#parts;
+    const [size, since] = [this.#readSize, env.clock.monotonic()];
+    const rows = Math.min(limit, size.rows);
+    const wanted = key === undefined ? keys : [key];
+    const found = await this.#ask('reading', () =>
+      wanted === undefined || store.readOf === undefined
+        ? store.read(outbox, after, rows, this.#term, key, this.#readTo, size.bytes)
+        : store.readOf(outbox, after, rows, wanted, size.bytes),
+    );
+    if (found === undefined) size.failed();
+    else size.answered(found, env.clock.monotonic() - since);
+    return found && cutAt(found, rows);
   }
 
   /** Until it is answered, and nothing is read meanwhile: the message may be parked already, and its key may have been let go on under other positions. */
@@ -286,11 +302,20 @@ export class RelayTerm<Tx, M> {
       return await limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call);
     } catch (error) {
       const { retryable = false, code = undefined } = error instanceof EngineError ? error : {};
+      if (code === 'timed-out') this.#warnOfSilence(error);
       if (code === 'mismatch') this.#giveUp();
       // The lease itself says when it is lost.
       else if (!retryable && code !== 'lease-lost') this.#fail(error);
       return undefined;
     }
+  }
+
+  /** While its lease is renewed, the engine does not count as unavailable. */
+  #warnOfSilence(error: unknown): void {
+    this.#silences += 1;
+    if (this.#silences !== 2 || this.#isStopping) return;
+    const message = `${reasonOf(error)}; or the table is locked, or a message too large for the link. The relay goes on trying`;
+    globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
   }
 
   async #send({ entry, attempt }: Effect<'send'>): Promise<void> {

@@ -10,8 +10,9 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../outbox/outbox-store.ts';
+import { cutAt } from '../outbox/read-size.ts';
 import type { Fence } from '../ports.ts';
-import { codeOf, isNull, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
+import { codeOf, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
 import { MICROSECONDS } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
@@ -29,7 +30,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #query: Query;
   readonly #append: string;
   readonly #appendOne: string;
-  readonly #read: string;
+  readonly #number: string;
   readonly #readOf: string;
   readonly #remove: string;
   readonly #park: string;
@@ -39,6 +40,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
 
   constructor(query: Query, { outbox, number, lease }: Tables) {
     this.#query = query;
+    const sequence = `'${number.replaceAll("'", "''")}'`;
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
     // As a filter: a join would compare each message with each parked one, where the server expects few.
@@ -52,30 +54,32 @@ from rows from (json_array_elements($2::text::json), json_array_elements($3::tex
     // Nothing is locked or written while there is nothing new. An update does not see what another has numbered since: hence it looks at `pos` again, and by `coalesce`, which
     // keeps the index of new messages out of it: a server that believes that there are few would go through all of them for each one. Numbers are given first, once, and
     // found without a join: in a table that was empty when it was last analyzed, that would compare each message with each number.
-    this.#read = `with fresh as materialized (
+    // One that was given up may still be under way, and commit smaller numbers later: so they are drawn in turn. Messages are fetched apart, for a statement keeps its
+    // locks until its whole answer has been taken.
+    this.#number = `with fresh as materialized (
   select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
+turn as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held),
 numbers as materialized (
-  select seq, nextval('${number.replaceAll("'", "''")}') as pos from (select seq from fresh order by seq) f
-), behind as materialized (select from numbers where pos <= $7::bigint limit 1), numbered as (
+  select seq, nextval(${sequence}) as pos from (select seq from fresh where (select has from turn) order by seq) f
+), behind as materialized (select from numbers where pos <= $6::bigint limit 1), numbered as (
   update ${outbox} o set pos = (array(select pos from numbers))[array_position(array(select seq from numbers), o.seq)]
-  where o.seq = any (array(select seq from numbers)) and coalesce(o.pos, 0) = 0 and exists (select from held) and not exists (select from behind)
-  returning o.pos, o.id, o.key, o.body
-), found as (
-  select * from numbered where pos > $2::bigint and ($6::text is null or key = $6)
-  union all
-  (select pos, id, key, body from ${onward} where why is null
-    and ${isFree} and ($6::text is null or key = $6) order by pos limit $3::int)
+  where o.seq = any (array(select seq from numbers)) and coalesce(o.pos, 0) = 0 and not exists (select from behind)
 )
-select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind, next.*
-from (select) one left join (
-  select pos::text as pos, id, key, body::text as body, pos as n from found
-  order by found.pos limit $3::int
-) next on true order by n`;
-    // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each.
-    this.#readOf = `select pos::text as pos, id, key, body::text as body from ${onward}
-where why is null and ${isFree}
-  and (key in (select json_array_elements_text($4::text::json) collate "C")) is true order by m.pos limit $3::int`;
+select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind,
+  exists (select from fresh) or exists (select from ${onward}) as waits`;
+    // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each. Bodies are
+    // unpacked only up to the first that does not fit.
+    this.#readOf = `with found as materialized (
+  select pos, id, key, body from ${onward} where why is null and ${isFree}
+    and ($4::text is null or (key in (select json_array_elements_text($4::text::json) collate "C")) is true) order by pos limit $3::int
+), fitting as materialized (
+  select n - 1 as count from (
+    select row_number() over w as n, sum(octet_length(body::text)) over w as size from found window w as (order by pos rows unbounded preceding)
+  ) s where size > $5::bigint and n > 1 limit 1
+)
+select pos::text as pos, id, key, body::text as body, exists (select from fitting) as cut
+from (select * from found order by pos limit (select count from fitting)) f order by f.pos`;
     this.#remove = `delete from ${outbox}
 where name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
   and ($3::text is null or (id::text in (select json_array_elements_text($3::text::json))) is true)`;
@@ -118,30 +122,34 @@ select count(*)::int as count from aside`;
     under: Fence,
     key: string | undefined,
     readTo: number = 0,
+    sizeMax?: number,
   ): Promise<readonly NumberedMessage[]> {
     const fence = [under.name, String(under.token)];
-    const rows = await this.#query(this.#read, [
-      outbox,
-      String(position),
-      limit,
-      ...fence,
-      key ?? null,
-      String(readTo),
-    ]);
-    if (rows[0]?.['may'] !== true) throw leaseLost(under);
-    if (rows[0]['behind'] === true)
-      throw new EngineError('mismatch', `the positions of outbox ${outbox} have gone back`);
-    return rows.filter((row) => !isNull(row['pos'])).map(numberedOf);
+    const [row] = await this.#query(this.#number, [outbox, String(position), limit, ...fence, String(readTo)]);
+    if (row?.['may'] !== true) throw leaseLost(under);
+    if (row['behind'] === true) throw new EngineError('mismatch', `the positions of outbox ${outbox} have gone back`);
+    return row['waits'] === true
+      ? this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax)
+      : [];
   }
 
   async readOf(
     outbox: string,
     position: number,
     limit: number,
-    keys: readonly string[],
+    keys: readonly string[] | undefined,
+    sizeMax?: number,
   ): Promise<readonly NumberedMessage[]> {
-    const rows = await this.#query(this.#readOf, [outbox, String(position), limit, JSON.stringify(keys)]);
-    return rows.map(numberedOf);
+    const wanted = keys === undefined ? null : JSON.stringify(keys);
+    const rows = await this.#query(this.#readOf, [
+      outbox,
+      String(position),
+      limit,
+      wanted,
+      sizeMax?.toString() ?? null,
+    ]);
+    const found = rows.map(numberedOf);
+    return rows[0]?.['cut'] === true ? cutAt(found, found.length) : found;
   }
 
   async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {

@@ -35,10 +35,15 @@ export type OutboxRelayInput<M> =
   | { readonly kind: 'start'; readonly acknowledgedTo: number }
   /** There may be more in the outbox. */
   | { readonly kind: 'stored' }
-  /** That read has failed: it is asked anew at once, with `aheadSize` for less. */
+  /** That read has failed: it is asked anew at once. */
   | { readonly kind: 'unread'; readonly id: number }
-  /** What `Outbox.after` gave for the `read` with this `id`; without one, for the last. */
-  | { readonly kind: 'entries'; readonly entries: readonly OutboxEntry<M>[]; readonly id?: number }
+  /** What `Outbox.after` gave for the `read` with this `id`; without one, for the last. `isCut`: there may be more, though these are fewer than `limit`. */
+  | {
+      readonly kind: 'entries';
+      readonly entries: readonly OutboxEntry<M>[];
+      readonly id?: number;
+      readonly isCut?: boolean;
+    }
   /** The receiver has it, now or from before. */
   | { readonly kind: 'delivered'; readonly position: number }
   /** `isPoison`: it will never be taken. `attempt`: which one has failed, so that what comes late does not count for the one under way; without it, that one. */

@@ -81,7 +81,7 @@ test.each([
   expect(out.some(({ kind }) => kind === 'park')).toBe(expected);
 });
 
-test('after a read that has failed or outlasted readMs a relay asks for less, and after one that has not for more', () => {
+test('a read that has failed or outlasted readMs is asked anew', () => {
   const relay = new OutboxRelay<number>({ sendMs: 10, readMs: 1000, aheadSize: { max: 1000, of: () => 1 } });
   const limitsAfter = (input: OutboxRelayInput<number>, now: number): number[] => {
     const out: OutboxRelayEffect<number>[] = [];
@@ -90,10 +90,7 @@ test('after a read that has failed or outlasted readMs a relay asks for less, an
   };
   expect(limitsAfter({ kind: 'start', acknowledgedTo: 0 }, 0)).toEqual([16]);
   expect(limitsAfter({ kind: 'tick' }, 999)).toEqual([]);
-  expect(limitsAfter({ kind: 'tick' }, 1000)).toEqual([4]);
+  expect(limitsAfter({ kind: 'tick' }, 1000)).toEqual([16]);
   expect(limitsAfter({ kind: 'unread', id: 1 }, 1001)).toEqual([]);
-  expect(limitsAfter({ kind: 'unread', id: 2 }, 1002)).toEqual([1]);
-  expect(
-    limitsAfter({ kind: 'entries', id: 3, entries: [{ position: 1, id: 1, key: 'a', message: 0 }] }, 1003),
-  ).toEqual([2]);
+  expect(limitsAfter({ kind: 'unread', id: 2 }, 1002)).toEqual([16]);
 });

@@ -68,9 +68,7 @@ export class OutboxRelay<M> {
   /** Of the last read that brought something. */
   #largest = 1;
   /** Grows step by step, for the next may be larger. */
-  #readMax = FIRST_READ_MAX;
-  /** A read that fails may have been too large for its time. */
-  #bearable = Number.POSITIVE_INFINITY;
+  readonly #readMax = { all: FIRST_READ_MAX, keys: FIRST_READ_MAX };
   readonly #attemptsMax: number;
   readonly #holdsKey: boolean;
   readonly #isEach: boolean;
@@ -149,7 +147,7 @@ export class OutboxRelay<M> {
         this.#hasMore = true;
         break;
       case 'entries':
-        this.#take(input.entries, input.id);
+        this.#take(input.entries, input.id, input.isCut === true);
         break;
       case 'unread':
         if (input.id === this.#reading?.id) this.#unread(this.#reading);
@@ -182,7 +180,8 @@ export class OutboxRelay<M> {
     this.#hasReadKey = keys.length > 0;
     this.#reads += 1;
     const id = this.#reads;
-    const limit = keys.length === 0 ? room : Math.min(room, KEY_READ_MAX * keys.length, KEYS_READ_MAX);
+    const most = this.#aheadSize === undefined ? room : Math.min(room, this.#readMax[keys.length > 0 ? 'keys' : 'all']);
+    const limit = keys.length === 0 ? most : Math.min(most, KEY_READ_MAX * keys.length, KEYS_READ_MAX);
     this.#reading = { id, until: now + this.#readMs, limit, keys, held: new Set() };
     if (keys.length === 0) {
       this.#hasMore = false;
@@ -208,7 +207,7 @@ export class OutboxRelay<M> {
   get #room(): number {
     const room = this.#aheadMax - this.#items.size;
     if (this.#aheadSize === undefined) return room;
-    return Math.min(room, this.#readMax, this.#bearable, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
+    return Math.min(room, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
   }
 
   /** A key that is delivered faster than it is read leaves a little room all the time, and takes that again. */
@@ -240,17 +239,16 @@ export class OutboxRelay<M> {
     for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
   }
 
-  #take(entries: readonly OutboxEntry<M>[], id: number | undefined): void {
+  #take(entries: readonly OutboxEntry<M>[], id: number | undefined, isCut: boolean): void {
     const reading = this.#reading;
     // To a question that was asked again meanwhile.
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
     const isOfKeys = reading !== undefined && reading.keys.length > 0;
-    this.#bearable = Math.ceil(1.25 * this.#bearable);
-    if (!isOfKeys || entries.length >= this.#readMax) this.#readMax = Math.max(FIRST_READ_MAX, 4 * entries.length);
+    this.#readMax[isOfKeys ? 'keys' : 'all'] = Math.max(FIRST_READ_MAX, 4 * entries.length);
     if (reading !== undefined && isStale(reading, entries)) return this.#readAgain(reading);
-    if (isOfKeys) return this.#takeRest(entries, reading);
+    if (isOfKeys) return this.#takeRest(entries, reading.keys, isCut ? Math.max(1, entries.length) : reading.limit);
     // There may be more behind; an empty answer is the end, until something is stored.
     if (entries.length > 0) this.#hasMore = true;
     let before = 0;
@@ -265,7 +263,7 @@ export class OutboxRelay<M> {
   }
 
   /** What comes after the present end of the others is left to their next read. */
-  #takeRest(entries: readonly OutboxEntry<M>[], { keys, limit }: Reading): void {
+  #takeRest(entries: readonly OutboxEntry<M>[], keys: readonly string[], limit: number): void {
     const rest = entries.filter(({ position }) => position <= this.#readTo);
     // What a key had before may still be stored.
     for (const entry of rest) if (entry.position > this.#cut.get(entry.key)!) this.#add(entry);
@@ -395,7 +393,6 @@ export class OutboxRelay<M> {
 
   #unread(reading: Reading): void {
     this.#reading = undefined;
-    this.#bearable = Math.ceil(reading.limit / 4);
     this.#readAgain(reading);
   }
 

@@ -1,0 +1,117 @@
+import type { Coordinator } from '@quorate/engines';
+import { type MysqlClient, MysqlEngine, mysql } from '@quorate/engines/mysql';
+import { PostgresEngine, postgres } from '@quorate/engines/postgres';
+import { createPool, type Pool } from 'mysql2/promise';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+
+const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i);
+const bodiesOf = (found: readonly { body: string }[]): unknown[] => found.map(({ body }) => JSON.parse(body));
+
+async function opened<Tx>(shared: Coordinator<Tx>, name: string, bodies: readonly unknown[]) {
+  const messages = bodies.map((body) => ({ key: 'k', body }));
+  await shared.once(name, (tx) => shared.outbox(name).send(tx as never, ...messages));
+  return { store: (shared.engine as unknown as MysqlEngine).outboxes, held: await shared.lock(name).take() };
+}
+
+function testReads<Tx>(open: () => Coordinator<Tx>): void {
+  test('a read numbers as many as it is asked for, in order', async () => {
+    await using shared = open();
+    const { store, held } = await opened(shared, 'many', upTo(700));
+    expect(bodiesOf(await store.read('many', 0, 600, held, undefined))).toEqual(upTo(600));
+    await held.release();
+  });
+
+  test('a read gives what fits into its size, one in any case, and says when it has left some out', async () => {
+    await using shared = open();
+    const { store, held } = await opened(shared, 'large', Array(3).fill('é'.repeat(49_999)));
+    const cuts = async (sizeMax: number): Promise<boolean[]> =>
+      (await store.read('large', 0, 10, held, 'k', 0, sizeMax)).map(({ isLastThatFits }) => isLastThatFits === true);
+    expect(await cuts(1)).toEqual([true]);
+    expect(await cuts(299_999)).toEqual([false, true]);
+    expect(await cuts(300_000)).toEqual([false, false, false]);
+    await held.release();
+  });
+}
+
+const programs = postgresPrograms();
+if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
+
+describe.skipIf(programs === undefined)('PostgreSQL', () => {
+  let server: PostgresServer;
+  let pool: pg.Pool;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!, []);
+    pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres', lock_timeout: 10_000 });
+    await postgres(pool).prepare();
+  });
+  afterAll(async () => {
+    await pool?.end();
+    await server?.stop();
+  });
+
+  testReads(() => postgres(pool));
+
+  test('a read that was given up, and commits late, is neither waited for nor passed', async () => {
+    await using shared = postgres(pool);
+    const { store, held } = await opened(shared, 'late', upTo(4));
+    const late = await pool.connect();
+    await late.query('begin');
+    await new PostgresEngine(late).outboxes.read('late', 0, 2, held, undefined);
+    const meanwhile = await store.read('late', 0, 4, held, undefined).catch(String);
+    await late.query('commit');
+    late.release();
+    expect(meanwhile).toEqual([]);
+    expect(bodiesOf(await store.read('late', 0, 4, held, undefined))).toEqual(upTo(4));
+    await held.release();
+  });
+});
+
+describe.each(mysqlPrograms())('$name', (program) => {
+  const options = { database: 'app' };
+  let server: MysqlServer;
+  let pool: Pool;
+  beforeAll(async () => {
+    server = await MysqlServer.start(program);
+    pool = createPool({ host: '127.0.0.1', port: server.port, user: 'root' });
+    await mysql(pool, options).prepare();
+  });
+  afterAll(async () => {
+    await pool?.end();
+    await server?.stop();
+  });
+
+  /** One that can open no transaction, and stands still before each change of messages. */
+  function halting(meanwhile: () => Promise<unknown>): MysqlEngine['outboxes'] {
+    const query = async (asked: { sql: string }): Promise<unknown> => {
+      if (asked.sql.includes('update (')) await meanwhile();
+      return pool.query(asked);
+    };
+    return new MysqlEngine({ query, getConnection: expect.unreachable } as unknown as MysqlClient, options).outboxes;
+  }
+
+  testReads(() => mysql(pool, options));
+
+  test.each(['numbers', 'parks'])(
+    'a relay that stands still while it %s is replaced, and changes nothing',
+    async (name) => {
+      await using shared = mysql(pool, options);
+      const { store, held } = await opened(shared, name, upTo(2));
+      await store.read(name, 0, 1, held, undefined);
+      const stale = halting(() => held.release().then(() => shared.lock(name).run(() => {})));
+      const call = name === 'parks' ? stale.park(name, 1, true, 'no', held) : stale.read(name, 0, 2, held, undefined);
+      await expect(call).rejects.toMatchObject({ code: 'lease-lost' });
+      expect(bodiesOf(await store.readOf!(name, 0, 2, ['k']))).toEqual([0]);
+    },
+  );
+
+  test('a read that was given up, and goes on late, numbers nothing', async () => {
+    await using shared = mysql(pool, options);
+    const { store, held } = await opened(shared, 'late', upTo(4));
+    await halting(() => store.read('late', 0, 2, held, undefined, 100)).read('late', 0, 4, held, undefined);
+    expect(bodiesOf(await store.read('late', 0, 4, held, undefined))).toEqual(upTo(4));
+    await held.release();
+  });
+});
