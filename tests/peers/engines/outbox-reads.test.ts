@@ -57,13 +57,17 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
   test('a read that was given up, and commits late, is neither waited for nor passed', async () => {
     await using shared = postgres(pool);
     const { store, held } = await opened(shared, 'late', upTo(4));
+    const [first] = await store.read('late', 0, 1, held, undefined);
     const late = await pool.connect();
     await late.query('begin');
     await new PostgresEngine(late).outboxes.read('late', 0, 2, held, undefined);
-    const meanwhile = await store.read('late', 0, 4, held, undefined).catch(String);
+    const meanwhile = [
+      await store.read('late', 0, 4, held, undefined).catch(String),
+      await store.park('late', first!.position, true, 'no', held).catch(String),
+    ];
     await late.query('commit');
     late.release();
-    expect(meanwhile).toEqual([]);
+    expect(meanwhile).toEqual(Array(2).fill(expect.stringContaining('waits for an earlier statement')));
     expect(bodiesOf(await store.read('late', 0, 4, held, undefined))).toEqual(upTo(4));
     await held.release();
   });
@@ -106,6 +110,18 @@ describe.each(mysqlPrograms())('$name', (program) => {
       expect(bodiesOf(await store.readOf!(name, 0, 2, ['k']))).toEqual([0]);
     },
   );
+
+  test('a read that goes on after its key was parked and retried does not pass the parked one', async () => {
+    await using shared = mysql(pool, options);
+    const { store, held } = await opened(shared, 'retried', upTo(2));
+    await store.read('retried', 0, 1, held, undefined);
+    const late = halting(() =>
+      store.park('retried', 1, true, 'no', held).then(() => shared.outbox('retried').retry('k')),
+    );
+    await late.read('retried', 1, 2, held, undefined);
+    expect(bodiesOf(await store.read('retried', 0, 2, held, undefined))).toEqual(upTo(2));
+    await held.release();
+  });
 
   test('a read that was given up, and goes on late, numbers nothing', async () => {
     await using shared = mysql(pool, options);

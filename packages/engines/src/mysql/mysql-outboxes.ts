@@ -31,7 +31,9 @@ export interface MysqlOutboxParts<Tx> {
   within(tx: Tx): Ask;
   writeWithin(tx: Tx, sql: string, values: readonly unknown[]): Promise<void>;
   readonly transactions: Transactions<Tx>;
-  /** Rejects when that lease is lost, or the client is none for a relay. */
+  /** On a single connection a relay would read what the application has not committed. */
+  expectPool(): void;
+  /** Rejects when that lease is lost. */
   check(under: Fence): Promise<void>;
 }
 
@@ -127,11 +129,11 @@ from ${this.#free} and pos is null order by seq limit ?`;
     return count < sizes.length ? cutAt(found, count) : found;
   }
 
-  /** Each part only if nobody has numbered since: what was given up may still be under way, and a failover may have lost the part before. */
+  /** Each part only if nobody has numbered or parked since: what was given up may still be under way, and a failover may have lost the part before. */
   async #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
-    const { tables, ask, check } = this.#parts;
+    const { tables, ask, check, expectPool } = this.#parts;
     const name = bytes(outbox);
-    await check(under);
+    expectPool();
     let last = Number(found[0]!['last'] ?? 0);
     if (last === 0) await ask(`${INSERT} ignore into ${tables.number} values (?, 0)`, [name]);
     // The counter comes last: with it before the list, MySQL changes only the first message.
@@ -154,17 +156,16 @@ set n.last = ?, pos = ? + place where pos is null`;
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
-    const { ask, check } = this.#parts;
-    await check(under);
+    const { tables, ask, check, expectPool } = this.#parts;
+    expectPool();
     const found = await this.#at(outbox, [position]);
-    const park = (rows: string): string =>
-      `update ${this.#fenced} straight_join ${rows} set why = ?, holds = ? where pos = ?`;
-    const { count } = await this.#each(ask, found, park, [...valuesOf(under), bytes(why), holdsKey ? 1 : 0, position]);
-    if (count > 0) return true;
-    await check(under);
-    // A client may count only rows that have changed.
-    const look = (rows: string): string => `select seq from ${rows} where pos = ? and why is not null`;
-    return (await this.#each(ask, found, look, [position])).rows.length > 0;
+    // The counter ends numberings that were given up: they would go on with this key after it has been retried.
+    const park = (rows: string): string => `update ${this.#fenced} straight_join ${rows}
+left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.last + 1, why = ?, holds = ? where pos = ?`;
+    const values = [...valuesOf(under), bytes(outbox), bytes(why), holdsKey ? 1 : 0, position];
+    const isFound = (await this.#each(ask, found, park, values)).count > 0;
+    if (!isFound) await check(under);
+    return isFound;
   }
 
   /**

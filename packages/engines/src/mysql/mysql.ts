@@ -366,11 +366,8 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
       within: queryWithin,
       writeWithin,
       transactions: this.transactions,
-      check: async (under) => {
-        // On a single connection it would read what the application has not committed.
-        poolOf(client);
-        await checkHeld(query, tables, under);
-      },
+      expectPool: () => poolOf(client),
+      check: (under) => checkHeld(query, tables, under),
     });
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),

@@ -38,7 +38,7 @@ export interface OutboxStore<Tx> {
   append(tx: Tx, outbox: string, messages: readonly OutboxMessage[]): Promise<void>;
   /**
    * Numbers what has been committed since, and gives the first messages after `position`, of `key` or of all, in order. Those of a key that is held are neither given
-   * nor numbered: an `unpark` at the same moment would not see that number, and put the earlier ones behind it. Rejects with `lease-lost` when there is something to number and that lease is not held.
+   * nor numbered: an `unpark` at the same moment would not see that number, and put the earlier ones behind it. Rejects with `lease-lost` when there is something to number and another has had that lease.
    * `readTo`: the greatest position that this relay has been given. A failover may have set the numbers back: it gives none up to that, or rejects with `mismatch`.
    * `sizeMax`: it gives no more than fit into about so many bytes, but one in any case. A store may ignore that.
    */

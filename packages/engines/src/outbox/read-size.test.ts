@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest';
 import type { MemoryEngine } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { type EngineEnv, pause } from '../world.ts';
+import { ReadSize } from './read-size.ts';
 
 /** How long each read that brings something takes. */
 function behindLink(env: EngineEnv, { outboxes }: MemoryEngine, delayMs: number, bytesPerMs: number): number[] {
@@ -36,12 +37,25 @@ test.each([
   }),
 );
 
-test('a relay whose reads get no answer, while its lease is renewed, says so once', () =>
+test('a relay whose reads get no answer, while its lease is renewed, says so once each time', () =>
   simulated(async (shared, env, engine) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    behindLink(env, engine, 100_000, 1);
     void shared.outbox('x').relay(() => {});
-    await pause(env, 60_000);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('the table is locked'), { code: 'QUORATE_OUTBOX' }]]);
+    for (const stalls of [1, 2]) {
+      const silent = vi.spyOn(engine.outboxes, 'read').mockReturnValue(new Promise(() => {}));
+      await pause(env, 60_000);
+      silent.mockRestore();
+      await pause(env, 30_000);
+      expect(warn.mock.calls).toEqual(
+        Array(stalls).fill([expect.stringContaining('locked'), { code: 'QUORATE_OUTBOX' }]),
+      );
+    }
     await shared.close();
   }));
+
+test('reads grow also when a pool that was quick has become busy', () => {
+  const size = new ReadSize();
+  const full = [{ id: '', key: '', body: '', position: 1, isLastThatFits: true }] as const;
+  for (const tookMs of [5, ...Array(10).fill(900)]) size.answered(full, tookMs);
+  expect(size.bytes).toBe(8 * 1024 * 1024);
+});

@@ -9,14 +9,16 @@ const USUAL = 256 * 1024;
 const MOST = 8 * 1024 * 1024;
 
 const QUICK_MS = 500;
-/** Or so many times the quickest that was full, up to `SLOW_MS`: a store may be far away, and yet have room. */
+/** Or so many times the quickest of the last that were full, up to `SLOW_MS`: a store may be far away, or its pool busy, and yet have room. */
 const QUICK_FACTOR = 1.5;
-const SLOW_MS = 2000;
+/** Twice as much might outlast a read's time. */
+const SLOW_MS = 4500;
+const RECENT_MAX = 4;
 
 /** The bounds of a relay's next read. */
 export class ReadSize {
   #max = USUAL;
-  #quickestMs = Number.POSITIVE_INFINITY;
+  #recentMs: readonly number[] = [];
 
   get bytes(): number {
     return Math.floor(this.#max);
@@ -34,8 +36,8 @@ export class ReadSize {
   }
 
   #fitTo(tookMs: number): void {
-    this.#quickestMs = Math.min(this.#quickestMs, tookMs);
-    const isQuick = tookMs < Math.min(SLOW_MS, Math.max(QUICK_MS, QUICK_FACTOR * this.#quickestMs));
+    this.#recentMs = [...this.#recentMs, tookMs].slice(-RECENT_MAX);
+    const isQuick = tookMs < Math.min(SLOW_MS, Math.max(QUICK_MS, QUICK_FACTOR * Math.min(...this.#recentMs)));
     this.#max = isQuick ? Math.min(MOST, 2 * this.#max) : Math.max(USUAL, this.#max / 2);
   }
 

@@ -43,6 +43,8 @@ const KEYS_MAX = 1000;
 /** After something has been sent here, its transaction is soon committed. */
 const SOON_MS = 20;
 const STORE_TIMEOUT_MS = 10_000;
+/** More than one question's time. */
+const SILENCE_MS = 15_000;
 const AGAIN_MS = 1000;
 /** Between two looks back, in times of `pollMs`. */
 const LOOK_BACK_POLLS = 20;
@@ -100,8 +102,9 @@ export class RelayTerm<Tx, M> {
   #readTo = 0;
   #deliveries = 0;
   #hasWarned = false;
-  /** Since a read last brought something. */
-  #silences = 0;
+  /** For each kind of question that times out: others may be answered meanwhile. */
+  readonly #silentSince = new Map<string, Instant>();
+  #isSilenceTold = false;
   #isStopping = false;
   #isAstray = false;
   #settle: () => void = () => {};
@@ -222,7 +225,6 @@ export class RelayTerm<Tx, M> {
       const { position } = message;
       return { position, id: position, key: message.key, message };
     });
-    if (entries.length > 0) this.#silences = 0;
     if (entries.length > 0) this.#pauseMs = SOON_MS;
     else if (key === undefined && keys === undefined) this.#pollLater();
     this.#step({ kind: 'entries', entries, id, isCut: found.at(-1)?.isLastThatFits === true });
@@ -233,7 +235,7 @@ export class RelayTerm<Tx, M> {
     const [size, since] = [this.#readSize, env.clock.monotonic()];
     const rows = Math.min(limit, size.rows);
     const wanted = key === undefined ? keys : [key];
-    const found = await this.#ask('reading', () =>
+    const found = await this.#ask(wanted === undefined ? 'reading' : 'reading keys of', () =>
       wanted === undefined || store.readOf === undefined
         ? store.read(outbox, after, rows, this.#term, key, this.#readTo, size.bytes)
         : store.readOf(outbox, after, rows, wanted, size.bytes),
@@ -298,11 +300,15 @@ export class RelayTerm<Tx, M> {
   /** Undefined when there was no answer that could be used; what will not pass ends the relay. */
   async #ask<T>(what: string, call: () => Promise<T>): Promise<T | undefined> {
     const { env, outbox } = this.#parts;
+    const askedAt = env.clock.monotonic();
     try {
-      return await limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call);
+      const answer = await limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call);
+      this.#silentSince.delete(what);
+      if (this.#silentSince.size === 0) this.#isSilenceTold = false;
+      return answer;
     } catch (error) {
       const { retryable = false, code = undefined } = error instanceof EngineError ? error : {};
-      if (code === 'timed-out') this.#warnOfSilence(error);
+      if (code === 'timed-out') this.#warnOfSilence(what, askedAt, error);
       if (code === 'mismatch') this.#giveUp();
       // The lease itself says when it is lost.
       else if (!retryable && code !== 'lease-lost') this.#fail(error);
@@ -311,10 +317,12 @@ export class RelayTerm<Tx, M> {
   }
 
   /** While its lease is renewed, the engine does not count as unavailable. */
-  #warnOfSilence(error: unknown): void {
-    this.#silences += 1;
-    if (this.#silences !== 2 || this.#isStopping) return;
-    const message = `${reasonOf(error)}; or the table is locked, or a message too large for the link. The relay goes on trying`;
+  #warnOfSilence(what: string, askedAt: Instant, error: unknown): void {
+    const since = this.#silentSince.get(what) ?? askedAt;
+    this.#silentSince.set(what, since);
+    if (this.#isSilenceTold || this.#isStopping || this.#parts.env.clock.monotonic() - since < SILENCE_MS) return;
+    this.#isSilenceTold = true;
+    const message = `${reasonOf(error)}. The table or a row may be locked, or a message too large for the link; the relay goes on trying`;
     globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
   }
 

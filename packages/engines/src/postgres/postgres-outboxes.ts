@@ -24,6 +24,13 @@ const messageOf = (row: Row): OutboxMessage => ({
 
 const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
 
+function expectTurn(row: Row | undefined, outbox: string, under: Fence): asserts row is Row {
+  if (row?.['may'] !== true) throw leaseLost(under);
+  if (row['turn'] !== false) return;
+  const message = `outbox ${outbox} waits for an earlier statement of its relay, which has not ended: see pg_stat_activity`;
+  throw new EngineError('timed-out', message, { outcome: 'not-applied' });
+}
+
 const UNTRANSLATABLE = '22P05';
 
 export class PostgresOutboxes implements OutboxStore<PostgresClient> {
@@ -43,6 +50,8 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
     const sequence = `'${number.replaceAll("'", "''")}'`;
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
+    // A numbering that was given up may still be under way. It would commit smaller numbers than the next, or number a key that was parked and retried since.
+    const turn = `turn as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held)`;
     // As a filter: a join would compare each message with each parked one, where the server expects few.
     const isFree = `(not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)) is true`;
     // Along the index, and no further than is asked for. A limit that the planner cannot see makes it choose that also when it believes that little waits; else it reads and sorts all.
@@ -54,12 +63,11 @@ from rows from (json_array_elements($2::text::json), json_array_elements($3::tex
     // Nothing is locked or written while there is nothing new. An update does not see what another has numbered since: hence it looks at `pos` again, and by `coalesce`, which
     // keeps the index of new messages out of it: a server that believes that there are few would go through all of them for each one. Numbers are given first, once, and
     // found without a join: in a table that was empty when it was last analyzed, that would compare each message with each number.
-    // One that was given up may still be under way, and commit smaller numbers later: so they are drawn in turn. Messages are fetched apart, for a statement keeps its
-    // locks until its whole answer has been taken.
+    // Messages are fetched apart, for a statement keeps its locks until its whole answer has been taken.
     this.#number = `with fresh as materialized (
   select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
-turn as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held),
+${turn},
 numbers as materialized (
   select seq, nextval(${sequence}) as pos from (select seq from fresh where (select has from turn) order by seq) f
 ), behind as materialized (select from numbers where pos <= $6::bigint limit 1), numbered as (
@@ -67,7 +75,7 @@ numbers as materialized (
   where o.seq = any (array(select seq from numbers)) and coalesce(o.pos, 0) = 0 and not exists (select from behind)
 )
 select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind,
-  exists (select from fresh) or exists (select from ${onward}) as waits`;
+  exists (select from fresh) or exists (select from ${onward}) as waits, (select has from turn) as turn`;
     // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each. Bodies are
     // unpacked only up to the first that does not fit.
     this.#readOf = `with found as materialized (
@@ -83,9 +91,9 @@ from (select * from found order by pos limit (select count from fitting)) f orde
     this.#remove = `delete from ${outbox}
 where name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
   and ($3::text is null or (id::text in (select json_array_elements_text($3::text::json))) is true)`;
-    this.#park = `with held as materialized (${held(5, 'true')}), parked as (
-  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and exists (select from held) returning 1)
-select exists (select from held) as may, exists (select from parked) as found`;
+    this.#park = `with held as materialized (${held(5, 'true')}), ${turn}, parked as (
+  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from turn) returning 1)
+select exists (select from held) as may, exists (select from parked) as found, (select has from turn) as turn`;
     this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
 where name = $1 and why is not null order by pos limit $2::int`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
@@ -126,7 +134,7 @@ select count(*)::int as count from aside`;
   ): Promise<readonly NumberedMessage[]> {
     const fence = [under.name, String(under.token)];
     const [row] = await this.#query(this.#number, [outbox, String(position), limit, ...fence, String(readTo)]);
-    if (row?.['may'] !== true) throw leaseLost(under);
+    expectTurn(row, outbox, under);
     if (row['behind'] === true) throw new EngineError('mismatch', `the positions of outbox ${outbox} have gone back`);
     return row['waits'] === true
       ? this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax)
@@ -168,7 +176,7 @@ select count(*)::int as count from aside`;
       if (codeOf(Object(error).cause) !== UNTRANSLATABLE) throw error;
       return park(why.replace(/[^ -~]/gu, '?'));
     });
-    if (row?.['may'] !== true) throw leaseLost(under);
+    expectTurn(row, outbox, under);
     return row['found'] === true;
   }
 
