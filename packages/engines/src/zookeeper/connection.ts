@@ -62,7 +62,7 @@ export class Connection {
   #missingBytes = 0;
   #xid = 0;
   #failure: EngineError | undefined;
-  readonly #fail: (why: string) => void;
+  readonly #fail: (why: string, fault?: EngineError) => void;
   #silentMs = CONNECT_MS;
   /** While an answer is waited for. Not the socket's own: each further question would put that off. */
   #silence: NodeJS.Timeout | undefined;
@@ -121,7 +121,7 @@ export class Connection {
     answer.int();
     const [timeoutMs, id, password] = [answer.int(), answer.long(), answer.bytes()];
     connection.#silentMs = silentMs;
-    // Its answer means nothing: whatever follows is refused if the name is not allowed to do it.
+    // Any name is taken: whatever follows is refused if the name is not allowed to do it.
     if (digest !== undefined && id !== 0n) {
       const auth = new WireWriter().int(AUTH).int(Op.auth).int(0).text('digest').text(digest);
       connection.#socket.write(auth.frame());
@@ -197,6 +197,10 @@ export class Connection {
       reader.int();
       this.events.ring(reader.text());
       return;
+    }
+    if (xid === AUTH && code !== 0) {
+      const why = 'ZooKeeper: the server takes no login by digest';
+      return this.#fail(why, new EngineError('refused', why, { outcome: 'not-applied' }));
     }
     if (xid < 0) return;
     const [waiting] = this.#waiting;

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { Connection } from './connection.ts';
 import { Session } from './session.ts';
+import { Op } from './wire.ts';
 
 test('a server that has less than another session has seen is not believed without a majority', async () => {
   using open = vi.spyOn(Connection, 'open');
@@ -38,4 +39,16 @@ test('a read after a slow sync goes over the same connection', async () => {
   await session.sync();
   await session.data('/q/x');
   expect(open).toHaveBeenCalledOnce();
+});
+
+test('a session that has moved reads nothing before its new server has caught up', async () => {
+  using open = vi.spyOn(Connection, 'open');
+  const asked: number[] = [];
+  const connection = { isClosed: true, ask: async (type: number) => asked.push(type) };
+  open.mockResolvedValue({ connection, ticket: { id: 1n, timeoutMs: 1000 } } as never);
+  const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
+  const session = new Session(access as never, 1000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
+  await session.stat('/q');
+  await session.children('/q');
+  expect(asked).toEqual([Op.exists, Op.sync, Op.getChildren]);
 });

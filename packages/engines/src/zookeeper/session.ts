@@ -258,7 +258,7 @@ export class Session {
         details,
       );
     if (code === Refused.noAuth || code === Refused.loginRequired) {
-      const advice = 'give the digest (name:password) of who may create and write below the prefix';
+      const advice = 'give the digest (name:password) of who may create and write below the prefix; SASL is not spoken';
       return new EngineError('refused', `ZooKeeper: not allowed: ${advice}`, details);
     }
     return new EngineError('refused', `ZooKeeper: refused with code ${code}`, details);
@@ -319,6 +319,8 @@ export class Session {
         `ZooKeeper: ${most}: give no longer ttlMs, or raise its maxSessionTimeout; records and lists need 10000`,
       );
     }
+    // This server may lack what the session has done, and answers in order. To say `lastZxidSeen` instead would be refused for good after a restore.
+    if (this.#ticket.id !== 0n) connection.ask(Op.sync, (writer) => writer.text('/'), ignore).catch(ignore);
     this.#ticket = { ...ticket, timeoutMs: this.#timeoutMs };
     this.#connection = connection;
   }
@@ -358,6 +360,8 @@ export class Sessions {
     return session;
   }
 }
+
+function ignore(): void {}
 
 export const codeOf = (error: unknown): number | undefined =>
   ((error as Error).cause as ZooKeeperRefusal | undefined)?.code;

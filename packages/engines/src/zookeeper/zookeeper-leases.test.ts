@@ -162,3 +162,15 @@ test('a waiter whose session has ended stands again, though his node is still li
   expect(await take()).toEqual({ kind: 'busy', retryAfterMs: 0 });
   expect([...nodes.keys()]).toEqual(['other-0']);
 });
+
+test('a release that is repeated at a server that is behind still removes its node', async () => {
+  const { nodes, session, take, release } = waitingBehindOther();
+  await take();
+  const well = { ...session };
+  session.remove = () => Promise.reject(new Error('cut'));
+  await expect(release()).rejects.toThrow('cut');
+  session.children = async () => [];
+  session.sync = async () => void Object.assign(session, well);
+  await release();
+  expect([...nodes.keys()]).toEqual(['other-0']);
+});

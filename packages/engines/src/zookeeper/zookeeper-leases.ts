@@ -232,7 +232,8 @@ export class ZooKeeperLeases implements Leases {
       });
     }
     const isGone = await this.#sessions.on(unansweredMs ?? ASKING_MS, async (session) => {
-      if (unansweredMs !== undefined) await session.sync();
+      // Its server may not have heard yet of a node that another session has made.
+      await session.sync();
       const node = (await session.children(line))?.find((each) => each.startsWith(attempt));
       return node !== undefined && session.remove(`${line}/${node}`);
     });

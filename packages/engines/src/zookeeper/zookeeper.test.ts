@@ -25,6 +25,7 @@ test.each([
 /** Greets with a session of 40 seconds, and hands on what comes after that. */
 async function serve(
   hear: (socket: Socket, request: Buffer) => void,
+  options: { digest?: string } = {},
 ): Promise<{ shared: Coordinator; end(): Promise<void> }> {
   const server = createServer((socket) => {
     socket.once('data', () => {
@@ -35,12 +36,20 @@ async function serve(
       greeting.writeBigInt64BE(7n, 12);
       greeting.writeInt32BE(16, 20);
       socket.write(greeting);
-      socket.on('data', (request) => hear(socket, request));
+      let rest = Buffer.alloc(0);
+      socket.on('data', (chunk) => {
+        rest = Buffer.concat([rest, chunk]);
+        while (rest.length >= 4 && rest.length >= 4 + rest.readInt32BE(0)) {
+          const request = rest.subarray(0, 4 + rest.readInt32BE(0));
+          rest = rest.subarray(request.length);
+          hear(socket, request);
+        }
+      });
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
-  const shared = zookeeper({ endpoints: [`127.0.0.1:${port}`] });
+  const shared = zookeeper({ endpoints: [`127.0.0.1:${port}`], ...options });
   return {
     shared,
     async end() {
@@ -66,6 +75,15 @@ test.each([
 ])('%s is reported by its code', async (_what, refusal, code, outcome) => {
   const { shared, end } = await serve((socket, request) => refuse(socket, request, refusal));
   await expect(shared.engine.records.get('x')).rejects.toMatchObject({ code, outcome });
+  await end();
+});
+
+test('a login that the server does not take is no outage', async () => {
+  const { shared, end } = await serve(
+    (socket, request) => request.readInt32BE(8) === Op.auth && refuse(socket, request, -115),
+    { digest: 'a:b' },
+  );
+  await expect(shared.engine.records.get('x')).rejects.toMatchObject({ code: 'refused' });
   await end();
 });
 
