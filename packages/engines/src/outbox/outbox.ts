@@ -144,7 +144,7 @@ export class Outbox<Tx = never, M = unknown> {
     }
   }
 
-  /** What nobody took, the oldest first. */
+  /** What nobody took, the oldest first. A body that was edited into something that is no JSON comes as text. */
   async parked(options: ParkedOptions = {}): Promise<readonly ParkedMessage<M>[]> {
     checkKnown('outbox.parked', options, PARKED);
     const { limit = 100, timeoutMs } = options;
@@ -152,7 +152,7 @@ export class Outbox<Tx = never, M = unknown> {
     if (!Number.isSafeInteger(checkAbove('limit', limit, 0)))
       throw invalid(`limit must be a whole number, not ${limit}`);
     const found = await this.#inTime(timeoutMs).parked(this.name, limit);
-    return found.map((each) => ({ ...each, body: JSON.parse(each.body) as M }));
+    return found.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
   }
 
   /** Delivers again what was parked of a key, and then what waits behind it. Gives how many were parked. */
@@ -183,4 +183,12 @@ export class Outbox<Tx = never, M = unknown> {
 function isMessage(tx: unknown): boolean {
   const { key, body } = (tx ?? {}) as Partial<Message>;
   return typeof key === 'string' && body !== undefined;
+}
+
+function parsedOrText(body: string): unknown {
+  try {
+    return JSON.parse(body);
+  } catch {
+    return body;
+  }
 }

@@ -37,22 +37,6 @@ test.each([
   }),
 );
 
-test('a relay whose reads get no answer, while its lease is renewed, says so once each time', () =>
-  simulated(async (shared, env, engine) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    void shared.outbox('x').relay(() => {});
-    for (const stalls of [1, 2]) {
-      const silent = vi.spyOn(engine.outboxes, 'read').mockReturnValue(new Promise(() => {}));
-      await pause(env, 60_000);
-      silent.mockRestore();
-      await pause(env, 30_000);
-      expect(warn.mock.calls).toEqual(
-        Array(stalls).fill([expect.stringContaining('locked'), { code: 'QUORATE_OUTBOX' }]),
-      );
-    }
-    await shared.close();
-  }));
-
 test('reads grow also when a pool that was quick has become busy', () => {
   const size = new ReadSize();
   const full = [{ id: '', key: '', body: '', position: 1, isLastThatFits: true }] as const;

@@ -15,10 +15,11 @@ import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
-import { type EngineEnv, limited, orAborted, rest, spreadPauseMs } from '../world.ts';
+import { type EngineEnv, orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
 import { cutAt, ReadSize } from './read-size.ts';
+import { STORE_TIMEOUT_MS, StoreQuestions } from './store-questions.ts';
 
 export interface RelayParts<Tx, M> {
   readonly env: EngineEnv;
@@ -42,9 +43,6 @@ const AHEAD_SIZE = { max: 32_000_000, of: ({ body }: NumberedMessage): number =>
 const KEYS_MAX = 1000;
 /** After something has been sent here, its transaction is soon committed. */
 const SOON_MS = 20;
-const STORE_TIMEOUT_MS = 10_000;
-/** More than one question's time. */
-const SILENCE_MS = 15_000;
 const AGAIN_MS = 1000;
 /** Between two looks back, in times of `pollMs`. */
 const LOOK_BACK_POLLS = 20;
@@ -80,6 +78,7 @@ type Effect<Kind> = OutboxRelayEffect<NumberedMessage> & { readonly kind: Kind }
 export class RelayTerm<Tx, M> {
   readonly #parts: RelayParts<Tx, M>;
   readonly #term: Held<Tx>;
+  readonly #questions: StoreQuestions;
   readonly #sendMs: number;
   readonly #kernel: OutboxRelay<NumberedMessage>;
   /** Being delivered. */
@@ -102,9 +101,6 @@ export class RelayTerm<Tx, M> {
   #readTo = 0;
   #deliveries = 0;
   #hasWarned = false;
-  /** For each kind of question that times out: others may be answered meanwhile. */
-  readonly #silentSince = new Map<string, Instant>();
-  #isSilenceTold = false;
   #isStopping = false;
   #isAstray = false;
   #settle: () => void = () => {};
@@ -113,6 +109,7 @@ export class RelayTerm<Tx, M> {
   constructor(parts: RelayParts<Tx, M>, options: Partial<OutboxRelayOptions>, term: Held<Tx>) {
     this.#parts = parts;
     this.#term = term;
+    this.#questions = new StoreQuestions(parts.env, parts.outbox, term.signal);
     const defaultDelayMs: Delay = (attempt) => spreadPauseMs(parts.env, attempt, PAUSE_MAX_MS);
     const { sendMs = SEND_MS, attemptsMax = ATTEMPTS_MAX, delayMs = defaultDelayMs, ...rest } = options;
     this.#sendMs = sendMs;
@@ -299,31 +296,15 @@ export class RelayTerm<Tx, M> {
 
   /** Undefined when there was no answer that could be used; what will not pass ends the relay. */
   async #ask<T>(what: string, call: () => Promise<T>): Promise<T | undefined> {
-    const { env, outbox } = this.#parts;
-    const askedAt = env.clock.monotonic();
     try {
-      const answer = await limited(env, STORE_TIMEOUT_MS, `${what} outbox ${outbox}`, call);
-      this.#silentSince.delete(what);
-      if (this.#silentSince.size === 0) this.#isSilenceTold = false;
-      return answer;
+      return await this.#questions.ask(what, call);
     } catch (error) {
       const { retryable = false, code = undefined } = error instanceof EngineError ? error : {};
-      if (code === 'timed-out') this.#warnOfSilence(what, askedAt, error);
       if (code === 'mismatch') this.#giveUp();
       // The lease itself says when it is lost.
       else if (!retryable && code !== 'lease-lost') this.#fail(error);
       return undefined;
     }
-  }
-
-  /** While its lease is renewed, the engine does not count as unavailable. */
-  #warnOfSilence(what: string, askedAt: Instant, error: unknown): void {
-    const since = this.#silentSince.get(what) ?? askedAt;
-    this.#silentSince.set(what, since);
-    if (this.#isSilenceTold || this.#isStopping || this.#parts.env.clock.monotonic() - since < SILENCE_MS) return;
-    this.#isSilenceTold = true;
-    const message = `${reasonOf(error)}. The table or a row may be locked, or a message too large for the link; the relay goes on trying`;
-    globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
   }
 
   async #send({ entry, attempt }: Effect<'send'>): Promise<void> {
@@ -390,12 +371,12 @@ export class RelayTerm<Tx, M> {
 
   /** All that were delivered meanwhile in one statement. Should it be in vain, they come again. */
   async #remove(): Promise<void> {
-    const { env, outbox } = this.#parts;
+    const { env } = this.#parts;
     await undefined;
     while (this.#delivered.length > 0) {
       const messages = [...this.#delivered];
       try {
-        await limited(env, STORE_TIMEOUT_MS, `emptying outbox ${outbox}`, () => this.#delete(messages));
+        await this.#questions.ask('emptying', () => this.#delete(messages));
         this.#delivered.splice(0, messages.length);
       } catch (error) {
         // Else all would be delivered again by whoever takes over, and nobody would know why.

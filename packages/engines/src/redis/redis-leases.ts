@@ -33,7 +33,7 @@ if owner and owner ~= ARGV[1] then
     local time = redis.call('time')
     local at = string.format('%.0f', time[1] * 1000000 + time[2])
     joined = redis.call('zadd', KEYS[3], 'nx', at, ARGV[1])
-    redis.call('pexpire', KEYS[3], math.max(tonumber(ARGV[2]), ${4 * TURN_MISSED_MS}))
+    redis.call('pexpire', KEYS[3], string.format('%.0f', math.max(tonumber(ARGV[2]), ${4 * TURN_MISSED_MS})))
   end
   return {false, redis.call('pttl', KEYS[1]), token, joined}
 end

@@ -14,7 +14,7 @@ local now = time[1] * 1000000 + time[2]`;
 const SPEND = scriptOf(`${NOW}
 local cost, burst = tonumber(ARGV[1]), tonumber(ARGV[2])
 local function spendUntil(spent)
-  redis.call('set', KEYS[1], string.format('%.0f', now + spent), 'px', math.ceil(spent / 1000) + 1)
+  redis.call('set', KEYS[1], string.format('%.0f', now + spent), 'px', string.format('%.0f', math.ceil(spent / 1000) + 1))
 end
 local spent = math.max(0, tonumber(redis.call('get', KEYS[1]) or '0') - now)
 if spent > 2 * burst + 1 then
@@ -46,14 +46,14 @@ if last and tonumber(last) > now then
   for i, at in ipairs(redis.call('lrange', KEYS[1], 0, -1)) do
     if tonumber(at) > now then redis.call('lset', KEYS[1], i - 1, string.format('%.0f', now)) end
   end
-  redis.call('pexpire', KEYS[1], math.ceil(window / 1000) + 1)
+  redis.call('pexpire', KEYS[1], string.format('%.0f', math.ceil(window / 1000) + 1))
 end
 local excess = redis.call('llen', KEYS[1]) + amount - max
 if excess > 0 then
   return math.max(1, math.ceil((redis.call('lindex', KEYS[1], excess - 1) + window - now) / 1000))
 end
 for i = 1, amount do redis.call('rpush', KEYS[1], string.format('%.0f', now)) end
-redis.call('pexpire', KEYS[1], math.ceil(window / 1000) + 1)
+redis.call('pexpire', KEYS[1], string.format('%.0f', math.ceil(window / 1000) + 1))
 return 0`);
 
 /** In microseconds. KEYS meter. */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -25,3 +25,13 @@ test.each([Promise.resolve({ on: true }), new Map([['on', true]])])('changes in 
     await expect(settings.set(changes as never)).rejects.toThrow(changes.constructor.name);
   }),
 );
+
+test('a record that has changed under the same revision is followed', () =>
+  simulated(async (shared, env, { records }) => {
+    const settings = await shared.settings('prices', { discount: 0 });
+    await settings.set({ discount: 50 });
+    const { revision } = (await records.get('settings/prices'))!;
+    vi.spyOn(records, 'get').mockResolvedValue({ revision, value: new TextEncoder().encode('{"discount":5}') });
+    await pause(env, 2000);
+    expect(settings.values.discount).toBe(5);
+  }));

@@ -5,7 +5,7 @@ import { inTime } from '../in-time.ts';
 import { lossIn, partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import type { Records, Stored } from '../ports.ts';
+import type { Records } from '../ports.ts';
 import { Rounds } from '../rounds.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
@@ -35,6 +35,8 @@ export class Settings<T extends object> implements AsyncDisposable {
   readonly #closing = new AbortController();
   #changed: Changed = {};
   #revision = 0n;
+  /** Of the record. It may change under one revision: by hand, or on an engine that was made anew. */
+  #text = '{}';
   #values: Readonly<T>;
   /** What was asked for while the last change was under way, in one. */
   #unsent: Changed = {};
@@ -90,7 +92,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       const text = JSON.stringify({ ...this.#changed, ...changes });
       const known = this.#revision;
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
-      if (stored) return this.#take(JSON.parse(text) as Changed, revision, known);
+      if (stored) return this.#take(text, revision, known);
       if (attempt >= ATTEMPTS_AT_ONCE)
         await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
       await this.#look();
@@ -117,14 +119,16 @@ export class Settings<T extends object> implements AsyncDisposable {
     const known = this.#revision;
     const stored = await this.#records.get(this.#key);
     const revision = stored?.revision ?? 0n;
-    if (revision !== this.#revision)
-      this.#take(stored === undefined ? {} : changedIn(this.name, stored), revision, known);
+    const text = stored === undefined ? '{}' : new TextDecoder().decode(stored.value);
+    if (revision !== this.#revision || text !== this.#text) this.#take(text, revision, known);
   }
 
   /** `known`: the revision that was known here when the engine was asked. */
-  #take(changed: Changed, revision: bigint, known: bigint): void {
+  #take(text: string, revision: bigint, known: bigint): void {
     // An answer that was overtaken. Any other counts, whatever its revision: the record may have been removed, or the engine put back to an older copy.
     if (known !== this.#revision && revision <= this.#revision) return;
+    const changed = changedIn(this.name, text);
+    this.#text = text;
     this.#changed = changed;
     this.#revision = revision;
     const alike = Object.entries(this.#defaults).map(([setting, preset]) => {
@@ -155,9 +159,9 @@ export class Settings<T extends object> implements AsyncDisposable {
   }
 }
 
-function changedIn(name: string, { value }: Stored): Changed {
+function changedIn(name: string, text: string): Changed {
   try {
-    const found: unknown = JSON.parse(new TextDecoder().decode(value));
+    const found: unknown = JSON.parse(text);
     return typeof found === 'object' && found !== null ? (found as Changed) : {};
   } catch {
     // Somebody has written it by hand.

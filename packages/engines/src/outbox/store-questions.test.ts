@@ -1,0 +1,23 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test.each(['read', 'remove'] as const)(
+  'a relay whose %s gets no answer, while its lease is renewed, says so once each time',
+  (question) =>
+    simulated(async (shared, env, engine) => {
+      using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      void shared.outbox('x').relay(() => {});
+      for (const stalls of [1, 2]) {
+        const silent = vi.spyOn(engine.outboxes, question).mockReturnValue(new Promise<never>(() => {}));
+        await shared.outbox('x').send(undefined, { key: 'k', body: 1 });
+        await pause(env, 60_000);
+        silent.mockRestore();
+        await pause(env, 30_000);
+        expect(warn.mock.calls).toEqual(
+          Array(stalls).fill([expect.stringContaining('locked'), { code: 'QUORATE_OUTBOX' }]),
+        );
+      }
+      await shared.close();
+    }),
+);
