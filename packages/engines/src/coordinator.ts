@@ -14,6 +14,7 @@ import { Limits } from './limit/limits.ts';
 import { Questions } from './limit/questions.ts';
 import { Semaphore, type SemaphoreOptions } from './limit/semaphore.ts';
 import { type HeldLock, heldLocks } from './lists/locks.ts';
+import { type ListOptions, timeOfList } from './lists/options.ts';
 import { listOutboxes } from './lists/outboxes.ts';
 import { listSagas, type SagaStatus } from './lists/sagas.ts';
 import { Election } from './lock/election.ts';
@@ -115,8 +116,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** What anybody holds now, on any machine, under names that begin so: also what is beneath semaphores, jobs, outboxes and sagas. */
-  async locks(prefix: string = ''): Promise<readonly HeldLock[]> {
-    return heldLocks(this.#env, this.engine, checkName(prefix, 'prefix'));
+  async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
+    return heldLocks(this.#env, this.engine, checkName(prefix, 'prefix'), timeOfList('locks', options));
   }
 
   /** One holder at a time of all these names, and of each. */
@@ -159,8 +160,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** All jobs that any instance has ever asked for, and their last runs. */
-  async jobs(): Promise<readonly JobStatus[]> {
-    return listJobs(this.#env, this.engine);
+  async jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
+    return listJobs(this.#env, this.engine, timeOfList('jobs', options));
   }
 
   /**
@@ -210,8 +211,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** All outboxes that are not empty. */
-  async outboxes(): Promise<readonly OutboxStatus[]> {
-    return listOutboxes(this.#env, this.engine);
+  async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
+    return listOutboxes(this.#env, this.engine, timeOfList('outboxes', options));
   }
 
   /**
@@ -229,8 +230,13 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** Sagas of all names, or of one, that have not ended: those that are under way, and those that are stuck. */
-  async openSagas(name?: string): Promise<readonly SagaStatus[]> {
-    return listSagas(this.#env, this.engine, name === undefined ? undefined : checkName(name));
+  async openSagas(name?: string, options?: ListOptions): Promise<readonly SagaStatus[]> {
+    return listSagas(
+      this.#env,
+      this.engine,
+      name === undefined ? undefined : checkName(name),
+      timeOfList('openSagas', options),
+    );
   }
 
   /** The answer of before, or the right to find one: `once` for work that does not end in the function that began it. @internal */

@@ -14,6 +14,7 @@ export { limitDispatch } from './limit/limit-dispatch.ts';
 export { type Fetch, limitFetch } from './limit/limit-fetch.ts';
 export type { Semaphore, SemaphoreOptions } from './limit/semaphore.ts';
 export type { HeldLock } from './lists/locks.ts';
+export type { ListOptions } from './lists/options.ts';
 export type { SagaStatus } from './lists/sagas.ts';
 export type { Election } from './lock/election.ts';
 export type { Held } from './lock/held.ts';

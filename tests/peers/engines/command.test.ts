@@ -47,6 +47,21 @@ describe.skipIf(programs === undefined)('the command line shows what application
     expect(rows).toEqual([]);
   });
 
+  test('within their --timeout, be that short or long, when tables are locked', async () => {
+    await postgres(pool, { schema: 'locked' }).prepare();
+    const all = (seconds: string): Promise<Ended[]> =>
+      Promise.all(
+        ['locks', 'jobs', 'outbox', 'sagas'].map((name) => ask(name, '--prefix', 'locked', '--timeout', seconds)),
+      );
+    const client = await pool.connect();
+    await client.query('begin; lock locked.quorate_lease, locked.quorate_record, locked.quorate_outbox');
+    const [patient, hasty] = [all('100'), await all('2')];
+    await client.query('select pg_sleep(4); commit');
+    client.release();
+    expect(hasty).toMatchObject(Array(4).fill({ status: 1, err: expect.stringContaining('no answer within 2 s') }));
+    expect(await patient).toMatchObject(Array(4).fill({ status: 0 }));
+  });
+
   test('locks, jobs, messages and sagas, for people and for programs', async () => {
     const shared = postgres(pool);
     await shared.prepare();

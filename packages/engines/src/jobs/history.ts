@@ -46,8 +46,12 @@ export interface JobStatus {
   readonly isPaused?: true;
 }
 
-export async function listJobs(env: EngineEnv, engine: Engine<never>): Promise<readonly JobStatus[]> {
-  const records = inTime(env, engine.records);
+export async function listJobs(
+  env: EngineEnv,
+  engine: Engine<never>,
+  timeoutMs?: number,
+): Promise<readonly JobStatus[]> {
+  const records = inTime(env, engine.records, timeoutMs);
   return readEach(await records.list(JOBS), async ({ key }) => {
     const stored = await records.get(key);
     // As the folders that tools make in Consul.

@@ -22,9 +22,10 @@ export async function heldLocks(
   env: EngineEnv,
   { name, leases }: Engine<never>,
   prefix: string,
+  timeoutMs?: number,
 ): Promise<readonly HeldLock[]> {
   if (leases.held === undefined) throw new EngineError('unsupported', `${name} does not tell which locks are held`);
-  const timed = inTime(env, leases);
+  const timed = inTime(env, leases, timeoutMs);
   const held = await (leases.heldPart === undefined ? timed.held!(prefix) : allHeld(timed, prefix));
   return held
     .filter((lease) => !CACHES.test(lease.name))

@@ -6,8 +6,12 @@ import { type EngineEnv, limited } from '../world.ts';
 /** All messages may have to be counted. */
 const ANSWER_MS = 30_000;
 
-export async function listOutboxes(env: EngineEnv, engine: Engine<never>): Promise<readonly OutboxStatus[]> {
+export async function listOutboxes(
+  env: EngineEnv,
+  engine: Engine<never>,
+  timeoutMs: number = ANSWER_MS,
+): Promise<readonly OutboxStatus[]> {
   const { outboxes } = engine as OutboxEngine<never>;
   if (outboxes?.list === undefined) throw new EngineError('unsupported', `${engine.name} has no outboxes`);
-  return limited(env, ANSWER_MS, 'listing outboxes', () => outboxes.list!());
+  return limited(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
 }

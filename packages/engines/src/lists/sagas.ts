@@ -26,8 +26,13 @@ const OPEN = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 
 type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
 
-export async function listSagas(env: EngineEnv, engine: Engine<never>, only?: string): Promise<readonly SagaStatus[]> {
-  const [records, logs] = [inTime(env, engine.records), inTime(env, engine.logs)];
+export async function listSagas(
+  env: EngineEnv,
+  engine: Engine<never>,
+  only?: string,
+  timeoutMs?: number,
+): Promise<readonly SagaStatus[]> {
+  const [records, logs] = [inTime(env, engine.records, timeoutMs), inTime(env, engine.logs, timeoutMs)];
   const names = only === undefined ? await namesIn(records) : [only];
   const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
   const keys = (await Promise.all(prefixes.map((prefix) => keysIn(records, prefix)))).flat();

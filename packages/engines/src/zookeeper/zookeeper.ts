@@ -32,7 +32,7 @@ const OPTIONS: Names<ZooKeeperOptions> = {
 export interface ZooKeeperOptions {
   /** `host:port` of the servers. When one does not answer, the next is asked. */
   readonly endpoints: readonly string[];
-  /** `name:password`, for a part of the tree that is not open to all. What is created belongs to that name then. */
+  /** `name:password`, for a part of the tree that is not open to all. What is created belongs to that pair then. */
   readonly digest?: string;
   /** For the servers' `secureClientPort`: `ca`, and `cert` and `key` where clients must show who they are, as `tls.connect` takes them. `{}` trusts what Node.js trusts. */
   readonly tls?: ConnectionOptions;

@@ -45,6 +45,19 @@ export async function installed(
   );
 }
 
+/** Of `pg` or `mysql2`. */
+interface Connection {
+  readonly stream: { destroy(): void };
+}
+
+/** A pool would wait for a query that is not answered. */
+function endSoon(pool: { end(): Promise<void> }, connections: readonly Connection[]): void {
+  pool.end().catch(() => {});
+  setInterval(() => {
+    for (const { stream } of connections) stream.destroy();
+  }, 500).unref();
+}
+
 async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
   const { postgres } = await import('@quorate/engines/postgres');
   const options = prefix === undefined ? {} : { schema: prefix };
@@ -53,7 +66,9 @@ async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<O
     const pool = new client.Pool({ connectionString: url.href, max: 2, connectionTimeoutMillis: timeoutMs });
     // The query that it breaks says so.
     pool.on('error', () => {});
-    return { shared: postgres(pool, options) as Coordinator<never>, close: () => pool.end() };
+    const connections: Connection[] = [];
+    pool.on('connect', ({ connection }: { connection: Connection }) => connections.push(connection));
+    return { shared: postgres(pool, options) as Coordinator<never>, close: () => endSoon(pool, connections) };
   }
   const sql = client.default(url.href, { max: 2, connect_timeout: Math.ceil(timeoutMs / 1000), onnotice: () => {} });
   return { shared: postgres(sql, options) as Coordinator<never>, close: () => sql.end({ timeout: 1 }) };
@@ -75,7 +90,9 @@ async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   const uri = url.href.replace(/^mariadb:/, 'mysql:');
   const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
   const options = prefix === undefined ? {} : { database: prefix };
-  return { shared: mysql(pool, options) as Coordinator<never>, close: () => pool.end() };
+  const connections: Connection[] = [];
+  pool.on('connection', (connection: Connection) => connections.push(connection));
+  return { shared: mysql(pool, options) as Coordinator<never>, close: () => endSoon(pool, connections) };
 }
 
 /** `host:port,host:port` of an address, which may name several. */

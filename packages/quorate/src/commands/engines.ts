@@ -1,6 +1,6 @@
 /** `locks`, `jobs`, `outbox` and `sagas`: what applications share through an engine, seen from outside. They only read. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Coordinator, JobStatus } from '@quorate/engines';
+import type { Coordinator, JobStatus, ListOptions } from '@quorate/engines';
 import { Command, Option } from 'commander';
 import { warnOfCommandLine } from '../login.ts';
 import { SettingsError } from '../settings-error.ts';
@@ -37,7 +37,7 @@ interface Listing {
   readonly description: string;
   readonly argument: readonly [name: string, description: string];
   readonly examples: readonly string[];
-  ask(shared: Coordinator<never>, argument: string | undefined, timeoutMs: number): Promise<Listed>;
+  ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions): Promise<Listed>;
 }
 
 /** To the second, which is what people can use. */
@@ -74,7 +74,9 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
     const timeoutMs = flags.timeout * 1000;
     const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs });
     try {
-      const { rows, objects } = await within(flags.timeout, listing.ask(engine.shared, argument, timeoutMs));
+      // So that the error is the one that names the flag.
+      const time = { timeoutMs: timeoutMs + 100 };
+      const { rows, objects } = await within(flags.timeout, listing.ask(engine.shared, argument, time));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(columns(rows.map((row) => row.map(shown))));
     } finally {
@@ -94,19 +96,23 @@ const locks: Listing = {
     'quorate locks --engine postgres://app@db.example/shop',
     'quorate locks job/ --engine redis://cache.example',
   ],
-  ask: async (shared, prefix) =>
-    listed(['NAME', 'TOKEN', 'SINCE', 'SECONDS LEFT', 'WAITING'], await shared.locks(prefix), (lock) => {
+  ask: async (shared, prefix, time) =>
+    listed(['NAME', 'TOKEN', 'SINCE', 'SECONDS LEFT', 'WAITING'], await shared.locks(prefix, time), (lock) => {
       const seconds = lock.leftMs === undefined ? undefined : Math.ceil(lock.leftMs / 1000);
       return [lock.name, String(lock.token), lock.since, seconds, lock.waiting];
     }),
 };
 
 /** Those whose last run is noted as running, before and after a moment at which nobody had their lease. */
-async function abandonedOf(shared: Coordinator<never>, before: readonly JobStatus[]): Promise<string[]> {
+async function abandonedOf(
+  shared: Coordinator<never>,
+  before: readonly JobStatus[],
+  time: ListOptions,
+): Promise<string[]> {
   const isRunning = ({ runs: [last] }: JobStatus): boolean => last?.outcome === 'running';
   if (!before.some(isRunning)) return [];
-  const held = new Set((await shared.locks('job/')).map(({ name }) => name));
-  const after = await shared.jobs();
+  const held = new Set((await shared.locks('job/', time)).map(({ name }) => name));
+  const after = await shared.jobs(time);
   const isAsBefore = (job: JobStatus): boolean => after.some((each) => isDeepStrictEqual(each, job));
   return before
     .filter((job) => isRunning(job) && !held.has(`job/${job.name}`) && isAsBefore(job))
@@ -118,12 +124,12 @@ const jobs: Listing = {
   description: 'show the last run of each job, or all that are kept of one',
   argument: ['name', 'of one job: its runs, the newest first'],
   examples: ['quorate jobs --engine postgres://app@db.example/shop', 'quorate jobs nightly-report --json'],
-  async ask(shared, only) {
-    const all = await shared.jobs();
+  async ask(shared, only, time) {
+    const all = await shared.jobs(time);
     const asked = all.filter(({ name }) => only === undefined || name === only);
     if (only !== undefined && asked.length === 0)
       throw new Error(`there is no job ${only}; without a name all are shown`);
-    const abandoned = await abandonedOf(shared, asked);
+    const abandoned = await abandonedOf(shared, asked, time);
     const runs = asked.flatMap(({ name, isPaused, runs: [last, ...before] }) => [
       { name, ...last, ...(isPaused && { isPaused }), ...(abandoned.includes(name) && { isAbandoned: true }) },
       ...(only === undefined ? [] : before.map((run) => ({ name, ...run }))),
@@ -143,15 +149,15 @@ const outbox: Listing = {
   description: 'show how many messages wait to be delivered, and what nobody took',
   argument: ['name', 'of one outbox: the messages that nobody took, and why'],
   examples: ['quorate outbox --engine postgres://app@db.example/shop', 'quorate outbox webhooks'],
-  async ask(shared, only, timeoutMs) {
+  async ask(shared, only, time) {
     if (only === undefined)
-      return listed(['NAME', 'WAITING', 'PARKED', 'SINCE'], await shared.outboxes(), (each) => {
+      return listed(['NAME', 'WAITING', 'PARKED', 'SINCE'], await shared.outboxes(time), (each) => {
         const since = each.since === undefined ? undefined : new Date(each.since);
         return [each.name, each.waiting, each.parked, since];
       });
-    const limit = (await shared.outboxes()).find(({ name }) => name === only)?.parked ?? 0;
+    const limit = (await shared.outboxes(time)).find(({ name }) => name === only)?.parked ?? 0;
     // What is in a message is nobody's business here.
-    const parked = (await shared.outbox(only).parked({ limit: Math.max(1, limit), timeoutMs })).map(
+    const parked = (await shared.outbox(only).parked({ limit: Math.max(1, limit), ...time })).map(
       ({ id, key, why, holdsKey }) => ({
         id,
         key,
@@ -171,8 +177,8 @@ const sagas: Listing = {
     'show the sagas that have not ended: their version, at which step they are, since when, and what went wrong',
   argument: ['name', 'only those of that name'],
   examples: ['quorate sagas --engine postgres://app@db.example/shop', 'quorate sagas orders --json'],
-  ask: async (shared, only) =>
-    listed(['NAME', 'ID', 'STATE', 'STEP', 'SINCE', 'VERSION', 'WHY'], await shared.openSagas(only), (saga) => {
+  ask: async (shared, only, time) =>
+    listed(['NAME', 'ID', 'STATE', 'STEP', 'SINCE', 'VERSION', 'WHY'], await shared.openSagas(only, time), (saga) => {
       const step = saga.direction === 'back' ? `${saga.step}, undone` : saga.step;
       return [saga.name, saga.id, saga.state, step, saga.since, saga.version, saga.why];
     }),
