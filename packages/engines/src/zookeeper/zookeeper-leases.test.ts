@@ -174,3 +174,11 @@ test('a release that is repeated at a server that is behind still removes its no
   await release();
   expect([...nodes.keys()]).toEqual(['other-0']);
 });
+
+test('a node whose creation is committed only before the next write is removed', async () => {
+  const { nodes, session, take, release } = waitingBehindOther();
+  session.queue = () => Promise.reject(new Error('cut'));
+  session.confirm = async () => void nodes.set('mine-1', 2n);
+  await expect(take()).rejects.toThrow('cut');
+  expect([await release(), ...nodes.keys()]).toEqual([true, 'other-0']);
+});

@@ -232,8 +232,8 @@ export class ZooKeeperLeases implements Leases {
       });
     }
     const isGone = await this.#sessions.on(unansweredMs ?? ASKING_MS, async (session) => {
-      // Its server may not have heard yet of a node that another session has made.
-      await session.sync();
+      // Its server may not have heard yet of a node that another session has made. And on a leader, a `sync` may pass a write that is under way.
+      await (unansweredMs === undefined ? session.sync() : session.confirm(line));
       const node = (await session.children(line))?.find((each) => each.startsWith(attempt));
       return node !== undefined && session.remove(`${line}/${node}`);
     });
