@@ -4,12 +4,15 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { mysql } from '@quorate/engines/mysql';
 import { postgres } from '@quorate/engines/postgres';
 import { redis } from '@quorate/engines/redis';
 import { Cluster, Redis } from 'ioredis';
+import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Ended, quorate } from '../../chaos/quorate-command.ts';
+import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
@@ -194,4 +197,19 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
       await rm(cwd, { recursive: true });
     }
   });
+});
+
+test.each(mysqlPrograms())('a command ends at its --timeout while a table of $name is locked', async (program) => {
+  const server = await MysqlServer.start(program);
+  const address = `mysql://root@127.0.0.1:${server.port}`;
+  const pool = createPool(address);
+  try {
+    await mysql(pool, { database: 'app' }).prepare();
+    await pool.query('lock tables app.quorate_outbox write');
+    const ended = await quorate(['outbox', '--timeout', '2', '--engine', `${address}/app`]);
+    expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('no answer within 2 s') });
+  } finally {
+    await pool.end();
+    await server.stop();
+  }
 });

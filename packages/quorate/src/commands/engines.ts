@@ -49,7 +49,7 @@ function shown(cell: Cell): string {
 const jsonOf = (value: unknown): string =>
   JSON.stringify(value, (_key, each) => (typeof each === 'bigint' ? String(each) : each));
 
-async function within<T>(seconds: number, work: Promise<T>): Promise<T> {
+async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const error = new Error(
@@ -58,7 +58,7 @@ async function within<T>(seconds: number, work: Promise<T>): Promise<T> {
     timer = setTimeout(() => reject(error), seconds * 1000);
   });
   try {
-    return await Promise.race([work, late]);
+    return await Promise.race([work(), late]);
   } finally {
     clearTimeout(timer);
   }
@@ -76,7 +76,7 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
     try {
       // So that the error is the one that names the flag.
       const time = { timeoutMs: timeoutMs + 100 };
-      const { rows, objects } = await within(flags.timeout, listing.ask(engine.shared, argument, time));
+      const { rows, objects } = await within(flags.timeout, () => listing.ask(engine.shared, argument, time));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(columns(rows.map((row) => row.map(shown))));
     } finally {
