@@ -36,6 +36,18 @@ const codeOf = (call: () => unknown): string => {
 };
 
 describe('ids', () => {
+  test('close() waits for a number that is being given back', () =>
+    simulated(async (env) => {
+      const engine = new MemoryEngine(env);
+      const release = engine.leases.release.bind(engine.leases);
+      engine.leases.release = (...asked) => pause(env, 100).then(() => release(...asked));
+      const shared = new Coordinator(engine, env);
+      void (await shared.ids('orders', { processesMax: 1 })).end();
+      await shared.close();
+      await using next = await new Coordinator(engine, env).lock('ids/orders/0').tryTake();
+      expect(next).toBeDefined();
+    }));
+
   test('of one process grow, and have its number in them', () =>
     simulated(async (_env, open) => {
       await using ids = await open().shared.ids('orders');

@@ -8,6 +8,7 @@ import {
 } from '@quorate/patterns/ids';
 import { checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import type { Lines } from '../lock/line.ts';
 import type { Place } from '../lock/lock.ts';
 import type { TakeOptions } from '../lock/patience.ts';
 import { ttlOn } from '../lock/ttl.ts';
@@ -38,7 +39,7 @@ export class Ids implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #lease: WorkerIdLease;
   readonly #numbers: Numbers;
-  readonly #closing: AbortSignal;
+  readonly #lines: Lines;
   readonly #processesMax: number;
   #generator: { readonly snowflake: Snowflake; readonly token: number } | undefined;
   #timer: Disposable | undefined;
@@ -76,7 +77,7 @@ export class Ids implements AsyncDisposable {
     const ttlMs = ttlOn(engine, askedMs, 30_000);
     this.name = checkName(name);
     this.#env = env;
-    this.#closing = lines.closing;
+    this.#lines = lines;
     this.#processesMax = processesMax;
     this.#numbers = new Numbers(env, engine, name, ttlMs);
     this.#lease = new WorkerIdLease({
@@ -123,13 +124,13 @@ export class Ids implements AsyncDisposable {
     checkKnown('ids.ready', options, READY);
     for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
       if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
-      for (const signal of [options.signal, this.#closing]) signal?.throwIfAborted();
+      for (const signal of [options.signal, this.#lines.closing]) signal?.throwIfAborted();
       const problem = this.#problem;
       // What was lost while this process stood still is asked for again.
       const mayPass = problem instanceof EngineError && (problem.retryable || problem.code === 'lease-lost');
       if (problem !== undefined && problem !== before && !mayPass) throw problem;
       before = problem;
-      await rest(this.#env, AGAIN_MS, options.signal, this.#closing, this.#change.signal);
+      await rest(this.#env, AGAIN_MS, options.signal, this.#lines.closing, this.#change.signal);
     }
   }
 
@@ -148,7 +149,7 @@ export class Ids implements AsyncDisposable {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
       this.#changed();
-      offAbort(this.#closing, this.#stopAsking);
+      offAbort(this.#lines.closing, this.#stopAsking);
       this.#timer?.[Symbol.dispose]();
       this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
     }
@@ -160,8 +161,8 @@ export class Ids implements AsyncDisposable {
   }
 
   async #begin(): Promise<void> {
-    this.#closing.throwIfAborted();
-    onAbort(this.#closing, this.#stopAsking);
+    this.#lines.closing.throwIfAborted();
+    onAbort(this.#lines.closing, this.#stopAsking);
     this.#step({ kind: 'start', wall: this.#time });
     await this.ready();
   }
@@ -185,7 +186,7 @@ export class Ids implements AsyncDisposable {
     this.#follow();
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#lease;
-    if (deadline === undefined || this.#hasEnded || this.#closing.aborted) return;
+    if (deadline === undefined || this.#hasEnded || this.#lines.closing.aborted) return;
     this.#timer = timers.at(deadline, () => this.#step({ kind: 'tick', wall: this.#time }));
   }
 
@@ -242,7 +243,7 @@ export class Ids implements AsyncDisposable {
       case 'release': {
         const { worker, fencingToken, reservedUntil } = effect;
         // Should it fail, the number is free when its lease ends.
-        const release = this.#numbers.release(worker, fencingToken, reservedUntil).catch(() => {});
+        const release = this.#lines.leaves(this.#numbers.release(worker, fencingToken, reservedUntil)).catch(() => {});
         this.#releases.add(release);
         void release.then(() => this.#releases.delete(release));
         return;

@@ -316,7 +316,7 @@ export class Session {
       const most = `its sessions last at most ${ticket.timeoutMs} ms`;
       throw new EngineError(
         'refused',
-        `ZooKeeper: ${most}: give no longer ttlMs, or raise its maxSessionTimeout; records and lists need 10000`,
+        `ZooKeeper: ${most}, not ${this.#timeoutMs}: say { ttlMs: ${ticket.timeoutMs} } or less, or raise its maxSessionTimeout; records and lists need 10000`,
       );
     }
     // This server may lack what the session has done, and answers in order. To say `lastZxidSeen` instead would be refused for good after a restore.
