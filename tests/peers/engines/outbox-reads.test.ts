@@ -54,6 +54,29 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
 
   testReads(() => postgres(pool));
 
+  test('writes that are repeated do not keep their connections for as long as a row is locked', async () => {
+    const plain = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+    const shared = postgres(plain);
+    const { records, joined } = shared.engine;
+    const { store, held } = await opened(shared, 'locked', [1]);
+    const [message] = await store.read('locked', 0, 1, held, undefined);
+    const { revision } = await records.put('locked', Uint8Array.of(1), 0n);
+    const tx = await plain.connect();
+    await tx.query(`begin; select from quorate_outbox where name = 'locked' for update`);
+    await joined!.records(tx).put('locked', Uint8Array.of(2), revision);
+    const ends = await Promise.allSettled([
+      store.remove('locked', [message!.position]),
+      records.put('locked', Uint8Array.of(3), revision, held),
+      records.put('locked', Uint8Array.of(3), 0n),
+    ]);
+    const settings = [await tx.query('show lock_timeout'), await plain.query('show lock_timeout')];
+    tx.release(true);
+    await held.release();
+    await plain.end();
+    expect(ends).toMatchObject(Array(3).fill({ reason: { code: 'unavailable', outcome: 'not-applied' } }));
+    expect(settings).toMatchObject(Array(2).fill({ rows: [{ lock_timeout: '0' }] }));
+  });
+
   test('a read that was given up, and commits late, is neither waited for nor passed', async () => {
     await using shared = postgres(pool);
     const { store, held } = await opened(shared, 'late', upTo(4));

@@ -15,6 +15,14 @@ export const FORGETFUL = `set_config('synchronous_commit', 'off', true)`;
 /** In its place there. */
 export const DURABLE = `'on'::text`;
 
+/**
+ * A condition that always holds, for writes that loops repeat: it ends the wait for a locked row a little after they have given it up. Else each repetition would keep one
+ * more connection. Like `FORGETFUL`, for no transaction of the application.
+ */
+export const IMPATIENT = `(select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '10500', true) <> '' else true end)`;
+/** In its place there. */
+export const PATIENT = 'true';
+
 /** A condition and its parameters. Before version 15, and in plans that are kept, `starts_with` ends no scan of an index. Only ASCII has the same order in all encodings. */
 export function beginning(column: string, prefix: string): [string, string[]] {
   const condition = `${column} >= $1 and starts_with(${column}, $1)`;

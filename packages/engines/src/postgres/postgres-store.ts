@@ -7,9 +7,9 @@ import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** `with held as (…)`: one row if the lease is held, or if none is asked for. `n`: the number of its first parameter. */
-const held = (lease: string, n: number): string => `held as materialized (
+const held = ({ lease, impatient }: Tables, n: number): string => `held as materialized (
   select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null for key share
-), may as materialized (select 1 where $${n}::text is null or exists (select from held))`;
+), may as materialized (select 1 where ${impatient} and ($${n}::text is null or exists (select from held)))`;
 
 const fenceOf = (under: Fence | undefined): unknown[] => [under?.name ?? null, String(under?.token ?? 0n)];
 
@@ -64,7 +64,7 @@ export class PostgresRecords implements Records {
 
   /** `hasEnds`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
   constructor(query: Query, tables: Tables, hasEnds: HasEnds, outside?: PostgresRecords) {
-    const { record, lease, expiry } = tables;
+    const { record, expiry } = tables;
     this.#outside = outside;
     this.#query = query;
     this.#record = record;
@@ -72,7 +72,7 @@ export class PostgresRecords implements Records {
     const written = (
       statement: string,
       also = '',
-      may = held(lease, 4),
+      may = held(tables, 4),
     ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
     const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict do nothing`;
@@ -201,14 +201,15 @@ export class PostgresLogs implements Logs {
   readonly #read: string;
   readonly #remove: string;
 
-  constructor(query: Query, { log, lease }: Tables) {
+  constructor(query: Query, tables: Tables) {
+    const { log } = tables;
     this.#query = query;
-    this.#append = `with ${held(lease, 4)}, written as (
+    this.#append = `with ${held(tables, 4)}, written as (
   insert into ${log} (log, pos, entry) select $1, $2::bigint, decode($3::text, 'hex') from may
   where $2::bigint = 0 or exists (select from ${log} where log = $1 and pos = $2::bigint - 1)
   on conflict do nothing returning pos)
 select exists (select from may) as may, (select 1 from written) as done`;
-    this.#remove = `with ${held(lease, 2)}, removed as (delete from ${log} where log = $1 and exists (select from may))
+    this.#remove = `with ${held(tables, 2)}, removed as (delete from ${log} where log = $1 and exists (select from may))
 select exists (select from may) as may`;
     this.#read = `select entry from ${log} where log = $1 and pos >= $2::bigint order by pos limit $3::int`;
   }

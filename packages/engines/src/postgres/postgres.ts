@@ -20,7 +20,7 @@ import {
   queryOf,
   queryWithin,
 } from './client.ts';
-import { DURABLE, FORGETFUL, MICROSECONDS } from './expressions.ts';
+import { MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './postgres-leases.ts';
 import { PostgresLine } from './postgres-line.ts';
 import { PostgresMeters } from './postgres-meters.ts';
@@ -75,12 +75,13 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     const { schema, prepares = false, subscriber, env = ownEnv() } = options;
     const query = queryOf(client, 'client', prepares);
     warnOfOpenTransactions(client);
-    const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client) ? FORGETFUL : DURABLE);
+    const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client));
+    const tablesWithin = tablesIn(schema);
     const hasEnds = hasEndsIn(tables);
     const records = new PostgresRecords(query, tables, hasEnds);
     const outside = isShared(client) ? records : undefined;
     const recordsIn = (tx: PostgresClient): PostgresRecords =>
-      new PostgresRecords(queryWithin(tx), tables, hasEnds, outside);
+      new PostgresRecords(queryWithin(tx), tablesWithin, hasEnds, outside);
     this.#query = query;
     this.migration = migrationOf(schema, tables);
     this.#created = createdBy(schema, this.migration).filter(
@@ -105,7 +106,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,
-      logs: (tx) => new PostgresLogs(queryWithin(tx), tables),
+      logs: (tx) => new PostgresLogs(queryWithin(tx), tablesWithin),
     };
   }
 

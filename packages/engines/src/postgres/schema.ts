@@ -1,6 +1,6 @@
 /** The tables, and how SQL names them. */
 import { checkName } from '../arguments.ts';
-import { DURABLE } from './expressions.ts';
+import { DURABLE, FORGETFUL, IMPATIENT, PATIENT } from './expressions.ts';
 
 export interface Tables {
   readonly lease: string;
@@ -17,6 +17,8 @@ export interface Tables {
   readonly number: string;
   /** For statements that need not wait for the disk: `FORGETFUL` or `DURABLE`. */
   readonly forgetful: string;
+  /** For statements that are repeated: `IMPATIENT` or `PATIENT`. */
+  readonly impatient: string;
 }
 
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
@@ -24,8 +26,8 @@ const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 const prefixOf = (schema: string | undefined): string =>
   schema === undefined ? '' : `${quoted(checkName(schema, 'schema'))}.`;
 
-/** Without a schema: wherever the connection's search path leads. */
-export function tablesIn(schema: string | undefined, forgetful: string = DURABLE): Tables {
+/** Without a schema: wherever the connection's search path leads. `isAlone`: each statement is a transaction of its own. */
+export function tablesIn(schema: string | undefined, isAlone: boolean = false): Tables {
   const prefix = prefixOf(schema);
   const named = (name: string): string => `${prefix}quorate_${name}`;
   return {
@@ -38,7 +40,8 @@ export function tablesIn(schema: string | undefined, forgetful: string = DURABLE
     expiry: named('expiry'),
     outbox: named('outbox'),
     number: named('outbox_number'),
-    forgetful,
+    forgetful: isAlone ? FORGETFUL : DURABLE,
+    impatient: isAlone ? IMPATIENT : PATIENT,
   };
 }
 
