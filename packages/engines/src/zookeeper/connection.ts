@@ -5,7 +5,7 @@ import type { AddressBook } from '../address-book.ts';
 import { Bells } from '../bells.ts';
 import { certificateFault, namedFor } from '../certificates.ts';
 import { EngineError, messageOf } from '../engine-error.ts';
-import { Op, WireReader, WireWriter } from './wire.ts';
+import { nextXid, Op, WireReader, WireWriter } from './wire.ts';
 
 export interface Address {
   readonly host: string;
@@ -145,7 +145,7 @@ export class Connection {
   ask<T>(type: number, write: (writer: WireWriter) => void, read: (reader: WireReader, zxid: bigint) => T): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) return reject(this.#failure);
-      this.#xid = (this.#xid + 1) & 0x7fffffff;
+      this.#xid = nextXid(this.#xid);
       const writer = new WireWriter().int(this.#xid).int(type);
       write(writer);
       // A process that waits for an answer must live on.

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { Connection } from './connection.ts';
 import { Session } from './session.ts';
-import { Op } from './wire.ts';
+import { nextXid, Op } from './wire.ts';
 
 test('a server that has less than another session has seen is not believed without a majority', async () => {
   using open = vi.spyOn(Connection, 'open');
@@ -51,4 +51,8 @@ test('a session that has moved reads nothing before its new server has caught up
   await session.stat('/q');
   await session.children('/q');
   expect(asked).toEqual([Op.exists, Op.sync, Op.getChildren]);
+});
+
+test('the numbers of requests begin again at 1', () => {
+  expect([0, 2 ** 31 - 2, 2 ** 31 - 1].map(nextXid)).toEqual([1, 2 ** 31 - 1, 1]);
 });

@@ -16,6 +16,9 @@ export const Op = {
   error: -1,
 } as const;
 
+/** The number of a request. 0 stands for the greeting, and those below it are the server's own. */
+export const nextXid = (last: number): number => (last % 0x7fffffff) + 1;
+
 /** What the server refuses with. */
 export const Refused = {
   badArguments: -8,

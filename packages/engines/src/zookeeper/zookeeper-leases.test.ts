@@ -182,3 +182,40 @@ test('a node whose creation is committed only before the next write is removed',
   await expect(take()).rejects.toThrow('cut');
   expect([await release(), ...nodes.keys()]).toEqual([true, 'other-0']);
 });
+
+async function afterUnansweredCreation() {
+  const line = waitingBehindOther();
+  const { queue } = line.session;
+  line.session.queue = () => Promise.reject(new Error('cut'));
+  await expect(line.take()).rejects.toThrow('cut');
+  line.session.queue = queue;
+  const pass = async (ms: number, meanwhile: () => unknown = line.sweep): Promise<void> => {
+    for (const end = line.state.nowMs + ms; line.state.nowMs < end; line.state.nowMs += 500) {
+      await meanwhile();
+      await setImmediate();
+    }
+  };
+  return { ...line, pass };
+}
+
+test('a node that is made a minute after its attempt has ended is removed, by few looks', async () => {
+  const { nodes, release, pass, used } = await afterUnansweredCreation();
+  await release();
+  await pass(60_000);
+  nodes.set('mine-7', 8n);
+  await pass(60_000);
+  expect([...nodes.keys()]).toEqual(['other-0']);
+  expect(used.length).toBeLessThan(12);
+});
+
+test('an attempt with two nodes has the lock by the first, and leaves neither', async () => {
+  const { nodes, state, take, renew, release, pass } = await afterUnansweredCreation();
+  state.count = 2;
+  await take();
+  nodes.set('mine-1', 2n).delete('other-0');
+  expect(await take()).toEqual({ kind: 'taken', token: 2n });
+  await pass(10_000, async () => expect(await renew(2n)).toBe(true));
+  await release();
+  await pass(1000);
+  expect(nodes.size).toBe(0);
+});

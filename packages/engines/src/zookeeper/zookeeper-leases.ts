@@ -9,6 +9,7 @@ import { readEach } from '../lists/read-each.ts';
 import { nameOf, pathPart } from '../path-part.ts';
 import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { codeOf, type Session, type Sessions } from './session.ts';
+import { Stragglers } from './stragglers.ts';
 import { UnderWay } from './under-way.ts';
 import { Refused } from './wire.ts';
 
@@ -52,8 +53,9 @@ export class ZooKeeperLeases implements Leases {
    * must never count as had: its removal may be on its way.
    */
   readonly #owed = new Map<string, string>();
-  /** Attempts whose node was asked for without an answer, with the time of that session: only it knows when the question can arrive no more. */
+  /** Attempts whose node was asked for without an answer, with the time of that session, until it has looked. */
   readonly #unanswered = new Map<string, number>();
+  readonly #stragglers = new Stragglers();
   readonly #takes = new UnderWay();
   readonly #releases = new UnderWay();
   /** By name: the node that was found first, and when to ask whose it is. */
@@ -100,7 +102,8 @@ export class ZooKeeperLeases implements Leases {
     if (!waits) await session.sync();
     let queue = (await session.children(line)) ?? [];
     if (queue.length > 0) await this.#findOrphan(session, request, queue);
-    const node = queue.find((each) => each.startsWith(attempt));
+    // With a straggler it has two, and must not wait behind itself.
+    const node = await firstOf(session, line, nodesOf(attempt, queue));
     if (node === undefined && queue.length > 0 && !waits) return busy;
     const place = await (node === undefined
       ? this.#enqueueIfRoom(session, request)
@@ -155,8 +158,10 @@ export class ZooKeeperLeases implements Leases {
         const { path, stat } = await session.queue(`${line}/${request.attempt}-`);
         return this.#remember(session, request, path, stat.createdBy);
       } catch (error) {
-        if (codeOf(error) === undefined || codeOf(error) === Refused.requestTimeout)
+        if (codeOf(error) === undefined || codeOf(error) === Refused.requestTimeout) {
           this.#unanswered.set(request.attempt, request.ttlMs);
+          this.#stragglers.add(request.attempt, request.name, session, this.#clock.monotonic());
+        }
         // The servers remove a queue that is empty.
         if (codeOf(error) !== Refused.noNode || attempt > 3) throw error;
         await session.ensure(line, 'container');
@@ -234,8 +239,8 @@ export class ZooKeeperLeases implements Leases {
     const isGone = await this.#sessions.on(unansweredMs ?? ASKING_MS, async (session) => {
       // Its server may not have heard yet of a node that another session has made. And on a leader, a `sync` may pass a write that is under way.
       await (unansweredMs === undefined ? session.sync() : session.confirm(line));
-      const node = (await session.children(line))?.find((each) => each.startsWith(attempt));
-      return node !== undefined && session.remove(`${line}/${node}`);
+      const nodes = nodesOf(attempt, (await session.children(line)) ?? []);
+      return (await Promise.all(nodes.map((node) => session.remove(`${line}/${node}`)))).includes(true);
     });
     if (unansweredMs !== undefined) this.#unanswered.delete(attempt);
     return isGone;
@@ -292,9 +297,18 @@ export class ZooKeeperLeases implements Leases {
     // Who asks wants it still, and may have seen already that he is the first.
     for (const { name, attempt, until } of this.#places.values())
       if (until < now && !this.#takes.has(attempt)) this.#owed.set(attempt, name);
+    if (!this.#stragglers.isEmpty) this.#oweStragglers(now);
     // What fails stays owed.
     for (const [attempt, name] of this.#owed)
       if (!this.#takes.has(attempt) && !this.#releases.has(attempt)) this.release(name, attempt).catch(() => {});
+  }
+
+  #oweStragglers(now: number): void {
+    const placed = new Set([...this.#places.values()].map(({ attempt }) => attempt));
+    // A release that is under way may know of one node only.
+    const isWanted = (attempt: string): boolean =>
+      placed.has(attempt) || this.#takes.has(attempt) || this.#releases.has(attempt);
+    for (const [attempt, name] of this.#stragglers.due(now, isWanted)) this.#owed.set(attempt, name);
   }
 
   held(prefix: string): Promise<readonly HeldLease[]> {
@@ -319,6 +333,9 @@ export class ZooKeeperLeases implements Leases {
     return `${this.#prefix}/lock/${pathPart(name)}`;
   }
 }
+
+const nodesOf = (attempt: string, queue: readonly string[]): string[] =>
+  queue.filter((node) => node.startsWith(attempt));
 
 /** By the number that the server put after each name, or else by when they were made; it lists them in any order. */
 async function inOrder(session: Session, line: string, queue: readonly string[]): Promise<string[]> {
