@@ -120,8 +120,10 @@ export class KeyspaceRecords implements Records {
     let seen: bigint | undefined;
     while (!signal.aborted) {
       try {
-        if (seen === undefined) {
-          const { records, revision } = await this.#list(prefix);
+        const { records, revision } = await this.#list(prefix);
+        // For a watch that begins in the past, etcd reads all that anybody has written since, while writes wait.
+        const isSame = records.length === known.size && records.every((each) => known.get(each.key) === each.revision);
+        if (seen === undefined || isSame) {
           yield* differences(known, records);
           seen = revision;
         }
