@@ -26,6 +26,14 @@ const objects = ({ out }: Ended): unknown[] =>
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as unknown);
 
+async function applicationWith(name: string): Promise<string> {
+  const cwd = await mkdtemp(join(tmpdir(), 'quorate-application-'));
+  await mkdir(join(cwd, 'node_modules'));
+  const installed = fileURLToPath(new URL(`../../../node_modules/${name}`, import.meta.url));
+  await symlink(installed, join(cwd, 'node_modules', name.replace(/-\d$/, '')));
+  return cwd;
+}
+
 describe.skipIf(programs === undefined)('the command line shows what applications share on PostgreSQL', () => {
   let server: PostgresServer;
   let pool: pg.Pool;
@@ -63,6 +71,21 @@ describe.skipIf(programs === undefined)('the command line shows what application
     client.release();
     expect(hasty).toMatchObject(Array(4).fill({ status: 1, err: expect.stringContaining('no answer within 2 s') }));
     expect(await patient).toMatchObject(Array(4).fill({ status: 0 }));
+  });
+
+  test.each(['pg', 'postgres', 'postgres-3'])('and leaves no session at a locked table, with %s', async (name) => {
+    await postgres(pool, { schema: 'locked' }).prepare();
+    const [cwd, client] = [await applicationWith(name), await pool.connect()];
+    await client.query('begin; lock locked.quorate_record');
+    try {
+      const ended = await quorate(['sagas', 'x', '--prefix', 'locked', '--timeout', '2', '--engine', url], { cwd });
+      expect(ended).toMatchObject({ status: 1, err: expect.stringMatching(/longer --timeout\n$/) });
+      const waiting = () => pool.query('select from pg_locks where not granted');
+      await expect.poll(waiting, { timeout: 10_000 }).toMatchObject({ rowCount: 0 });
+    } finally {
+      client.release(true);
+      await rm(cwd, { recursive: true });
+    }
   });
 
   test('locks, jobs, messages and sagas, for people and for programs', async () => {
@@ -155,14 +178,6 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
       await server.stop();
     }
   });
-
-  async function applicationWith(name: string): Promise<string> {
-    const cwd = await mkdtemp(join(tmpdir(), 'quorate-application-'));
-    await mkdir(join(cwd, 'node_modules'));
-    const installed = fileURLToPath(new URL(`../../../node_modules/${name}`, import.meta.url));
-    await symlink(installed, join(cwd, 'node_modules', name));
-    return cwd;
-  }
 
   test.each(['ioredis', 'redis'])('a server that accepts and stays silent ends the command, with %s', async (name) => {
     const cwd = await applicationWith(name);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Coordinator } from '@quorate/engines';
 import { SettingsError } from '../settings-error.ts';
+import { withPg, withPostgresJs } from './postgres-clients.ts';
 import { type Module, withIoredis, withNodeRedis } from './redis-clients.ts';
 
 interface OpenEngine {
@@ -45,33 +46,12 @@ export async function installed(
   );
 }
 
-/** Of `pg` or `mysql2`. */
-interface Connection {
-  readonly stream: { destroy(): void };
-}
-
-/** A pool would wait for a query that is not answered. */
-function endSoon(pool: { end(): Promise<void> }, connections: readonly Connection[]): void {
-  pool.end().catch(() => {});
-  setInterval(() => {
-    for (const { stream } of connections) stream.destroy();
-  }, 500).unref();
-}
-
 async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
   const { postgres } = await import('@quorate/engines/postgres');
   const options = prefix === undefined ? {} : { schema: prefix };
-  const [name, client] = await installed(['pg', 'postgres']);
-  if (name === 'pg') {
-    const pool = new client.Pool({ connectionString: url.href, max: 2, connectionTimeoutMillis: timeoutMs });
-    // The query that it breaks says so.
-    pool.on('error', () => {});
-    const connections: Connection[] = [];
-    pool.on('connect', ({ connection }: { connection: Connection }) => connections.push(connection));
-    return { shared: postgres(pool, options) as Coordinator<never>, close: () => endSoon(pool, connections) };
-  }
-  const sql = client.default(url.href, { max: 2, connect_timeout: Math.ceil(timeoutMs / 1000), onnotice: () => {} });
-  return { shared: postgres(sql, options) as Coordinator<never>, close: () => sql.end({ timeout: 1 }) };
+  const [name, library] = await installed(['pg', 'postgres']);
+  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, url, timeoutMs);
+  return { shared: postgres(client, options) as Coordinator<never>, close };
 }
 
 async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
@@ -90,9 +70,7 @@ async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   const uri = url.href.replace(/^mariadb:/, 'mysql:');
   const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
   const options = prefix === undefined ? {} : { database: prefix };
-  const connections: Connection[] = [];
-  pool.on('connection', (connection: Connection) => connections.push(connection));
-  return { shared: mysql(pool, options) as Coordinator<never>, close: () => endSoon(pool, connections) };
+  return { shared: mysql(pool, options) as Coordinator<never>, close: () => pool.end() };
 }
 
 /** `host:port,host:port` of an address, which may name several. */

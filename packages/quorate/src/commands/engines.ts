@@ -64,6 +64,8 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   }
 }
 
+const CLOSING_MS = 1000;
+
 async function show(listing: Listing, argument: string | undefined, flags: EngineFlags): Promise<void> {
   // Checked here: what commander refuses it repeats, with the password.
   if (flags.engine === undefined)
@@ -79,8 +81,12 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
       const { rows, objects } = await within(flags.timeout, () => listing.ask(engine.shared, argument, time));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(columns(rows.map((row) => row.map(shown))));
+    } catch (error) {
+      // A client may wait for ever for what was not answered.
+      setTimeout(() => process.exit(), CLOSING_MS).unref();
+      throw error;
     } finally {
-      await engine.close();
+      void Promise.allSettled([engine.close()]);
     }
   } catch (error) {
     if (error instanceof Error) error.message = withoutSecrets(error.message, url);
