@@ -152,3 +152,18 @@ test.each([0, 5000])('limits whose names never come again tell of each outage, w
     expect(warn).toHaveBeenCalledTimes(2);
   }),
 );
+
+test.each(['ends', 'goes on'])('a wait for one table that %s is one warning, though the others work', (how) =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    await shared.job('often', { everyMs: 1000 }, () => {});
+    engine.records.get = async () => {
+      await pause(env, how === 'ends' ? 3000 : 600_000);
+      throw new EngineError('unavailable', 'canceling statement due to lock timeout');
+    };
+    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => pause(env, 2000));
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('records'), { code: 'QUORATE_UNAVAILABLE' }]]);
+    await shared.close({ timeoutMs: 1 });
+  }),
+);

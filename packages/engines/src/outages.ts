@@ -1,6 +1,7 @@
 /** What may pass is asked again without a word, in many places. When it does not pass, that is told here, once for all of them. */
 import { Doubts } from './doubts.ts';
 import { EngineError } from './engine-error.ts';
+import { STALL_MS, Stalls } from './stalls.ts';
 import type { EngineEnv } from './world.ts';
 
 const LASTING_MS = 10_000;
@@ -14,7 +15,12 @@ const INSISTING_MS = 1000;
 const FAILURES_MIN = 4;
 const FAILING_MAX = 1000;
 
-const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters', 'outboxes'];
+/** A relay tells of its own. */
+const TABLES: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters'];
+const PORTS: readonly PropertyKey[] = [...TABLES, 'outboxes'];
+
+const isAway = (error: unknown): error is EngineError =>
+  error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out');
 
 /** The same engine, with a warning when it has failed or been silent for ten seconds; with another only after it has worked. Sets no timer. */
 export function tellingOutages<E extends { readonly name: string }>(env: EngineEnv, engine: E): E {
@@ -25,16 +31,16 @@ export function tellingOutages<E extends { readonly name: string }>(env: EngineE
       const part = Reflect.get(engine, name) as unknown;
       if (typeof part === 'function' && name === 'prepare') return () => outage.logIn(part.call(engine));
       if (typeof part === 'function')
-        return name === 'now' ? Reflect.get(followed(engine, outage), name) : part.bind(engine);
+        return name === 'now' ? Reflect.get(followed(name, engine, outage), name) : part.bind(engine);
       if (!part || !(PORTS.includes(name) || name === 'transactions')) return part;
       if (!ports.has(name))
-        ports.set(name, name === 'transactions' ? withLogins(part, outage) : followed(part, outage));
+        ports.set(name, name === 'transactions' ? withLogins(part, outage) : followed(name, part, outage));
       return ports.get(name);
     },
   });
 }
 
-function followed(port: object, outage: Outage): object {
+function followed(portName: PropertyKey, port: object, outage: Outage): object {
   return new Proxy(port, {
     get(_target, name) {
       const method = Reflect.get(port, name) as unknown;
@@ -42,7 +48,7 @@ function followed(port: object, outage: Outage): object {
       return (...args: unknown[]) => {
         const answer: unknown = method.apply(port, args);
         return typeof Object(answer).then === 'function'
-          ? outage.follow(name, args[0], answer as Promise<unknown>)
+          ? outage.follow(portName, name, args[0], answer as Promise<unknown>)
           : answer;
       };
     },
@@ -106,6 +112,7 @@ class Outage {
   #failures: { readonly since: number; readonly last: number; readonly count: number } | undefined;
   /** Since the first question after the last answer or error. */
   #silence: { readonly lastedMs: number; readonly last: number } | undefined;
+  readonly #stalls = new Stalls();
   readonly #doubts = new Doubts();
   /** The last time that anything but a meter has failed. */
   #storeFailedAt = Number.NEGATIVE_INFINITY;
@@ -117,21 +124,24 @@ class Outage {
     this.#engine = engine;
   }
 
-  follow(method: PropertyKey, subject: unknown, answer: Promise<unknown>): Promise<unknown> {
+  follow(port: PropertyKey, method: PropertyKey, subject: unknown, answer: Promise<unknown>): Promise<unknown> {
     const now = this.#env.clock.monotonic();
     const { lastedMs = 0, last = now } = this.#silence ?? {};
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
+    if (TABLES.includes(port) && this.#stalls.asks(port, now) && !this.#isTold) this.#tellStall(port);
     const question = (): string => questionOf(method, subject);
     return answer.then(
       (value) => {
         this.#hasAnswered = true;
+        this.#stalls.answered(port);
         this.#doubts.answered(method, question);
         this.#answered(method, subject, value);
         return value;
       },
       (error: unknown) => {
         const told = this.#doubts.judge(method, question(), this.#told(error), this.#env.clock.monotonic());
+        if (!isAway(told)) this.#stalls.answered(port);
         this.#failed(method, question(), told);
         return Promise.reject(told);
       },
@@ -163,6 +173,7 @@ class Outage {
       for (const failedAt of this.#failing.values()) if (failedAt > since) return;
       this.#failing.clear();
     }
+    if (this.#isTold) this.#stalls.clear();
     this.#failures = undefined;
     this.#isTold = false;
   }
@@ -170,7 +181,7 @@ class Outage {
   #failed(method: PropertyKey, question: string, error: unknown): void {
     const silentMs = this.#silence?.lastedMs ?? 0;
     this.#silence = undefined;
-    if (!(error instanceof EngineError && (error.code === 'unavailable' || error.code === 'timed-out'))) return;
+    if (!isAway(error)) return;
     const now = this.#env.clock.monotonic();
     if (!OF_METERS.includes(method)) this.#storeFailedAt = now;
     if (this.#failing.size < FAILING_MAX || this.#failing.has(question)) this.#failing.set(question, now);
@@ -179,6 +190,11 @@ class Outage {
       before !== undefined && now - before.last <= GAP_MS ? before : { since: now - silentMs, count: 0 };
     this.#failures = { since, last: now, count: count + 1 };
     if (now - since >= LASTING_MS && count + 1 >= FAILURES_MIN) this.#tell(error.message);
+  }
+
+  #tellStall(port: PropertyKey): void {
+    const what = `the ${String(port)} of ${this.#engine} have been unavailable for ${STALL_MS / 1000} seconds, as when their table is locked`;
+    process.emitWarning(what, { code: 'QUORATE_UNAVAILABLE' });
   }
 
   #tell(why: string): void {

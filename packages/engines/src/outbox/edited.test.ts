@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
-test('a body that is no JSON is parked, and listed as text', () =>
+test('a body that is no JSON is parked at once, and listed as text', () =>
   simulated(async (shared, env, { outboxes }) => {
     await outboxes.append(undefined as never, 'x', [{ id: '1', key: 'k', body: '{typo' }]);
-    void shared.outbox('x').relay(() => {}, { attemptsMax: 1 });
+    void shared.outbox('x').relay(() => {});
     await pause(env, 1000);
     expect(await shared.outbox('x').parked()).toMatchObject([{ key: 'k', body: '{typo' }]);
     await shared.close();

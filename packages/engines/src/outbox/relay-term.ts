@@ -10,7 +10,7 @@ import {
 import { askedPauseMs } from '../asked-pause.ts';
 import type { Bells } from '../bells.ts';
 import { withBreath } from '../breath.ts';
-import { EngineError } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
 import type { Held } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
@@ -68,6 +68,15 @@ function pauseOf(outbox: string, delayMs: Delay, defaultDelayMs: Delay): Delay {
     globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
     return defaultDelayMs(attempt);
   };
+}
+
+/** One that was spoilt by hand gets no better by waiting. */
+function bodyOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw invalid('the body in the table is no JSON: mend it there, and say retry');
+  }
 }
 
 /** A receiver's mistake must not keep its key waiting for longer. */
@@ -326,7 +335,7 @@ export class RelayTerm<Tx, M> {
     });
     let answer: OutboxRelayInput<NumberedMessage> = { kind: 'delivered', position };
     try {
-      await this.#deliver({ id, key, body: JSON.parse(body) as M, position, attempt, signal: controller.signal });
+      await this.#deliver({ id, key, body: bodyOf(body) as M, position, attempt, signal: controller.signal });
     } catch (error) {
       const why = reasonOf(error);
       answer = {

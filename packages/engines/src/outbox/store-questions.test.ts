@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -21,3 +22,13 @@ test.each(['read', 'remove'] as const)(
       await shared.close();
     }),
 );
+
+test('so does one whose server ends the wait by itself', () =>
+  simulated(async (shared, env, engine) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    vi.spyOn(engine.outboxes, 'read').mockRejectedValue(new EngineError('unavailable', 'lock timeout'));
+    void shared.outbox('x').relay(() => {});
+    await pause(env, 60_000);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('lock timeout'), { code: 'QUORATE_OUTBOX' }]]);
+    await shared.close();
+  }));

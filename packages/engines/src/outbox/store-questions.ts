@@ -4,15 +4,15 @@ import { type EngineEnv, limited } from '../world.ts';
 
 export const STORE_TIMEOUT_MS = 10_000;
 /** More than one question's time. */
-const SILENCE_MS = 15_000;
+const LASTING_MS = 15_000;
 
-/** Gives a relay's questions their time, and warns when they keep running out of it: while its lease is renewed, the engine does not count as unavailable. */
+/** Gives a relay's questions their time, and warns when they keep failing: while its lease is renewed, the engine does not count as unavailable. */
 export class StoreQuestions {
   readonly #env: EngineEnv;
   readonly #outbox: string;
   readonly #ending: AbortSignal;
   /** For each kind of question: others may be answered meanwhile. */
-  readonly #silentSince = new Map<string, Instant>();
+  readonly #failingSince = new Map<string, Instant>();
   #isTold = false;
 
   constructor(env: EngineEnv, outbox: string, ending: AbortSignal) {
@@ -22,23 +22,25 @@ export class StoreQuestions {
   }
 
   async ask<T>(what: string, call: () => Promise<T>): Promise<T> {
-    const since = this.#silentSince.get(what) ?? this.#env.clock.monotonic();
+    const since = this.#failingSince.get(what) ?? this.#env.clock.monotonic();
     try {
       const answer = await limited(this.#env, STORE_TIMEOUT_MS, `${what} outbox ${this.#outbox}`, call);
-      this.#silentSince.delete(what);
-      if (this.#silentSince.size === 0) this.#isTold = false;
+      this.#failingSince.delete(what);
+      if (this.#failingSince.size === 0) this.#isTold = false;
       return answer;
     } catch (error) {
-      if (error instanceof EngineError && error.code === 'timed-out') this.#timedOut(what, since, error);
+      if (error instanceof EngineError && error.retryable) this.#failed(what, since, error);
       throw error;
     }
   }
 
-  #timedOut(what: string, since: Instant, { message }: EngineError): void {
-    this.#silentSince.set(what, since);
-    if (this.#isTold || this.#ending.aborted || this.#env.clock.monotonic() - since < SILENCE_MS) return;
+  #failed(what: string, since: Instant, { message }: EngineError): void {
+    this.#failingSince.set(what, since);
+    if (this.#isTold || this.#ending.aborted || this.#env.clock.monotonic() - since < LASTING_MS) return;
     this.#isTold = true;
     const advice = 'The table or a row may be locked, or a message too large for the link; the relay goes on trying';
-    globalThis.process?.emitWarning?.(`${message}. ${advice}`, { code: 'QUORATE_OUTBOX' });
+    globalThis.process?.emitWarning?.(`outbox ${this.#outbox} stands still: ${message}. ${advice}`, {
+      code: 'QUORATE_OUTBOX',
+    });
   }
 }

@@ -9,7 +9,11 @@ test('onChange is told of what was set before, and of nothing that is found afte
     const told: number[] = [];
     const shop = await shared.settings('shop', { n: 0 }, { onChange: ({ n }) => told.push(n) });
     const get = records.get.bind(records);
-    records.get = (key) => pause(env, 3000).then(() => get(key));
+    const put = records.put.bind(records);
+    records.put = (...asked) => {
+      records.get = (key) => pause(env, 3000).then(() => get(key));
+      return put(...asked);
+    };
     await other.set({ n: 2 });
     await pause(env, 2000);
     shop.close();

@@ -35,3 +35,13 @@ test('a record that has changed under the same revision is followed', () =>
     await pause(env, 2000);
     expect(settings.values.discount).toBe(5);
   }));
+
+test('such a change is not undone by who sets another before his next look', () =>
+  simulated(async (shared, _env, { records }) => {
+    const settings = await shared.settings('prices', { discount: 0, tax: 0 });
+    await settings.set({ discount: 50 });
+    const { revision } = (await records.get('settings/prices'))!;
+    vi.spyOn(records, 'get').mockResolvedValue({ revision, value: new TextEncoder().encode('{"discount":5}') });
+    await settings.set({ tax: 7 });
+    expect(settings.values).toEqual({ discount: 5, tax: 7 });
+  }));

@@ -88,6 +88,8 @@ export class Settings<T extends object> implements AsyncDisposable {
 
   async #write(changes: Changed): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      // Also at first: what was edited by hand may have the revision that is known here.
+      await this.#look();
       // What others have set stays, also settings that only a newer version of the application knows.
       const text = JSON.stringify({ ...this.#changed, ...changes });
       const known = this.#revision;
@@ -95,7 +97,6 @@ export class Settings<T extends object> implements AsyncDisposable {
       if (stored) return this.#take(text, revision, known);
       if (attempt >= ATTEMPTS_AT_ONCE)
         await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
-      await this.#look();
     }
     throw new EngineError('unavailable', `settings ${this.name} are changed by others all the time`, {
       outcome: 'not-applied',
