@@ -223,6 +223,9 @@ test.each(mysqlPrograms())('a command ends at its --timeout while a table of $na
     await pool.query('lock tables app.quorate_outbox write');
     const ended = await quorate(['outbox', '--timeout', '2', '--engine', `${address}/app`]);
     expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('no answer within 2 s') });
+    const waiting = () =>
+      pool.query("select 1 from information_schema.processlist where state like 'Waiting for table%'");
+    await expect.poll(async () => (await waiting())[0], { timeout: 10_000 }).toEqual([]);
   } finally {
     await pool.end();
     await server.stop();

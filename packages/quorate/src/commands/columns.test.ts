@@ -12,7 +12,7 @@ test('columns are as wide as their widest cell, and nothing in a cell moves the 
 });
 
 test('signs count by the places that they take', () => {
-  expect(columns(['締め', 'e\u0301', '🎈'].map((name) => [name, 'x']))).toBe('締め  x\ne\u0301     x\n🎈    x\n');
+  expect(columns(['締め', 'e\u0301', '🇯🇵'].map((name) => [name, 'x']))).toBe('締め  x\ne\u0301     x\n🇯🇵    x\n');
 });
 
 test('there may be more rows than a call has arguments', () => {

@@ -6,9 +6,15 @@ export function withoutControls(text: string): string {
 }
 
 /** The usual ones of those that take two places in a terminal. */
-const WIDE = /[\p{sc=Han}\p{Emoji_Presentation}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]/gu;
+const WIDE = /[\p{sc=Han}\p{Emoji_Presentation}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]|\ufe0f/u;
 
-const widthOf = (text: string): number => [...text.replace(/\p{Mn}/gu, '').replace(WIDE, '  ')].length;
+let signs: Intl.Segmenter | undefined;
+
+function widthOf(text: string): number {
+  if (/^\p{ASCII}*$/u.test(text)) return text.length;
+  signs ??= new Intl.Segmenter();
+  return [...signs.segment(text)].reduce((width, { segment }) => width + (WIDE.test(segment) ? 2 : 1), 0);
+}
 
 /** Rows of text for people, each column as wide as it has to be. */
 export function columns(rows: readonly (readonly string[])[]): string {

@@ -50,7 +50,7 @@ async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<O
   const { postgres } = await import('@quorate/engines/postgres');
   const options = prefix === undefined ? {} : { schema: prefix };
   const [name, library] = await installed(['pg', 'postgres']);
-  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, url, timeoutMs);
+  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { url, prefix, timeoutMs });
   return { shared: postgres(client, options) as Coordinator<never>, close };
 }
 
@@ -69,6 +69,10 @@ async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   const [, client] = await installed(['mysql2/promise']);
   const uri = url.href.replace(/^mariadb:/, 'mysql:');
   const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
+  // A session that waits for a locked table does not notice that its client is gone.
+  pool.on('connection', (connection: { query(text: string, done: () => void): void }) =>
+    connection.query(`set lock_wait_timeout = ${Math.ceil(timeoutMs / 1000) + 1}`, () => {}),
+  );
   const options = prefix === undefined ? {} : { database: prefix };
   return { shared: mysql(pool, options) as Coordinator<never>, close: () => pool.end() };
 }

@@ -1,4 +1,4 @@
-/** Clients for one command. They cancel what is under way when they close: a session that waits for a locked table does not notice that its client is gone. */
+/** Clients for one command. */
 import type { PostgresClient } from '@quorate/engines/postgres';
 import type { Module } from './redis-clients.ts';
 
@@ -7,47 +7,47 @@ interface Opened {
   close(): Promise<unknown>;
 }
 
-interface PgSession {
-  readonly host: string;
-  readonly port: number;
-  readonly processID: number;
-  readonly secretKey: number;
+interface Access {
+  readonly url: URL;
+  /** The schema. */
+  readonly prefix: string | undefined;
+  readonly timeoutMs: number;
 }
 
-export function withPg(pg: Module, url: URL, timeoutMs: number): Opened {
-  const pool = new pg.Pool({ connectionString: url.href, max: 2, connectionTimeoutMillis: timeoutMs });
+type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
+
+const LISTED = ['lease', 'record', 'log', 'outbox'];
+
+/**
+ * A session that waits for a locked table does not notice that its client is gone. So each table is first waited for by a query that the server ends by itself. Other ways
+ * fail behind PgBouncer: a setting of the session reaches others, its statement mode takes no `begin`, and a cancel can make 1.18 exit.
+ */
+function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
+  const schema = prefix === undefined ? '' : `"${prefix.replaceAll('"', '""')}".`;
+  const limit = `set local lock_timeout = ${Math.min(Math.ceil(timeoutMs) + 500, 2 ** 31 - 1)}`;
+  const tables = LISTED.map((name) => `${schema}quorate_${name}`);
+  const waits = new Map<string, PromiseLike<unknown>>();
+  return async (text, params) => {
+    for (const table of tables.filter((each) => text.includes(each))) {
+      if (!waits.has(table)) waits.set(table, ask(`${limit}; select 1 from ${table} limit 0`));
+      await waits.get(table);
+    }
+    return ask(text, params);
+  };
+}
+
+export function withPg(pg: Module, access: Access): Opened {
+  const pool = new pg.Pool({ connectionString: access.url.href, max: 2, connectionTimeoutMillis: access.timeoutMs });
   // The query that it breaks says so.
   pool.on('error', () => {});
-  const sessions = new Set<PgSession>();
-  pool.on('connect', (session: PgSession) => sessions.add(session));
-  const cancel = ({ host, port, processID, secretKey }: PgSession): void => {
-    const connection = new pg.Connection();
-    connection.on('error', () => {}).on('connect', () => connection.cancel(processID, secretKey));
-    connection.connect(...(host.startsWith('/') ? [`${host}/.s.PGSQL.${port}`] : [port, host]));
-  };
-  return {
-    client: pool,
-    close() {
-      if (pool.idleCount < pool.totalCount) sessions.forEach(cancel);
-      return pool.end();
-    },
-  };
+  pool.query = afterLocks(pool.query.bind(pool), access);
+  return { client: pool, close: () => pool.end() };
 }
 
-export function withPostgresJs(postgres: Module, url: URL, timeoutMs: number): Opened {
+export function withPostgresJs(postgres: Module, access: Access): Opened {
+  const { url, timeoutMs } = access;
   const sql = postgres.default(url.href, { max: 2, connect_timeout: Math.ceil(timeoutMs / 1000), onnotice: () => {} });
-  const open = new Set<{ cancel(): unknown }>();
   const { unsafe } = sql;
-  sql.unsafe = (...asked: unknown[]) => {
-    const query = unsafe(...asked);
-    open.add(query);
-    return query.finally(() => open.delete(query));
-  };
-  return {
-    client: sql,
-    close() {
-      void Promise.allSettled([...open].map((query) => query.cancel()));
-      return sql.end({ timeout: 1 });
-    },
-  };
+  sql.unsafe = afterLocks((text, params) => unsafe(text, params ?? [], { simple: params === undefined }), access);
+  return { client: sql, close: () => sql.end({ timeout: 1 }) };
 }
