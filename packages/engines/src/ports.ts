@@ -126,10 +126,11 @@ export interface Records {
   removeIfOver?(key: string): Promise<boolean>;
   /** Only says so: for who has joined a transaction, while another one may be removing the record. */
   isOver?(key: string): Promise<boolean>;
-  /** Yields what is there, the latest last, and then what changes; `revision` undefined: it was removed. Without it, `list` is asked now and then. */
+  /** Yields what is there, the latest last, and then what changes; `revision` undefined: it was removed. With `latest`, changes that later ones have replaced may be left out. Without this method, `list` is asked now and then. */
   watch?(
     prefix: string,
     signal: AbortSignal,
+    need?: 'latest',
   ): AsyncIterable<{ readonly key: string; readonly revision: bigint | undefined }>;
 }
 

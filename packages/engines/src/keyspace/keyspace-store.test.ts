@@ -12,18 +12,21 @@ test.each([8000, 16_001])('%i records are listed whole, in answers of a bounded 
   expect((await records.list('k')).map(({ key }) => key)).toEqual(names);
 });
 
-test('a watch begins again at the present, unless it has missed something', async () => {
+test.each([
+  ['latest', [101n, 201n, 301n]],
+  [undefined, [101n, 101n, 101n]],
+] as const)('a watch begins again at the present only for who needs no more: %s', async (need, expected) => {
   const stop = new AbortController();
   const starts: bigint[] = [];
   const txn = async () => ({
     revision: 100n * BigInt(starts.length + 1),
-    found: [[{ key: 'q/record/k', modRevision: starts.length < 2 ? 1n : 250n }]],
+    found: [[{ key: 'q/record/k', modRevision: 1n }]],
   });
   const changes = (_within: string, from: bigint): [] => {
     if (starts.push(from) === 3) stop.abort();
     return [];
   };
   const records = new KeyspaceRecords({ keyspace: { txn, changes }, prefix: 'q' } as never, async () => {});
-  for await (const change of records.watch('k', stop.signal)) expect(change.revision).toBe(1n);
-  expect(starts).toEqual([101n, 201n, 201n]);
+  for await (const change of records.watch('k', stop.signal, need)) expect(change.revision).toBe(1n);
+  expect(starts).toEqual(expected);
 });

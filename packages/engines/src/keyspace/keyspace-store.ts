@@ -113,17 +113,16 @@ export class KeyspaceRecords implements Records {
     return { records, revision };
   }
 
-  async *watch(prefix: string, signal: AbortSignal): AsyncGenerator<Change, void> {
+  async *watch(prefix: string, signal: AbortSignal, need?: 'latest'): AsyncGenerator<Change, void> {
     const known = new Map<string, bigint>();
     const within = this.#prefix + prefix;
     /** Everything up to there has been told; undefined: that is not known. */
     let seen: bigint | undefined;
     while (!signal.aborted) {
       try {
-        const { records, revision } = await this.#list(prefix);
         // For a watch that begins in the past, etcd reads all that anybody has written since, while writes wait.
-        const isSame = records.length === known.size && records.every((each) => known.get(each.key) === each.revision);
-        if (seen === undefined || isSame) {
+        if (seen === undefined || need === 'latest') {
+          const { records, revision } = await this.#list(prefix);
           yield* differences(known, records);
           seen = revision;
         }

@@ -23,7 +23,7 @@ export async function follow<Tx>(
   const listen = async (): Promise<void> => {
     isListening = true;
     try {
-      for await (const _ of records.watch!(prefix, ending.signal)) hint.abort();
+      for await (const _ of records.watch!(prefix, ending.signal, 'latest')) hint.abort();
     } catch {
       // It is listened for again after the next look.
     } finally {
