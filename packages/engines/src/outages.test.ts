@@ -153,17 +153,23 @@ test.each([0, 5000])('limits whose names never come again tell of each outage, w
   }),
 );
 
-test.each(['ends', 'goes on'])('a wait for one table that %s is one warning, though the others work', (how) =>
+test.each([
+  ['get', 'ends'],
+  ['get', 'goes on'],
+  ['put', 'ends'],
+  ['put', 'goes on'],
+] as const)('a wait of %s for one table that %s is one warning, whether or not the others are asked', (method, how) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     await shared.job('often', { everyMs: 1000 }, () => {});
-    engine.records.get = async () => {
+    await shared.settings('read', {});
+    engine.records[method] = async () => {
       await pause(env, how === 'ends' ? 3000 : 600_000);
       throw new EngineError('unavailable', 'canceling statement due to lock timeout');
     };
-    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => pause(env, 2000));
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('records'), { code: 'QUORATE_UNAVAILABLE' }]]);
+    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => pause(env, i % 20 === 19 ? 40_000 : 2000));
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('lock'), { code: 'QUORATE_UNAVAILABLE' }]]);
     await shared.close({ timeoutMs: 1 });
   }),
 );

@@ -129,19 +129,20 @@ class Outage {
     const { lastedMs = 0, last = now } = this.#silence ?? {};
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
-    if (TABLES.includes(port) && this.#stalls.asks(port, now) && !this.#isTold) this.#tellStall(port);
+    const mayStall = TABLES.includes(port);
+    if (mayStall && this.#stalls.asks(method, now)) this.#tellStall(port);
     const question = (): string => questionOf(method, subject);
     return answer.then(
       (value) => {
         this.#hasAnswered = true;
-        this.#stalls.answered(port);
+        if (mayStall) this.#stalls.answered(method);
         this.#doubts.answered(method, question);
         this.#answered(method, subject, value);
         return value;
       },
       (error: unknown) => {
         const told = this.#doubts.judge(method, question(), this.#told(error), this.#env.clock.monotonic());
-        if (!isAway(told)) this.#stalls.answered(port);
+        if (mayStall && !isAway(told)) this.#stalls.answered(method);
         this.#failed(method, question(), told);
         return Promise.reject(told);
       },
@@ -173,7 +174,6 @@ class Outage {
       for (const failedAt of this.#failing.values()) if (failedAt > since) return;
       this.#failing.clear();
     }
-    if (this.#isTold) this.#stalls.clear();
     this.#failures = undefined;
     this.#isTold = false;
   }
@@ -193,12 +193,13 @@ class Outage {
   }
 
   #tellStall(port: PropertyKey): void {
-    const what = `the ${String(port)} of ${this.#engine} have been unavailable for ${STALL_MS / 1000} seconds, as when their table is locked`;
+    if (!this.#stalls.noteWarning(this.#env.clock.monotonic()) || this.#isTold) return;
+    const what = `some ${String(port)} of ${this.#engine} have been unavailable for ${STALL_MS / 1000} seconds, as when a table or a row is locked, or a standby is away`;
     process.emitWarning(what, { code: 'QUORATE_UNAVAILABLE' });
   }
 
   #tell(why: string): void {
-    if (this.#isTold) return;
+    if (!this.#stalls.noteWarning(this.#env.clock.monotonic()) || this.#isTold) return;
     this.#isTold = true;
     const what = `${this.#engine} has been unavailable for ${LASTING_MS / 1000} seconds, and jobs, leaders and relays wait for it`;
     process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });

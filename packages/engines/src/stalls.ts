@@ -5,25 +5,31 @@ const STEP_MAX_MS = 6000;
 /** Questions further apart than that say nothing of the time between them. */
 const GAP_MS = 15_000;
 
-/** Finds ports that are asked again and again in vain, whatever the others do: one table may be locked. */
+/** Finds methods of ports that are asked again and again in vain, whatever the others do: one table may be locked, or only against writes. */
 export class Stalls {
-  readonly #ports = new Map<PropertyKey, { lastedMs: number; last: number }>();
+  readonly #methods = new Map<PropertyKey, { lastedMs: number; last: number; isTold: boolean }>();
 
-  /** True once, when that has lasted. */
-  asks(port: PropertyKey, now: number): boolean {
-    const stall = this.#ports.get(port) ?? { lastedMs: 0, last: now };
-    this.#ports.set(port, stall);
-    if (stall.lastedMs >= STALL_MS) return false;
-    stall.lastedMs = now - stall.last > GAP_MS ? 0 : stall.lastedMs + Math.min(now - stall.last, STEP_MAX_MS);
+  /** Whether that has lasted. */
+  asks(method: PropertyKey, now: number): boolean {
+    const stall = this.#methods.get(method);
+    if (stall === undefined || now - stall.last > GAP_MS) {
+      this.#methods.set(method, { lastedMs: 0, last: now, isTold: false });
+      return false;
+    }
+    stall.lastedMs += Math.min(now - stall.last, STEP_MAX_MS);
     stall.last = now;
     return stall.lastedMs >= STALL_MS;
   }
 
-  answered(port: PropertyKey): void {
-    this.#ports.delete(port);
+  answered(method: PropertyKey): void {
+    this.#methods.delete(method);
   }
 
-  clear(): void {
-    this.#ports.clear();
+  /** A warning stands for all that wait now. False when an earlier one stands for one of them. */
+  noteWarning(now: number): boolean {
+    const stalls = [...this.#methods.values()].filter(({ last }) => now - last <= GAP_MS);
+    const isNews = stalls.every(({ isTold }) => !isTold);
+    for (const stall of stalls) stall.isTold = true;
+    return isNews;
   }
 }
