@@ -54,6 +54,16 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
 
   testReads(() => postgres(pool));
 
+  test('prepare() causes no notices of what is there already', async () => {
+    const client = await pool.connect();
+    const notices: unknown[] = [];
+    client.on('notice', (notice) => notices.push(notice));
+    await client.query('drop index quorate_outbox_aside');
+    await postgres(client).prepare();
+    client.release(true);
+    expect(notices).toEqual([]);
+  });
+
   test('writes that are repeated do not keep their connections for as long as a row is locked', async () => {
     const plain = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     const shared = postgres(plain);
@@ -64,7 +74,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     const tx = await plain.connect();
     await tx.query(`begin; select from quorate_outbox where name = 'locked' for update`);
     await joined!.records(tx).put('locked', Uint8Array.of(2), revision);
+    await tx.query(`insert into quorate_expiry values ('locked', 'infinity')`);
     const ends = await Promise.allSettled([
+      records.expire!('locked', 1000),
       store.remove('locked', [message!.position]),
       records.put('locked', Uint8Array.of(3), revision, held),
       records.put('locked', Uint8Array.of(3), 0n),
@@ -73,7 +85,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     tx.release(true);
     await held.release();
     await plain.end();
-    expect(ends).toMatchObject(Array(3).fill({ reason: { code: 'unavailable', outcome: 'not-applied' } }));
+    expect(ends).toMatchObject(Array(4).fill({ reason: { code: 'unavailable', outcome: 'not-applied' } }));
     expect(settings).toMatchObject(Array(2).fill({ rows: [{ lock_timeout: '0' }] }));
   });
 

@@ -54,12 +54,15 @@ export function errorOf({ message, ...rest }: Failure): Error {
 /** By these, callers tell errors apart. */
 const MARKS = ['code', 'status', 'statusCode', 'retryable', 'retryAfterMs', 'outcome'];
 
+/** It may be a whole page, and more than a record takes. */
+const MESSAGE_MAX = 20_000;
+
 export function failureOf(error: unknown): Failure {
   const fields = Object(error) as Partial<Failure> & Record<string, unknown>;
   const marks = MARKS.filter((mark) => ['string', 'number', 'boolean'].includes(typeof fields[mark]));
   return {
     name: String(fields.name ?? 'Error'),
-    message: String(fields.message ?? reasonOf(error)),
+    message: String(fields.message ?? reasonOf(error)).slice(0, MESSAGE_MAX),
     ...Object.fromEntries(marks.map((mark) => [mark, fields[mark]])),
   };
 }

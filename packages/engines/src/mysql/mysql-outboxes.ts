@@ -214,7 +214,7 @@ left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.
 
   async list(): Promise<readonly OutboxStatus[]> {
     const { ask, tables } = this.#parts;
-    const list = `select name, sum(why is null) as waiting, count(why) as parked, unix_timestamp(min(sent_at)) as since
+    const list = `select name, sum(why is null) as waiting, count(why) as parked, min(unix_timestamp(sent_at)) as since
 from ${tables.outbox} group by name order by name ${ALL}`;
     const { rows } = await ask(list);
     return rows.map((row) => ({

@@ -64,7 +64,7 @@ export class PostgresRecords implements Records {
 
   /** `hasEnds`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
   constructor(query: Query, tables: Tables, hasEnds: HasEnds, outside?: PostgresRecords) {
-    const { record, expiry } = tables;
+    const { record, expiry, impatient } = tables;
     this.#outside = outside;
     this.#query = query;
     this.#record = record;
@@ -93,7 +93,7 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
       ),
     };
     this.#removeIfOver = `with due as materialized (
-  select key from ${expiry} where key = $1 and until < clock_timestamp() for update skip locked
+  select key from ${expiry} where ${impatient} and key = $1 and until < clock_timestamp() for update skip locked
 ), ended as (delete from ${expiry} where key = any (array(select key from due))
 ), removed as (delete from ${record} where key = any (array(select key from due)) returning 1)
 select exists (select from removed) as done, not exists (select from due)
@@ -107,7 +107,7 @@ select exists (select from removed) as done, not exists (select from due)
         : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
     // What is read runs first: were its own row waited for with those of others locked, two would wait for each other.
     this.#expire = `with noted as (
-  insert into ${expiry} (key, until) values ($1, ${END('$2')})
+  insert into ${expiry} (key, until) select $1, ${END('$2')} where ${impatient}
   on conflict (key) do update set until = excluded.until returning 1
 )${rest}`;
   }

@@ -26,7 +26,7 @@ import { PostgresLine } from './postgres-line.ts';
 import { PostgresMeters } from './postgres-meters.ts';
 import { PostgresOutboxes } from './postgres-outboxes.ts';
 import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
-import { createdBy, migrationOf, schemaOf, tablesIn } from './schema.ts';
+import { createdBy, migrationOf, schemaOf, tablesIn, withoutNotices } from './schema.ts';
 import { owning, type PostgresSubscriber, subscribeBy } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { warnOfOpenTransactions } from './unsafe-clients.ts';
@@ -124,7 +124,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     // Beside the others: in the first schema of `search_path`, new tables would hide them.
     const [used] = await this.#query(schemaOf('$1::text'), [this.#created[0]]);
     const schema = used?.['nspname'] as string | undefined;
-    await this.#query(schema === undefined ? this.migration : migrationOf(schema, tablesIn(schema)));
+    await this.#query(withoutNotices(schema === undefined ? this.migration : migrationOf(schema, tablesIn(schema))));
   }
 }
 

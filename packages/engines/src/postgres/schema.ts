@@ -120,6 +120,10 @@ end $quorate$;
 `;
 }
 
+/** postgres.js prints a notice for all that another instance has just made. */
+export const withoutNotices = (migration: string): string =>
+  migration.replace('begin\n', 'begin\n  set local client_min_messages = warning;\n');
+
 /** `table`: an expression. No row when there is no such table. */
 export const schemaOf = (table: string): string =>
   `select nspname from pg_class join pg_namespace on pg_namespace.oid = relnamespace where pg_class.oid = to_regclass(${table})`;

@@ -1,0 +1,6 @@
+import { expect, test } from 'vitest';
+import { failureOf } from './kept.ts';
+
+test('of a very long error, others get the beginning', () => {
+  expect(failureOf(new Error('x'.repeat(600_000))).message).toHaveLength(20_000);
+});
