@@ -13,6 +13,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Ended, quorate } from '../../chaos/quorate-command.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
@@ -87,6 +88,26 @@ describe.skipIf(programs === undefined)('the command line shows what application
       await rm(cwd, { recursive: true });
     }
   });
+
+  test.skipIf(pgbouncerProgram() === undefined).each(['postgres', 'postgres-3'])(
+    'many sagas through PgBouncer, with %s',
+    async (name) => {
+      const shared = postgres(pool, { schema: `of ${name}` });
+      await shared.prepare();
+      const sagas = shared.sagas('x', [
+        { name: 'pay', run: () => {} },
+        { name: 'send', run: () => Promise.reject(new Error('no stamps')), attemptsMax: 1 },
+      ]);
+      await Promise.all(Array.from({ length: 100 }, (_, i) => sagas.run(String(i), {})));
+      await shared.close();
+      const [cwd, pooler] = [await applicationWith(name), await PgBouncer.start(pgbouncerProgram()!, server)];
+      const address = `postgres://postgres@127.0.0.1:${pooler.port}/postgres`;
+      const ended = await quorate(['sagas', '--json', '--prefix', `of ${name}`, '--engine', address], { cwd });
+      await pooler.stop();
+      await rm(cwd, { recursive: true });
+      expect([ended.err, objects(ended).length]).toEqual(['', 100]);
+    },
+  );
 
   test('locks, jobs, messages and sagas, for people and for programs', async () => {
     const shared = postgres(pool);

@@ -5,16 +5,12 @@ export function withoutControls(text: string): string {
   return text.replace(CONTROLS, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** The usual ones of those that take two places in a terminal. */
-const WIDE = /[\p{sc=Han}\p{Emoji_Presentation}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]|\ufe0f/u;
+/** The usual ones of those that take two places in a terminal. A flag is two signs of one. */
+const WIDE = /(?!\p{RI})[\p{sc=Han}\p{Emoji_Presentation}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]/gu;
+/** Drawn into the sign before. `Intl.Segmenter` knows better, but is slow on long text, and ends a Node.js with small ICU. */
+const JOINED = /\p{Mn}|\p{Emoji_Modifier}|\u200d\p{Extended_Pictographic}?/gu;
 
-let signs: Intl.Segmenter | undefined;
-
-function widthOf(text: string): number {
-  if (/^\p{ASCII}*$/u.test(text)) return text.length;
-  signs ??= new Intl.Segmenter();
-  return [...signs.segment(text)].reduce((width, { segment }) => width + (WIDE.test(segment) ? 2 : 1), 0);
-}
+const widthOf = (text: string): number => [...text.replace(JOINED, '').replace(WIDE, '  ')].length;
 
 /** Rows of text for people, each column as wide as it has to be. */
 export function columns(rows: readonly (readonly string[])[]): string {

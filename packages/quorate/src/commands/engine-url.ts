@@ -71,7 +71,10 @@ async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
   // A session that waits for a locked table does not notice that its client is gone.
   pool.on('connection', (connection: { query(text: string, done: () => void): void }) =>
-    connection.query(`set lock_wait_timeout = ${Math.ceil(timeoutMs / 1000) + 1}`, () => {}),
+    connection.query(
+      `set lock_wait_timeout = cast(least(@@lock_wait_timeout, ${Math.ceil(timeoutMs / 1000) + 1}) as unsigned)`,
+      () => {},
+    ),
   );
   const options = prefix === undefined ? {} : { database: prefix };
   return { shared: mysql(pool, options) as Coordinator<never>, close: () => pool.end() };

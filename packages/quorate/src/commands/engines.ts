@@ -53,7 +53,7 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const error = new Error(
-      `no answer within ${seconds} s: is that the right address? A long list needs a longer --timeout`,
+      `no answer within ${seconds} s: is that the right address? Is a table locked? A long list needs a longer --timeout`,
     );
     timer = setTimeout(() => reject(error), seconds * 1000);
   });

@@ -16,6 +16,7 @@ interface Access {
 
 type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
 
+const CONNECTIONS = 2;
 const LISTED = ['lease', 'record', 'log', 'outbox'];
 
 /**
@@ -24,7 +25,8 @@ const LISTED = ['lease', 'record', 'log', 'outbox'];
  */
 function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   const schema = prefix === undefined ? '' : `"${prefix.replaceAll('"', '""')}".`;
-  const limit = `set local lock_timeout = ${Math.min(Math.ceil(timeoutMs) + 500, 2 ** 31 - 1)}`;
+  const limitMs = Math.min(Math.ceil(timeoutMs) + 500, 2 ** 31 - 1);
+  const limit = `select set_config('lock_timeout', '${limitMs}', true) where current_setting('lock_timeout') = '0'`;
   const tables = LISTED.map((name) => `${schema}quorate_${name}`);
   const waits = new Map<string, PromiseLike<unknown>>();
   return async (text, params) => {
@@ -37,7 +39,11 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
 }
 
 export function withPg(pg: Module, access: Access): Opened {
-  const pool = new pg.Pool({ connectionString: access.url.href, max: 2, connectionTimeoutMillis: access.timeoutMs });
+  const pool = new pg.Pool({
+    connectionString: access.url.href,
+    max: CONNECTIONS,
+    connectionTimeoutMillis: access.timeoutMs,
+  });
   // The query that it breaks says so.
   pool.on('error', () => {});
   pool.query = afterLocks(pool.query.bind(pool), access);
@@ -46,8 +52,19 @@ export function withPg(pg: Module, access: Access): Opened {
 
 export function withPostgresJs(postgres: Module, access: Access): Opened {
   const { url, timeoutMs } = access;
-  const sql = postgres.default(url.href, { max: 2, connect_timeout: Math.ceil(timeoutMs / 1000), onnotice: () => {} });
+  const sql = postgres.default(url.href, {
+    max: CONNECTIONS,
+    connect_timeout: Math.ceil(timeoutMs / 1000),
+    onnotice: () => {},
+  });
   const { unsafe } = sql;
-  sql.unsafe = afterLocks((text, params) => unsafe(text, params ?? [], { simple: params === undefined }), access);
+  // It would send a query before the last is answered, and PgBouncer then loses answers.
+  const lasts: Promise<unknown>[] = Array(CONNECTIONS).fill(Promise.resolve());
+  const ask: Ask = (text, params) => {
+    const answer = lasts.shift()!.then(() => unsafe(text, params ?? [], { simple: params === undefined }));
+    lasts.push(answer.catch(() => {}));
+    return answer;
+  };
+  sql.unsafe = afterLocks(ask, access);
   return { client: sql, close: () => sql.end({ timeout: 1 }) };
 }
