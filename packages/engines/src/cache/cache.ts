@@ -242,7 +242,10 @@ export class Cache<V> {
         // An old value, which may stand in, may have been forgotten since it was read.
         if (old === undefined) this.#waiting.share(text, filling);
         if (!needsNoWait) return filling;
-        filling.catch((error: unknown) => this.#onError(key, error));
+        filling.then(
+          (filled) => this.#own.replace(text, old!, filled),
+          (error: unknown) => this.#onError(key, error),
+        );
         return old!;
       }
       const lastedBeforeMs = lastedMs;

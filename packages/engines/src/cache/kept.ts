@@ -62,7 +62,9 @@ export function failureOf(error: unknown): Failure {
   const marks = MARKS.filter((mark) => ['string', 'number', 'boolean'].includes(typeof fields[mark]));
   return {
     name: String(fields.name ?? 'Error'),
-    message: String(fields.message ?? reasonOf(error)).slice(0, MESSAGE_MAX),
+    message: String(fields.message ?? reasonOf(error))
+      .slice(0, MESSAGE_MAX)
+      .replace(/\p{Surrogate}$/u, ''),
     ...Object.fromEntries(marks.map((mark) => [mark, fields[mark]])),
   };
 }

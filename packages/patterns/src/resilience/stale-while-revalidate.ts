@@ -155,6 +155,17 @@ export class StaleWhileRevalidate<V, K = string> {
     return new Set([...this.#entries.keys(), ...this.#fetches.keys(), ...this.#overdue.keys()]);
   }
 
+  /** For a fetch that has answered with `old`, and has got a newer value since. Does nothing unless `old` is still what is kept. */
+  replace(key: K, old: V, value: V): void {
+    const entry = this.#entries.peek(key);
+    if (entry === undefined || entry.value !== old || this.#options.mayKeep?.(value) === false) return;
+    this.#entries.set(key, this.#entryOf(value));
+  }
+
+  #entryOf(value: V): Entry<V> {
+    return { value, at: this.#time.now() - (this.#options.ageMs?.(value) ?? 0) };
+  }
+
   /** The next `get` fetches. A fetch under way is not kept. */
   forget(key: K): void {
     this.#entries.delete(key);
@@ -218,8 +229,7 @@ export class StaleWhileRevalidate<V, K = string> {
     // Whom the operation calls finds it under way.
     await undefined;
     try {
-      const value = await operation(running.call);
-      const entry = { value, at: this.#time.now() - (this.#options.ageMs?.(value) ?? 0) };
+      const entry = this.#entryOf(await operation(running.call));
       if (this.#fetches.get(key) === running || this.#overdue.get(key) === running) this.#keep(key, entry, running);
       return entry;
     } finally {
