@@ -29,3 +29,28 @@ test('writes to other keys do not keep waking those who wait for an empty name',
   expect(woken).toBeGreaterThan(0);
   expect(woken).toBeLessThan(7);
 });
+
+test.each(['its time is over', 'its key is released'])('a wait that was given up counts until %s', async (end) => {
+  let [nowMs, blocked, leaving] = [0, 0, new AbortController()];
+  const client = {
+    async change(_key: string, index: string) {
+      if (index === '0') return { isThere: true, index: '1' };
+      blocked += 1;
+      leaving.abort();
+      throw leaving.signal.reason;
+    },
+    read: async () => ({ Session: 'a', Value: btoa('mine') }),
+    transact: async () => ({}),
+    destroySession: async () => {},
+  };
+  const leases = new ConsulLeases(client as never, 'quorate', { clock: { monotonic: () => nowMs } } as never);
+  for (const expected of [4, 8]) {
+    for (let i = 0; i < 20; i++) {
+      leaving = new AbortController();
+      await Promise.allSettled([leases.released('x', leaving.signal).next()]);
+    }
+    expect(blocked).toBe(expected);
+    if (end === 'its time is over') nowMs += 80_000;
+    else await leases.release('x', 'mine');
+  }
+});

@@ -8,7 +8,7 @@ import { EngineError } from '../engine-error.ts';
 import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
 import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
 import { type EngineEnv, rest } from '../world.ts';
-import type { ConsulClient, ConsulKey } from './client.ts';
+import { type ConsulClient, type ConsulKey, WAIT_MAX_MS } from './client.ts';
 
 /** Each takes a connection of its own. Further waiters ask now and then. */
 const LISTENING_MAX = 4;
@@ -27,6 +27,8 @@ export class ConsulLeases implements Leases {
   readonly #env: EngineEnv;
   /** By attempt: the session of who has met a lock delay, and asks again. To make and end one are writes; a lock that is refused so is none. */
   readonly #spare = new Map<string, string>();
+  /** Blocking questions without an answer. One that was given up counts at the agent as a connection, until its key changes or its time is over. */
+  readonly #blocked = new Set<{ readonly name: string; readonly signal: AbortSignal; readonly until: number }>();
   #listening = 0;
 
   constructor(client: ConsulClient, prefix: string, env: EngineEnv) {
@@ -74,16 +76,17 @@ export class ConsulLeases implements Leases {
     if (present?.Session === undefined || attemptIn(present) !== attempt) return false;
     // The key first: one that ends with its session has the delay. A session without keys harms nobody, and ends by itself.
     await this.#client.transact({ Verb: 'delete-cas', Key: present.Key, Index: present.ModifyIndex });
+    for (const each of this.#blocked) if (each.name === name) this.#blocked.delete(each);
     await this.#client.destroySession(present.Session).catch(() => {});
     return true;
   }
 
   async *released(name: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    if (this.#listening >= LISTENING_MAX) return;
+    if (this.#listening + this.#countGivenUp() >= LISTENING_MAX) return;
     this.#listening += 1;
     try {
       for (let index = '0', absences = 0; !signal.aborted; ) {
-        const now = await this.#client.change(this.keyOf(name), index, signal);
+        const now = await this.#change(name, index, signal);
         if (!now.isThere) yield;
         else if (now.index === index) await rest(this.#env, UNCHANGED_MS, signal);
         index = now.index;
@@ -94,6 +97,20 @@ export class ConsulLeases implements Leases {
     } finally {
       this.#listening -= 1;
     }
+  }
+
+  async #change(name: string, index: string, signal: AbortSignal): ReturnType<ConsulClient['change']> {
+    const question = { name, signal, until: this.#env.clock.monotonic() + WAIT_MAX_MS };
+    if (index !== '0') this.#blocked.add(question);
+    const answer = await this.#client.change(this.keyOf(name), index, signal);
+    this.#blocked.delete(question);
+    return answer;
+  }
+
+  #countGivenUp(): number {
+    const now = this.#env.clock.monotonic();
+    for (const each of this.#blocked) if (each.until < now) this.#blocked.delete(each);
+    return [...this.#blocked].filter(({ signal }) => signal.aborted).length;
   }
 
   async holder(name: string): Promise<bigint | undefined> {
