@@ -84,14 +84,42 @@ export function rest(env: EngineEnv, ms: number, ...signals: readonly (AbortSign
   });
 }
 
+type Follower = (end: PromiseSettledResult<unknown>) => void;
+
+const followers = new WeakMap<Promise<unknown>, Set<Follower>>();
+
+/** What was given to `then` cannot be taken back, and a promise may be pending for hours. */
+function followersOf(promise: Promise<unknown>): Set<Follower> {
+  const known = followers.get(promise);
+  if (known !== undefined) return known;
+  const all = new Set<Follower>();
+  followers.set(promise, all);
+  const tell: Follower = (end) => {
+    followers.delete(promise);
+    for (const each of all) each(end);
+  };
+  promise.then(
+    (value) => tell({ status: 'fulfilled', value }),
+    (reason: unknown) => tell({ status: 'rejected', reason }),
+  );
+  return all;
+}
+
 /** What `promise` gives, or the reason of `signal` when that aborts before. */
 export function orAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
   return new Promise<T>((resolve, reject) => {
-    const end = { handleEvent: () => reject(signal.reason) };
-    if (signal.aborted) end.handleEvent();
-    else onAbort(signal, end);
-    promise.then(resolve, reject).finally(() => offAbort(signal, end));
+    const all = followersOf(promise);
+    const abort = { handleEvent: () => settle({ status: 'rejected', reason: signal.reason }) };
+    const settle: Follower = (end) => {
+      all.delete(settle);
+      offAbort(signal, abort);
+      if (end.status === 'fulfilled') resolve(end.value as T);
+      else reject(end.reason);
+    };
+    all.add(settle);
+    if (signal.aborted) abort.handleEvent();
+    else onAbort(signal, abort);
   });
 }
 
