@@ -158,7 +158,7 @@ test.each([
   ['get', 'goes on'],
   ['put', 'ends'],
   ['put', 'goes on'],
-] as const)('a wait of %s for one table that %s is one warning, whether or not the others are asked', (method, how) =>
+] as const)('a wait of %s for one table that %s is one warning, which does not hide an outage of all', (method, how) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -168,8 +168,14 @@ test.each([
       await pause(env, how === 'ends' ? 3000 : 600_000);
       throw new EngineError('unavailable', 'canceling statement due to lock timeout');
     };
-    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => pause(env, i % 20 === 19 ? 40_000 : 2000));
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('lock'), { code: 'QUORATE_UNAVAILABLE' }]]);
+    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => pause(env, 2000));
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining(how === 'ends' ? 'lock timeout' : 'is locked'), { code: 'QUORATE_UNAVAILABLE' }],
+    ]);
+    const fail = () => Promise.reject(new EngineError('unavailable', 'ECONNREFUSED'));
+    Object.assign(engine.records, { get: fail, put: fail });
+    await pause(env, 30_000);
+    expect(warn).toHaveBeenCalledTimes(2);
     await shared.close({ timeoutMs: 1 });
   }),
 );

@@ -116,6 +116,8 @@ class Outage {
   readonly #doubts = new Doubts();
   /** The last time that anything but a meter has failed. */
   #storeFailedAt = Number.NEGATIVE_INFINITY;
+  /** The last write among failures. */
+  #wroteAt = Number.NEGATIVE_INFINITY;
   #isTold = false;
   #hasAnswered = false;
 
@@ -130,7 +132,7 @@ class Outage {
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
     if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
     const mayStall = TABLES.includes(port);
-    if (mayStall && this.#stalls.asks(method, now)) this.#tellStall(port);
+    if (mayStall && this.#stalls.asks(method, now)) this.#tellStall(port, method);
     const question = (): string => questionOf(method, subject);
     return answer.then(
       (value) => {
@@ -142,7 +144,8 @@ class Outage {
       },
       (error: unknown) => {
         const told = this.#doubts.judge(method, question(), this.#told(error), this.#env.clock.monotonic());
-        if (mayStall && !isAway(told)) this.#stalls.answered(method);
+        if (mayStall && isAway(told)) this.#stalls.failed(method, told.message);
+        else if (mayStall) this.#stalls.answered(method);
         this.#failed(method, question(), told);
         return Promise.reject(told);
       },
@@ -168,6 +171,7 @@ class Outage {
     if (this.#failing.size > 0) {
       // In a cluster of Redis, meters are on other masters too.
       if (OF_METERS.includes(method) && this.#env.clock.monotonic() - this.#storeFailedAt <= GAP_MS) return;
+      if (hasWritten(method, value)) this.#wroteAt = this.#env.clock.monotonic();
       if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
       // One whose disk is full still changes rows in their place.
       const since = this.#env.clock.monotonic() - INSISTING_MS;
@@ -192,14 +196,18 @@ class Outage {
     if (now - since >= LASTING_MS && count + 1 >= FAILURES_MIN) this.#tell(error.message);
   }
 
-  #tellStall(port: PropertyKey): void {
+  #tellStall(port: PropertyKey, method: PropertyKey): void {
     if (!this.#stalls.noteWarning(this.#env.clock.monotonic()) || this.#isTold) return;
-    const what = `some ${String(port)} of ${this.#engine} have been unavailable for ${STALL_MS / 1000} seconds, as when a table or a row is locked, or a standby is away`;
-    process.emitWarning(what, { code: 'QUORATE_UNAVAILABLE' });
+    const what = `some ${String(port)} of ${this.#engine} have been unavailable for ${STALL_MS / 1000} seconds`;
+    const why = this.#stalls.whyOf(method) ?? 'no answer, as when a table or a row is locked, or a standby is away';
+    process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
   }
 
+  /** Also after a stall was told: this is worse, unless other writes still get through. */
   #tell(why: string): void {
-    if (!this.#stalls.noteWarning(this.#env.clock.monotonic()) || this.#isTold) return;
+    const now = this.#env.clock.monotonic();
+    const isKnown = !this.#stalls.noteWarning(now) && now - this.#wroteAt < LASTING_MS;
+    if (isKnown || this.#isTold) return;
     this.#isTold = true;
     const what = `${this.#engine} has been unavailable for ${LASTING_MS / 1000} seconds, and jobs, leaders and relays wait for it`;
     process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });

@@ -7,7 +7,7 @@ const GAP_MS = 15_000;
 
 /** Finds methods of ports that are asked again and again in vain, whatever the others do: one table may be locked, or only against writes. */
 export class Stalls {
-  readonly #methods = new Map<PropertyKey, { lastedMs: number; last: number; isTold: boolean }>();
+  readonly #methods = new Map<PropertyKey, { lastedMs: number; last: number; isTold: boolean; why?: string }>();
 
   /** Whether that has lasted. */
   asks(method: PropertyKey, now: number): boolean {
@@ -19,6 +19,15 @@ export class Stalls {
     stall.lastedMs += Math.min(now - stall.last, STEP_MAX_MS);
     stall.last = now;
     return stall.lastedMs >= STALL_MS;
+  }
+
+  failed(method: PropertyKey, why: string): void {
+    const stall = this.#methods.get(method);
+    if (stall !== undefined) stall.why = why;
+  }
+
+  whyOf(method: PropertyKey): string | undefined {
+    return this.#methods.get(method)?.why;
   }
 
   answered(method: PropertyKey): void {
