@@ -31,11 +31,11 @@ export interface ConsulAccess {
   readonly tls?: ConnectionOptions | undefined;
 }
 
-/** Consul answers earlier when the key changes. */
-const WAIT_MS = 60_000;
-/** It adds up to a sixteenth to the time that it waits. */
+/** Consul answers earlier when the key changes. Short, since it goes on waiting for who has left. */
+const WAIT_MS = 3000;
+/** It adds up to a sixteenth. */
+export const WAIT_MAX_MS: number = (WAIT_MS * 17) / 16;
 const WAIT_LATE_MS = 10_000;
-export const WAIT_MAX_MS: number = WAIT_MS + WAIT_LATE_MS;
 /** Of the 200 that an agent gives to all programs of one address. */
 const SOCKETS_MAX = 12;
 /** Consul grants no more. */
@@ -142,7 +142,7 @@ export class ConsulClient {
   /** Resolves when the key is another than at `index`, or after a while, with its present index and whether it is there. */
   async change(key: string, index: string, signal: AbortSignal): Promise<{ index: string; isThere: boolean }> {
     const path = `/v1/kv/${encodeURIComponent(key)}?index=${index}&wait=${WAIT_MS}ms`;
-    const question = { method: 'GET', path, signal, patienceMs: WAIT_MAX_MS } as const;
+    const question = { method: 'GET', path, signal, patienceMs: WAIT_MS + WAIT_LATE_MS } as const;
     const { status, headers } = await this.#ask(question, OF_KEYS);
     return { index: String(headers['x-consul-index'] ?? '0'), isThere: status === 200 };
   }

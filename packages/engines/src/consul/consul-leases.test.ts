@@ -50,7 +50,20 @@ test.each(['its time is over', 'its key is released'])('a wait that was given up
       await Promise.allSettled([leases.released('x', leaving.signal).next()]);
     }
     expect(blocked).toBe(expected);
-    if (end === 'its time is over') nowMs += 80_000;
+    if (end === 'its time is over') nowMs += 3200;
     else await leases.release('x', 'mine');
   }
+});
+
+test('who has won listens no more', async () => {
+  const client = {
+    change: async () => ({ isThere: false, index: '1' }),
+    read: async () => ({ Session: 'a', Value: btoa('mine'), ModifyIndex: 7 }),
+    renewSession: async () => 10_000,
+  };
+  const leases = new ConsulLeases(client as never, 'quorate', ownEnv());
+  const hints = leases.released('x', new AbortController().signal, 'mine');
+  expect((await hints.next()).done).toBe(false);
+  await leases.take({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: true });
+  expect((await hints.next()).done).toBe(true);
 });

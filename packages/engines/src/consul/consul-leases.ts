@@ -29,6 +29,8 @@ export class ConsulLeases implements Leases {
   readonly #spare = new Map<string, string>();
   /** Blocking questions without an answer. One that was given up counts at the agent as a connection, until its key changes or its time is over. */
   readonly #blocked = new Set<{ readonly name: string; readonly signal: AbortSignal; readonly until: number }>();
+  /** Attempts that listen, and have not won yet. */
+  readonly #waiting = new Set<string>();
   #listening = 0;
 
   constructor(client: ConsulClient, prefix: string, env: EngineEnv) {
@@ -37,7 +39,13 @@ export class ConsulLeases implements Leases {
     this.#prefix = prefix;
   }
 
-  async take({ name, attempt, ttlMs, waits, mayOverlap = false }: TakeRequest): Promise<Taken> {
+  async take(request: TakeRequest): Promise<Taken> {
+    const taken = await this.#take(request);
+    if (taken.kind === 'taken') this.#waiting.delete(request.attempt);
+    return taken;
+  }
+
+  async #take({ name, attempt, ttlMs, waits, mayOverlap = false }: TakeRequest): Promise<Taken> {
     const key = this.keyOf(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs } as const;
     /** Undefined when nobody has it. */
@@ -81,11 +89,13 @@ export class ConsulLeases implements Leases {
     return true;
   }
 
-  async *released(name: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  async *released(name: string, signal: AbortSignal, attempt?: string): AsyncGenerator<void, void> {
     if (this.#listening + this.#countGivenUp() >= LISTENING_MAX) return;
     this.#listening += 1;
+    if (attempt !== undefined) this.#waiting.add(attempt);
+    const waits = (): boolean => !signal.aborted && (attempt === undefined || this.#waiting.has(attempt));
     try {
-      for (let index = '0', absences = 0; !signal.aborted; ) {
+      for (let index = '0', absences = 0; waits(); ) {
         const now = await this.#change(name, index, signal);
         if (!now.isThere) yield;
         else if (now.index === index) await rest(this.#env, UNCHANGED_MS, signal);
@@ -96,6 +106,7 @@ export class ConsulLeases implements Leases {
       }
     } finally {
       this.#listening -= 1;
+      if (attempt !== undefined) this.#waiting.delete(attempt);
     }
   }
 
