@@ -243,7 +243,7 @@ export class Cache<V> {
         if (old === undefined) this.#waiting.share(text, filling);
         if (!needsNoWait) return filling;
         filling.then(
-          (filled) => this.#own.replace(text, old!, filled),
+          (filled) => this.#own.replace(text, filled, ({ revision }) => revision === old!.revision),
           (error: unknown) => this.#onError(key, error),
         );
         return old!;

@@ -29,3 +29,22 @@ test('but not when he has forgotten the key meanwhile', () =>
     await pause(env, 700);
     expect(await rates.get('EUR')).toBe(3);
   }));
+
+test('also after a failure, when he has been given the old one again meanwhile', () =>
+  simulated(2, async (env, first, second) => {
+    let version = 0;
+    const load = () => pause(env, 200).then(() => (++version === 2 ? Promise.reject(new Error('503')) : version));
+    const [early, late] = [first, second].map((each) =>
+      each!.shared.cache('rates', load, { ...TIMES, staleIfErrorMs: 600_000 }),
+    );
+    for (const [rates, pauseMs] of [
+      [early, 3000],
+      [early, 3000],
+      [late, 50],
+      [late, 3000],
+    ] as const) {
+      expect(await rates!.get('EUR')).toBe(1);
+      await pause(env, pauseMs);
+    }
+    expect(await late!.get('EUR')).toBe(3);
+  }));

@@ -155,10 +155,10 @@ export class StaleWhileRevalidate<V, K = string> {
     return new Set([...this.#entries.keys(), ...this.#fetches.keys(), ...this.#overdue.keys()]);
   }
 
-  /** For a fetch that has answered with `old`, and has got a newer value since. Does nothing unless `old` is still what is kept. */
-  replace(key: K, old: V, value: V): void {
+  /** For a fetch that has answered with an old value, and has got a newer one since. Does nothing unless `isOld` says so of what is kept. */
+  replace(key: K, value: V, isOld: (kept: V) => boolean): void {
     const entry = this.#entries.peek(key);
-    if (entry === undefined || entry.value !== old || this.#options.mayKeep?.(value) === false) return;
+    if (entry === undefined || !isOld(entry.value) || this.#options.mayKeep?.(value) === false) return;
     this.#entries.set(key, this.#entryOf(value));
   }
 
