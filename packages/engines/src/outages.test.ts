@@ -2,6 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
 import { EngineError } from './engine-error.ts';
 import { mysql } from './mysql/index.ts';
+import { tellingOutages } from './outages.ts';
 import { postgres } from './postgres/index.ts';
 import { redis } from './redis/index.ts';
 import { simulated } from './simulated.fixture.ts';
@@ -179,3 +180,15 @@ test.each([
     await shared.close({ timeoutMs: 1 });
   }),
 );
+
+test('a second outage is told, though one kind of question was not asked in between', () =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const { records } = tellingOutages(env, engine);
+    vi.spyOn(engine.records, 'get').mockRejectedValue(new EngineError('unavailable', 'ECONNREFUSED'));
+    for (const outages of [1, 2]) {
+      for (let i = 0; i < 10; i++) await records.get('x').catch(() => pause(env, 2000));
+      expect(warn).toHaveBeenCalledTimes(outages);
+      await records.put(String(outages), Uint8Array.of(1), 0n);
+    }
+  }));
