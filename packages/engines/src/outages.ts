@@ -1,14 +1,10 @@
 /** What may pass is asked again without a word, in many places. When it does not pass, that is told here, once for all of them. */
 import { Doubts } from './doubts.ts';
 import { EngineError } from './engine-error.ts';
-import { STALL_MS, Stalls } from './stalls.ts';
+import { GAP_MS, SILENCE_STEP_MS, STALL_MS, Stalls } from './stalls.ts';
 import type { EngineEnv } from './world.ts';
 
 const LASTING_MS = 10_000;
-/** Failures further apart than that say nothing of the time between them. */
-const GAP_MS = 15_000;
-/** Silence counts in steps of at most that: a process that stood still has not listened. */
-const SILENCE_STEP_MS = 6000;
 /** A question that has failed so lately is being asked again and again. */
 const INSISTING_MS = 1000;
 /** Fewer may be hiccups, between which all was well. */

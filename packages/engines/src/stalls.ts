@@ -1,9 +1,9 @@
 /** Longer than it takes until a whole engine counts as unavailable. */
 export const STALL_MS = 20_000;
-/** A process that stood still has not listened. */
-const STEP_MAX_MS = 6000;
+/** Silence counts in steps of at most that: a process that stood still has not listened. */
+export const SILENCE_STEP_MS = 6000;
 /** Questions further apart than that say nothing of the time between them. */
-const GAP_MS = 15_000;
+export const GAP_MS = 15_000;
 
 /** Finds methods of ports that are asked again and again in vain, whatever the others do: one table may be locked, or only against writes. */
 export class Stalls {
@@ -16,7 +16,7 @@ export class Stalls {
       this.#methods.set(method, { lastedMs: 0, last: now, isTold: false });
       return false;
     }
-    stall.lastedMs += Math.min(now - stall.last, STEP_MAX_MS);
+    stall.lastedMs += Math.min(now - stall.last, SILENCE_STEP_MS);
     stall.last = now;
     return stall.lastedMs >= STALL_MS;
   }

@@ -81,12 +81,10 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
       const { rows, objects } = await within(flags.timeout, () => listing.ask(engine.shared, argument, time));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(columns(rows.map((row) => row.map(shown))));
-    } catch (error) {
-      // A client may wait for ever for what was not answered.
-      setTimeout(() => process.exit(), CLOSING_MS).unref();
-      throw error;
     } finally {
       void Promise.allSettled([engine.close()]);
+      // A client may wait for ever for a server that has fallen silent. A slow reader gets all of the list first.
+      setInterval(() => process.stdout.writableLength === 0 && process.exit(), CLOSING_MS).unref();
     }
   } catch (error) {
     if (error instanceof Error) error.message = withoutSecrets(error.message, url);
