@@ -42,6 +42,19 @@ export function testSessions(port: () => number): void {
     expect(warn).toHaveBeenCalledOnce();
   });
 
+  test.each(['lease', 'fence'])('who does not wait gets a free name whose %s is locked for a moment', async (table) => {
+    const { pool, tx, shared } = await opened('passing');
+    const request = { name: table, attempt: 'first', ttlMs: 50_000, waits: false };
+    await shared.engine.leases.take(request);
+    await shared.engine.leases.release(table, 'first');
+    // As the `insert ignore` of another does, to whom the name is new.
+    await tx.query(`select 1 from quorate_${table} where name = ? lock in share mode`, [table]);
+    expect(await shared.engine.leases.take(request)).toMatchObject({ kind: 'busy' });
+    const query = (...given: Parameters<typeof pool.query>) => pool.query(...given).finally(() => tx.rollback());
+    const { leases } = mysql(Object.assign(Object.create(pool), { query }) as typeof pool).engine;
+    expect(await leases.take(request)).toMatchObject({ kind: 'taken' });
+  });
+
   test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
     const { leases } = (await opened('stale')).shared.engine;
     // Its statements began a minute ago.

@@ -96,6 +96,9 @@ const fillingOf = ({ claim }: Tables, insert: string = 'insert ignore'): string 
 /** Its token is the floor. No text has these bytes. */
 const FLOOR = Buffer.of(0xff);
 
+/** A free name that is still locked after so many repetitions is being taken, or guarded by a transaction. */
+const RACES_MAX = 4;
+
 /** The time is that at which a statement began. One that has waited for a locked table may come after its own repetition, on whose answer the holder counts. */
 const atLeast = (until: string): string => `greatest(${until} + 1, ${NOW} + ?)`;
 
@@ -117,7 +120,7 @@ class MysqlLeases implements Leases {
     return obstacleOf(this.#client);
   }
 
-  async take({ name, attempt, ttlMs }: TakeRequest): Promise<Taken> {
+  async take({ name, attempt, ttlMs, waits }: TakeRequest): Promise<Taken> {
     const { lease, fence } = this.#tables;
     const key = bytes(name);
     // An attempt that has the lease already lost the answer: it gets the same token.
@@ -131,12 +134,14 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${atLeast('s.
     const look = `select l.token, l.until - ${NOW} as time_left from ${lease} l join ${fence} f on f.name = l.name where l.name = ?`;
     const owner = bytes(attempt);
     const values = [key, owner, owner, owner, owner, microseconds(ttlMs)];
-    for (let isKnown = false; ; isKnown = true) {
+    for (let isKnown = false, races = 0; ; ) {
       const { count, id } = await this.#query(take, values);
       if (count > 0) return { kind: 'taken', token: broughtBack(id, `${lease} and ${fence}`) };
       const { rows } = await this.#query(look, [key]);
       if (rows.length > 0 || isKnown) {
         const { token: holder = 0, time_left: left = 0 } = rows[0] ?? {};
+        // It is free. Two who each found one of its rows locked by the other must not both go away.
+        if (Number(left) < 0 && !waits && races++ < RACES_MAX) continue;
         return { kind: 'busy', retryAfterMs: Math.max(0, Number(left) / 1000), holder: BigInt(holder as number) };
       }
       // Once for each name, unless nobody wants it for long.
@@ -146,6 +151,7 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${atLeast('s.
       await this.#query(`insert ignore into ${fence} values (?, greatest(${NOW}, ?))`, [key, floor]);
       await this.#query(`insert ignore into ${lease} values (?, null, 0, 0)`, [key]);
       this.#unused.added(name);
+      isKnown = true;
     }
   }
 
