@@ -56,11 +56,14 @@ export function leaseLost({ name, token }: Fence, advice: string = '', cause?: u
   return new EngineError('lease-lost', `${name} is not held under token ${token} any more${advice}`, { cause });
 }
 
+/** Never half a character, which a column of JSON or `encodeURIComponent` refuses. */
+export const cutTo = (text: string, length: number): string => text.slice(0, length).replace(/\p{Surrogate}$/u, '');
+
 /** For messages: what was given, short and in one line, and without the login of a URL. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') {
     const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@').replace(/(password=).*/is, '$1…');
-    return text.length > 40 ? `'${text.slice(0, 40)}…'` : `'${text}'`;
+    return text.length > 40 ? `'${cutTo(text, 40)}…'` : `'${text}'`;
   }
   if (typeof value === 'function') return value.name === '' ? 'a function' : `the function ${value.name}`;
   return typeof value === 'object' && value !== null ? (value.constructor?.name ?? 'an object') : String(value);

@@ -131,13 +131,16 @@ export class Cache<V> {
     const [text, given] = [textOfKey(this.name, key), copyOfKey(key)];
     signal?.throwIfAborted();
     let isWaiting = true;
-    // Who gives up leaves the fetch under way for the next, and begins none in place of one that was aborted.
+    const { closing } = this.#place.lines;
+    const isLate = closing.aborted;
+    // Who gives up leaves the fetch under way for the next, and begins none in place of one that `close` has aborted.
     const fetch = (): Promise<Known<V>> =>
-      signal?.aborted === true ? Promise.reject(GIVEN_UP) : this.#fetchForAll(given, () => isWaiting);
+      signal?.aborted === true && closing.aborted
+        ? Promise.reject(GIVEN_UP)
+        : this.#fetchForAll(given, () => isWaiting);
     const ask = () => this.#join(text, fetch);
     // It may join a fetch that `close` has aborted.
     const askLate = () => ask().catch((error) => (error instanceof ForAll ? Promise.reject(error) : ask()));
-    const isLate = this.#place.lines.closing.aborted;
     try {
       return (await whileAwaited(() => orAborted(isLate ? askLate() : ask(), signal ?? undefined))).value;
     } catch (error) {

@@ -80,3 +80,17 @@ test('who asks just after close does not get the end of the fetch that this has 
     await shared.close();
     expect([await cache.get('k'), await early]).toEqual(['ada', 'closed']);
   }));
+
+test('who gives up at once does not take the refresh from the others', () =>
+  simulated(async (shared, env) => {
+    let loads = 0;
+    const cache = shared.cache('c', () => ++loads, { freshMs: 1000, staleMs: 60_000 });
+    await cache.get('k');
+    await pause(env, 1500);
+    const patience = new AbortController();
+    const both = Promise.allSettled([cache.get('k', patience), cache.get('k')]);
+    patience.abort();
+    await both;
+    await pause(env, 100);
+    expect(await cache.get('k')).toBe(2);
+  }));

@@ -1,4 +1,5 @@
 import { reasonOf } from '@quorate/patterns/base';
+import { cutTo } from '../engine-error.ts';
 import type { Stored, Taken } from '../ports.ts';
 
 /** As the engine has it. `at`: by the clock of who fetched it, which decides nothing but whether it may be given while a new one is on its way. */
@@ -62,9 +63,7 @@ export function failureOf(error: unknown): Failure {
   const marks = MARKS.filter((mark) => ['string', 'number', 'boolean'].includes(typeof fields[mark]));
   return {
     name: String(fields.name ?? 'Error'),
-    message: String(fields.message ?? reasonOf(error))
-      .slice(0, MESSAGE_MAX)
-      .replace(/\p{Surrogate}$/u, ''),
+    message: cutTo(String(fields.message ?? reasonOf(error)), MESSAGE_MAX),
     ...Object.fromEntries(marks.map((mark) => [mark, fields[mark]])),
   };
 }

@@ -1,7 +1,7 @@
 /** The few calls of Consul's HTTP interface that an engine needs. Whatever reads or writes keys is a transaction: names need not fit into a path then. */
 import type { ConnectionOptions } from 'node:tls';
 import { type Answer, Endpoints, type Question } from '../endpoints.ts';
-import { EngineError } from '../engine-error.ts';
+import { cutTo, EngineError } from '../engine-error.ts';
 
 /** Of a key in an answer. Indexes are one count for the whole store. */
 export interface ConsulKey {
@@ -166,7 +166,7 @@ export class ConsulClient {
 const isOfProxy = (status: number): boolean => status < 400 || status === 404;
 
 function refusal({ status, text }: Answer): EngineError {
-  const said = `Consul: ${text.trim().slice(0, 200) || `status ${status}`}`;
+  const said = `Consul: ${cutTo(text.trim(), 200) || `status ${status}`}`;
   if (/Session TTL/.test(text))
     return new EngineError(
       'refused',

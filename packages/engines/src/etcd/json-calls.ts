@@ -1,7 +1,7 @@
 /** Calls of etcd's JSON gateway: which member, who asks, and what a refusal means. */
 import type { ConnectionOptions } from 'node:tls';
 import { type Answer, Endpoints, type Question } from '../endpoints.ts';
-import { EngineError } from '../engine-error.ts';
+import { cutTo, EngineError } from '../engine-error.ts';
 
 export interface EtcdCredentials {
   readonly username: string;
@@ -167,7 +167,7 @@ function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
   const { message = String(answer.error), code = 0, grpc_code = code } = told;
   // Gateways put their status there.
   if (grpc_code >= 1 && grpc_code <= Code.unauthenticated) throw new Refusal(grpc_code, message);
-  const said = `etcd: status ${status} and '${text.trim().slice(0, 80)}'`;
+  const said = `etcd: status ${status} and '${cutTo(text.trim(), 80)}'`;
   if (isOfProxy(status, hasAnswered)) throw new EngineError('unavailable', said);
   if (status === 413)
     throw new EngineError('refused', `${said}: keep less in one record, or raise the limit of the proxy`);

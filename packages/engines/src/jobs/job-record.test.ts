@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { calendarOf } from './calendar.ts';
-import { askFor, claim, dueAt, type End, finish, type JobRules, register, withPause } from './job-record.ts';
+import { askFor, claim, dueAt, type End, finish, type JobRules, register, textOf, withPause } from './job-record.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -96,4 +96,8 @@ test('a run that is asked for just after a time does not make that one missed', 
 test('one that was asked for by a clock far ahead dates no other', () => {
   const record = { ...paused, askedUntil: 1000 * HOUR_MS };
   expect(askFor(record, hourly, 5).runs).toMatchObject([{ scheduledAt: 5 }]);
+});
+
+test('a long error is cut between characters', () => {
+  expect(textOf(new Error('🙂'.repeat(300)))).toBe(`Error: ${'🙂'.repeat(246)}…`);
 });

@@ -3,6 +3,7 @@
  * record decides: so a time is never dealt with twice, however late somebody comes. Pure.
  */
 import { reasonOf } from '@quorate/patterns/base';
+import { cutTo } from '../engine-error.ts';
 import type { Calendar } from './calendar.ts';
 
 /** `retrying`: it has failed or was interrupted, and is to run again; or it waits to begin. */
@@ -220,7 +221,7 @@ function failed({ token: _, ...run }: KeptRun, now: number, error: string): Kept
 
 export function textOf(error: unknown): string {
   const text = error instanceof Error ? `${error.name}: ${reasonOf(error)}` : reasonOf(error);
-  return text.length > ERROR_MAX ? `${text.slice(0, ERROR_MAX)}…` : text;
+  return text.length > ERROR_MAX ? `${cutTo(text, ERROR_MAX)}…` : text;
 }
 
 /** Runs of one job never overlap, so there is one at most, and it is the last. */
