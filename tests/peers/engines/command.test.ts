@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -87,6 +87,32 @@ describe.skipIf(programs === undefined)('the command line shows what application
       client.release(true);
       await rm(cwd, { recursive: true });
     }
+  });
+
+  test('and keeps to a lock_timeout that the session has', async () => {
+    await postgres(pool, { schema: 'locked' }).prepare();
+    const client = await pool.connect();
+    await client.query('begin; lock locked.quorate_lease');
+    const address = `${url}?lock_timeout=100`;
+    const ended = await ask('locks', '--prefix', 'locked', '--timeout', '600', '--engine', address);
+    client.release(true);
+    expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('lock timeout') });
+  });
+
+  test('and ends after its list though the server never says goodbye', async () => {
+    await postgres(pool, { schema: 'parting' }).prepare();
+    const sockets: Socket[] = [];
+    const link = createServer({ allowHalfOpen: true }, (near) => {
+      const far = connect(server.port, server.host);
+      for (const each of [near, far]) sockets.push(each.on('error', () => {}));
+      near.pipe(far).pipe(near, { end: false });
+    });
+    await new Promise<void>((resolve) => link.listen(0, '127.0.0.1', resolve));
+    const address = `postgres://postgres@127.0.0.1:${(link.address() as AddressInfo).port}/postgres`;
+    const ended = await ask('locks', '--prefix', 'parting', '--engine', address);
+    for (const each of sockets) each.destroy();
+    link.close();
+    expect(ended).toMatchObject({ status: 0, err: '' });
   });
 
   test.skipIf(pgbouncerProgram() === undefined).each(['postgres', 'postgres-3'])(
