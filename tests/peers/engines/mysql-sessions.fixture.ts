@@ -55,6 +55,20 @@ export function testSessions(port: () => number): void {
     expect(await leases.take(request)).toMatchObject({ kind: 'taken' });
   });
 
+  test('a write that kill query has ended without an error is not taken for refused', async () => {
+    const { pool, shared } = await opened('killed');
+    await using held = await shared.lock('x').take();
+    const { logs, records } = shared.engine;
+    const kill = () => vi.spyOn(pool, 'query').mockImplementationOnce(() => pool.query('do 0'));
+    kill();
+    expect(await logs.append('log', 0n, Uint8Array.of(1), held)).toBe(true);
+    kill();
+    expect(await records.put('key', Uint8Array.of(1), 0n, held)).toMatchObject({ stored: true });
+    kill();
+    await logs.remove!('log', held);
+    expect(await logs.read('log', 0n, 1)).toEqual([]);
+  });
+
   test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
     const { leases } = (await opened('stale')).shared.engine;
     // Its statements began a minute ago.

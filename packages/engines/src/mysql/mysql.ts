@@ -7,7 +7,7 @@
 
 import { checkKnown, checkName, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
-import { EngineError, invalid, leaseLost, ROLL_BACK } from '../engine-error.ts';
+import { EngineError, invalid } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
@@ -39,6 +39,7 @@ import {
   type Result,
 } from './client.ts';
 import { ALL, bytes, either, GROWN, INSERT, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
+import { checkHeld, fenceOf, guard, heldIn } from './fences.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
@@ -212,26 +213,10 @@ where name >= ? and name < ? and owner is not null and until > ${NOW} order by n
   }
 }
 
-/**
- * Finds one row if the lease is held, and keeps others from taking it until the transaction ends. Its parameters: those of `fenceOf`. The fence is read as it is now. The
- * lease may be seen as it was when the transaction began to look, before it was taken: so it must not be known to be over.
- */
-const heldIn = ({ fence, lease }: Tables): string => `select 1 as held from ${fence} where name = ? and token = ?
-  and not exists (select 1 from ${lease} where name = ? and token >= ? and (token > ? or owner is null)) limit 1 lock in share mode`;
-
-const fenceOf = ({ name, token }: Fence): unknown[] => {
-  const [key, number] = [bytes(name), Number(token)];
-  return [key, number, key, number, number];
-};
-
-async function checkHeld(query: Query, tables: Tables, under: Fence): Promise<void> {
-  if ((await query(heldIn(tables), fenceOf(under))).count === 0) throw leaseLost(under);
-}
-
-/** By the fence alone, which says that nobody has had it since: a look at the lease would fix what the application's transaction sees from then on. */
-async function guard(query: Query, { fence }: Tables, under: Fence): Promise<void> {
-  const last = `select 1 as held from ${fence} where name = ? and token = ? lock in share mode`;
-  if ((await query(last, [bytes(under.name), Number(under.token)])).count === 0) throw leaseLost(under, ROLL_BACK);
+/** When `kill query` meets a statement with `exists`, MySQL may change nothing and give no error: so one refusal is not believed. */
+async function write(query: Query, sql: string, values: unknown[]): Promise<Result> {
+  const result = await query(sql, values);
+  return result.count === 0 && sql.includes(' exists (') ? query(sql, values) : result;
 }
 
 class MysqlRecords implements Records {
@@ -262,13 +247,13 @@ class MysqlRecords implements Records {
     let written: Result | undefined;
     if (data !== undefined && isNew) {
       const insert = `${INSERT} ignore into ${record} (name, value, rev) select ?, ?, ${GROWN('0')} from (${held}) h`;
-      written = await this.#query(insert, [name, data, ...fence]);
+      written = await write(this.#query, insert, [name, data, ...fence]);
     } else if (data !== undefined) {
       const update = `update (${held}) h join ${record} r set r.value = ?, r.rev = ${GROWN('r.rev')} where r.name = ? and r.rev = ?`;
-      written = await this.#query(update, [...fence, data, name, rev]);
+      written = await write(this.#query, update, [...fence, data, name, rev]);
     } else if (!isNew) {
       const remove = `delete from ${record} where name = ? and rev = ? and exists (select 1 from (${held}) h)`;
-      written = await this.#query(remove, [name, rev, ...fence]);
+      written = await write(this.#query, remove, [name, rev, ...fence]);
     }
     if (written !== undefined && written.count > 0)
       return { stored: true, revision: data === undefined ? 0n : broughtBack(written.id, record) };
@@ -305,7 +290,7 @@ class MysqlLogs implements Logs {
     const append = `insert ignore into ${table} (name, pos, entry) select ?, ?, ? from (${held}) h
 where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? - 1)`;
     const values = [name, pos, Buffer.from(entry), ...(under === undefined ? [] : fenceOf(under)), pos, name, pos];
-    const isWritten = (await this.#query(append, values)).count > 0;
+    const isWritten = (await write(this.#query, append, values)).count > 0;
     if (!isWritten && under !== undefined) await checkHeld(this.#query, this.#tables, under);
     return isWritten;
   }
@@ -313,7 +298,7 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
   async remove(log: string, under?: Fence): Promise<void> {
     const held = under === undefined ? 'select 1 as held' : heldIn(this.#tables);
     const remove = `delete from ${this.#tables.log} where name = ? and exists (select 1 from (${held}) h)`;
-    const { count } = await this.#query(unchecked(remove), [
+    const { count } = await write(this.#query, unchecked(remove), [
       bytes(log),
       ...(under === undefined ? [] : fenceOf(under)),
     ]);

@@ -160,3 +160,11 @@ test('a saga whose step ends its process again and again is undone, and not thos
     const ends = await Promise.all(ids.map((id) => onlooker.run(id, id)));
     expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'compensated', 'completed', 'completed']);
   }));
+
+test('a saga goes on when an entry is refused though nobody else has written', () =>
+  simulated(async (shared, _env, engine) => {
+    const refuse = (): void => void vi.spyOn(engine.logs, 'append').mockResolvedValueOnce(false);
+    const steps = [{ name: 'pay', run: vi.fn().mockImplementationOnce(refuse) }];
+    expect(await shared.sagas('s', steps).run('x', 1)).toMatchObject({ kind: 'completed' });
+    await shared.close();
+  }));

@@ -231,8 +231,8 @@ export class SagaWorker<Tx, I, R> {
         await this.#journal.append(log, position, insteadOf(record, error));
         isReplaced = true;
       }
-      // A failover has lost the last entries: nobody else goes on with it.
-      isReplaced ||= (await this.#journal.read(log)).length < position;
+      // Nobody else has written there, as when a failover has lost the last entries: so nobody else goes on with it.
+      isReplaced ||= (await this.#journal.read(log)).length <= position;
       return false;
     };
     // A start that was cut off does not count, so that no pause may follow it.
