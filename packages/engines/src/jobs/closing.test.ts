@@ -75,3 +75,20 @@ test('an end that is not written down is told before close resolves, once', () =
     await pause(env, 60_000);
     expect(onError).toHaveBeenCalledOnce();
   }));
+
+test('another instance goes on soon with a run that was given back, however long its lease', () =>
+  simulated(async (shared, env, engine) => {
+    const options = { everyMs: 86_400_000, ttlMs: 1_800_000 };
+    const job = await shared.job('report', options, async ({ signal }) => {
+      await new Promise((_resolve, reject) => signal.addEventListener('abort', reject));
+    });
+    await job.runNow();
+    await pause(env, 1000);
+    const [other, work] = [new Coordinator(engine, env), vi.fn()];
+    await other.job('report', options, work);
+    await pause(env, 1000);
+    await shared.close();
+    await pause(env, 11_000);
+    expect(work).toHaveBeenCalledOnce();
+    await other.close();
+  }));

@@ -56,6 +56,8 @@ const FRESH_MS = 200;
 const LOOK_MS = 60_000;
 /** Who was too late for one run looks no sooner whether there is another. */
 const OTHERS_TURN_MS = 1000;
+/** And no later, however long the lease: it may have failed, or been given back. */
+const OTHERS_TURN_MAX_MS = 10_000;
 const RUN = new Operation('job.run');
 const AGAIN = new Backoff({ baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
 /** After an outage: the time for a question to time out, and for a client to connect. */
@@ -307,7 +309,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const next = this.#rules.calendar.next(now) ?? Number.POSITIVE_INFINITY;
     // What he has left half done is to be over by then, or that time is missed.
     const parts = this.#rules.missed === 'none' ? 2 : 1;
-    return Math.min(this.#ttlMs, Math.max(OTHERS_TURN_MS, (next - now) / parts));
+    return Math.min(this.#ttlMs, OTHERS_TURN_MAX_MS, Math.max(OTHERS_TURN_MS, (next - now) / parts));
   }
 
   /** To run again what was run for times to come would break the promise, and to say nothing would hide why it does not run. */
