@@ -192,3 +192,16 @@ test('a second outage is told, though one kind of question was not asked in betw
       await records.put(String(outages), Uint8Array.of(1), 0n);
     }
   }));
+
+test('a second outage is told to who has only read since the first', () =>
+  simulated(async (_shared, env, engine) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const { records } = tellingOutages(env, engine);
+    for (const outages of [1, 2]) {
+      const away = vi.spyOn(engine.records, 'get').mockRejectedValue(new EngineError('unavailable', 'ECONNREFUSED'));
+      for (let i = 0; i < 10; i++) await records.get('x').catch(() => pause(env, 2000));
+      await records.get('never again').catch(() => away.mockRestore());
+      for (let i = 0; i < 2; i++) await records.get('x').then(() => pause(env, 2000));
+      expect(warn).toHaveBeenCalledTimes(outages);
+    }
+  }));

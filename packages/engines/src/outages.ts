@@ -114,6 +114,8 @@ class Outage {
   #storeFailedAt = Number.NEGATIVE_INFINITY;
   /** The last write among failures. */
   #wroteAt = Number.NEGATIVE_INFINITY;
+  /** One of those that failed has been answered, and nothing has failed since. */
+  #isMending = false;
   #isTold = false;
   #hasAnswered = false;
 
@@ -168,7 +170,8 @@ class Outage {
       // In a cluster of Redis, meters are on other masters too.
       if (OF_METERS.includes(method) && this.#env.clock.monotonic() - this.#storeFailedAt <= GAP_MS) return;
       if (hasWritten(method, value)) this.#wroteAt = this.#env.clock.monotonic();
-      if (!this.#failing.delete(questionOf(method, subject)) && !hasWritten(method, value)) return;
+      if (this.#failing.delete(questionOf(method, subject))) this.#isMending = true;
+      if (!this.#isMending && !hasWritten(method, value)) return;
       // One whose disk is full still changes rows in their place.
       const since = this.#env.clock.monotonic() - INSISTING_MS;
       for (const failedAt of this.#failing.values()) if (failedAt > since) return;
@@ -182,6 +185,7 @@ class Outage {
     const silentMs = this.#silence?.lastedMs ?? 0;
     this.#silence = undefined;
     if (!isAway(error)) return;
+    this.#isMending = false;
     const now = this.#env.clock.monotonic();
     if (!OF_METERS.includes(method)) this.#storeFailedAt = now;
     if (this.#failing.size < FAILING_MAX || this.#failing.has(question)) this.#failing.set(question, now);

@@ -240,6 +240,12 @@ export class Cache<V> {
       const needsNoWait = isNew && ageMs <= freshMs + staleMs;
       const mayStand = needsNoWait || (isFailing && ageMs < freshMs + staleIfErrorMs);
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
+      // What this one has waited for may grow old sooner than it looks again.
+      const isAwaited = isNew && kept.isFailing !== true && stored!.revision !== (firstRevision ?? stored!.revision);
+      if (isAwaited && !needsNoWait && ageMs <= LOOK_MAX_MS) {
+        if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#place.lines.closing);
+        return old!;
+      }
       if (taken.kind === 'taken') {
         const filling = this.#fill(key, { name, token: taken.token, attempt }, stored?.revision ?? 0n, old);
         // An old value, which may stand in, may have been forgotten since it was read.

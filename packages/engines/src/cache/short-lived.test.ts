@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -14,3 +15,14 @@ test.each([1, 50])('nobody fails to get a value that takes a second, and is fres
     await Promise.all(instances);
   }),
 );
+
+test('instances that have waited for a value take it, though it is fresh for a millisecond', () =>
+  simulated(async (_shared, env, engine) => {
+    let loads = 0;
+    const load = (): Promise<number> => pause(env, 500).then(() => ++loads);
+    const caches = [1, 2, 3, 4].map(() => new Coordinator(engine, env).cache('rates', load, { freshMs: 1 }));
+    for (const round of [1, 2]) {
+      const got = caches.map((cache, i) => pause(env, 10 + 23 * i).then(() => cache.get('a')));
+      expect(await Promise.all(got)).toEqual(Array(4).fill(round));
+    }
+  }));

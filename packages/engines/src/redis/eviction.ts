@@ -5,7 +5,7 @@ import { type Run, scriptOf } from './client.ts';
 /** KEYS any: in a cluster, the node that has it. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
 
-/** What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. Undefined when this user may not ask. */
+/** What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. Undefined when this user may not ask, or is not told. */
 async function askEviction(
   run: Run,
   keys: readonly string[],
@@ -21,12 +21,14 @@ async function askEviction(
     return askEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';
-  const isBounded = Number(/^maxmemory:(\d+)/m.exec(memory)?.[1] ?? 0) > 0;
-  if (isBounded && policy.startsWith('allkeys-')) return { loses: 'everything', policy };
-  return { loses: isBounded && policy.startsWith('volatile-') ? 'leases' : 'nothing', policy };
+  const bound = /^maxmemory:(\d+)/m.exec(memory)?.[1];
+  if (bound === '0' || policy === 'noeviction') return { loses: 'nothing', policy };
+  if (bound === undefined || policy === 'unknown') return undefined;
+  if (policy.startsWith('allkeys-')) return { loses: 'everything', policy };
+  return { loses: policy.startsWith('volatile-') ? 'leases' : 'nothing', policy };
 }
 
-const UNCHECKED = `Redis: this user may not ask INFO whether the server deletes keys when it is full, or has no right to our keys: see that its maxmemory-policy is noeviction, and give { eviction: 'accept' }`;
+const UNCHECKED = `Redis: this user may not ask INFO whether the server deletes keys when it is full, is not told, or has no right to our keys: see that its maxmemory-policy is noeviction, and give { eviction: 'accept' }`;
 
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 

@@ -7,7 +7,7 @@ test.each([
   [{ ttlMs: 5000, copies: 2 }, 0],
 ])('calls with the options %j are warned of %i times', async (options, times) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const store = redis({ call: async () => 1 }).store('codes', { type: 'expiring' });
+  const store = redis({ call: async () => 1 }, { eviction: 'accept' }).store('codes', { type: 'expiring' });
   for (const key of 'ab') await store.set(key, 1, options as never);
   expect(warn).toHaveBeenCalledTimes(times);
 });
