@@ -331,6 +331,8 @@ export class Job<Tx = never> implements AsyncDisposable {
     let claimed!: Claim;
     // Whether the engine has it must be known: otherwise the run would count as one that vanished.
     await this.#insist(async () => {
+      // Once: a write that is refused may take longer than is waited for, each time.
+      const guess = claimed === undefined ? seen.page : undefined;
       await this.#book.change(
         (record) => {
           // That may have been written, and the answer lost.
@@ -343,7 +345,7 @@ export class Job<Tx = never> implements AsyncDisposable {
           return claimed.record;
         },
         held,
-        seen.page,
+        guess,
       );
     }, held);
     return { ...claimed, held, now, at };

@@ -61,7 +61,9 @@ export class Tenure {
   #startedAt = 0;
   /** Only who waits listens. */
   #hints: AbortController | undefined;
-  readonly #attempt: string;
+  #attempt: string;
+  /** What its questions have taken since the last was answered in time. */
+  #inVainMs = 0;
   #token: bigint | undefined;
   /** The kernel compares tokens as numbers; it gets the count of those won here. */
   #ordinal = 0;
@@ -268,23 +270,25 @@ export class Tenure {
     this.#owes = true;
     this.#asking = 'under way';
     const sentAt = this.#env.clock.monotonic();
+    const attempt = this.#attempt;
     const take = async (): Promise<Taken> => {
       let taken: Taken | undefined;
       try {
         const { mayOverlap = false } = this.#options;
-        taken = await this.#leases.take({ name, attempt: this.#attempt, ttlMs, waits, mayOverlap });
+        taken = await this.#leases.take({ name, attempt, ttlMs, waits, mayOverlap });
         // Also when it is too late: the engine is slow, and not silent.
         this.#admission.answered();
         return taken;
       } finally {
         // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end. Also when the answer was lost.
-        if (this.#isOver && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, this.#owed);
+        const isGivenUp = this.#isOver || attempt !== this.#attempt;
+        if (isGivenUp && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, { ...this.#owed, attempt });
       }
     };
     const behind = this.#silentMs > 0 ? `, after ${this.#silentMs} ms behind others` : '';
     this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}${behind}`, take).then(
       (taken) => this.#answered(id, sentAt, taken),
-      (error: unknown) => this.#failed(id, error),
+      (error: unknown) => this.#failed(id, sentAt, error),
     );
     this.#silentMs = 0;
   }
@@ -297,7 +301,7 @@ export class Tenure {
     const tookMs = this.#env.clock.monotonic() - sentAt;
     if (tookMs >= ttlMs * (1 - MARGIN)) {
       const message = `${name}: the answer took ${Math.ceil(tookMs)} ms, longer than a lease of ${ttlMs} ms lasts: give a longer ttlMs, unless this process stood still`;
-      return this.#failed(id, new EngineError('unavailable', message));
+      return this.#failed(id, sentAt, new EngineError('unavailable', message));
     }
     this.#hasAnswered = true;
     if (taken.token !== this.#token) this.#ordinal += 1;
@@ -313,6 +317,7 @@ export class Tenure {
   #busy(id: number, { retryAfterMs, holder, isTold }: Taken & { readonly kind: 'busy' }): void {
     this.#hasAnswered = true;
     this.#hasWaited = true;
+    this.#inVainMs = 0;
     this.#failures = 0;
     if (this.#isOver) return;
     if (!this.#options.waits) {
@@ -356,11 +361,11 @@ export class Tenure {
     }
   }
 
-  #failed(id: number, error: unknown): void {
+  #failed(id: number, sentAt: Instant, error: unknown): void {
     if (error instanceof EngineError && error.code === 'timed-out') this.#admission.timedOut();
     this.#makeWay();
     if (this.#isOver) return;
-    const { timeoutMs } = this.#options;
+    const { ttlMs, timeoutMs } = this.#options;
     // One that has timed out is given back when it ends.
     const isUnknown = error instanceof EngineError && error.code === 'unavailable' && error.outcome === 'unknown';
     this.#mayHaveArrived ||= this.#hasAnswered || isUnknown;
@@ -373,7 +378,20 @@ export class Tenure {
       return this.#events.failed(error);
     }
     this.#events.hindered(error);
-    this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });
+    this.#inVainMs += Math.min(this.#env.clock.monotonic() - sentAt, timeoutMs);
+    const isDeaf = !this.#isOver && this.#inVainMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
+    if (isDeaf) this.#beginAnew();
+    this.#step({ kind: 'failed', id, retryAfterMs: isDeaf ? this.#spread(2 * POLL_MS) : this.#pauseAfterFailure() });
+  }
+
+  /** Questions whose answers come too late may have won the lease, and would keep it from others for ever. */
+  #beginAnew(): void {
+    void releaseOrOwe(this.#leases, this.#owed);
+    this.#attempt = drawId(this.#env);
+    this.#inVainMs = 0;
+    this.#hints?.abort();
+    this.#hints = undefined;
+    this.#isListening = false;
   }
 
   #pauseAfterFailure(): number {
@@ -392,6 +410,7 @@ export class Tenure {
     };
     // A lost subscription costs time, nothing else. The next refusal subscribes again.
     const ended = (): void => {
+      if (signal.aborted) return;
       this.#isListening = false;
       const soon = Instant.add(this.#env.clock.monotonic(), POLL_MS * (1 + SPREAD));
       const isPausing = !this.#isOver && this.#token === undefined && this.#asking === 'no';

@@ -22,8 +22,9 @@ export function fenceOf({ name, token }: Fence): unknown[] {
   return [key, number, key, number, number];
 }
 
-/** `heldIn` in two statements: with `exists`, MySQL may find nothing when `kill query` meets it, and give no error. */
+/** A no of `heldIn` is confirmed in two statements: with `exists`, MySQL may find nothing when `kill query` meets it, and give no error. */
 export async function checkHeld(query: Query, tables: Tables, under: Fence): Promise<void> {
+  if ((await query(heldIn(tables), fenceOf(under))).count > 0) return;
   const isHeld =
     (await isLast(query, tables, under)) && (await query(overIn(tables), fenceOf(under).slice(2))).count === 0;
   if (!isHeld) throw leaseLost(under);

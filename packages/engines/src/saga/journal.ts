@@ -109,10 +109,12 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
 
   /** As long as the lease lasts nobody else goes on with a saga, so this one must not give up. */
   async #insist<T>(what: string, call: () => Promise<T>): Promise<T> {
-    for (let denials = 0; ; ) {
+    for (let denials = 0, limitMs = TIMEOUT_MS; ; ) {
       try {
-        return await this.#pace.run(() => limited(this.#env, TIMEOUT_MS, what, call));
+        return await this.#pace.run(() => limited(this.#env, limitMs, what, call));
       } catch (error) {
+        // It may take several round trips, on a link that is quick enough for the one which keeps the lease.
+        if (Object(error).code === 'timed-out') limitMs = Math.min(limitMs + TIMEOUT_MS, 5 * TIMEOUT_MS);
         const mayPass = isDenied(error)
           ? ++denials < DENIED_MS / AGAIN_MS
           : error instanceof EngineError && error.retryable;

@@ -50,7 +50,7 @@ interface Waiting {
 
 const NOTIFICATION = -1;
 const AUTH = -4;
-const CONNECT_MS = 1500;
+export const CONNECT_MS = 1500;
 
 export class Connection {
   /** Rings with the path of a node whose watch was triggered, once. */

@@ -56,3 +56,18 @@ test('a session that has moved reads nothing before its new server has caught up
 test('the numbers of requests begin again at 1', () => {
   expect([0, 2 ** 31 - 2, 2 ** 31 - 1].map(nextXid)).toEqual([1, 2 ** 31 - 1, 1]);
 });
+
+test.each([
+  ['no answer', true],
+  ['ECONNREFUSED', false],
+])('a session whose hellos end with %s for all its time is left to end: %s', async (why, isOver) => {
+  using open = vi.spyOn(Connection, 'open');
+  const connection = { isClosed: true, ask: async () => {} };
+  open.mockResolvedValueOnce({ connection, ticket: { id: 1n, timeoutMs: 4000 } } as never);
+  open.mockRejectedValue(new Error(`ZooKeeper: ${why}`));
+  const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
+  const session = new Session(access as never, 4000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
+  await session.stat('/q');
+  for (let i = 0; i < 5; i++) await expect(session.stat('/q')).rejects.toMatchObject({ code: 'unavailable' });
+  expect([session.isOver, open.mock.calls.length]).toEqual([isOver, isOver ? 4 : 6]);
+});

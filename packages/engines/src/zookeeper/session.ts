@@ -4,7 +4,7 @@
  */
 import { certificateFault } from '../certificates.ts';
 import { EngineError } from '../engine-error.ts';
-import { type Access, Connection, type Ticket, ZooKeeperRefusal } from './connection.ts';
+import { type Access, CONNECT_MS, Connection, type Ticket, ZooKeeperRefusal } from './connection.ts';
 import { Hearing, type Timing } from './hearing.ts';
 import {
   type Acl,
@@ -51,6 +51,8 @@ export class Session {
   #nextConfirmation: Promise<unknown> | undefined;
   #opening: Promise<Connection> | undefined;
   #at = 0;
+  /** Connections in a row whose hello was not answered in time. */
+  #unanswered = 0;
   #isOver = false;
 
   constructor(access: Ensemble, timeoutMs: number, timing: SessionTiming) {
@@ -63,7 +65,7 @@ export class Session {
     this.#ticket = { id: 0n, password: new Uint8Array(16), timeoutMs: this.#timeoutMs };
   }
 
-  /** The servers have forgotten it, with everything that lived by it. */
+  /** The servers have forgotten it, or are left to, with everything that lived by it. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -266,6 +268,7 @@ export class Session {
 
   async #connected(): Promise<Connection> {
     if (this.#connection?.isClosed === false) return this.#connection;
+    if (this.#isOver) throw ended();
     this.#opening ??= this.#open().finally(() => {
       this.#opening = undefined;
     });
@@ -286,16 +289,20 @@ export class Session {
         const { connection, ticket } = await Connection.open(address, this.#ticket, this.#access, silentMs);
         this.#accept(connection, ticket);
         connected();
+        this.#unanswered = 0;
         return connection;
       } catch (error) {
         if (this.#isOver) throw error;
         // The others may have the right certificate.
         const fault = error instanceof EngineError ? error : certificateFault('ZooKeeper', address.host, error);
         if (fault?.code === 'refused') refusals.push(fault);
+        if ((error as Error).message.endsWith('no answer')) this.#unanswered += 1;
         failure = error;
         this.#at += 1;
       }
     }
+    // Each hello may have kept it alive, and with it leases that have ended here and cannot be given back.
+    if (this.id !== 0n && this.#unanswered * CONNECT_MS >= this.#timeoutMs) this.#isOver = true;
     if (2 * refusals.length > addresses.length) throw refusals[0];
     const { message } = failure as Error;
     const tls = this.#access.tls === undefined ? 'wants TLS (give tls)' : 'speaks no TLS there';
@@ -309,7 +316,7 @@ export class Session {
     if (ticket.id === 0n) {
       this.#isOver = true;
       connection.close();
-      throw new EngineError('unavailable', 'ZooKeeper: the session has ended', { outcome: 'not-applied' });
+      throw ended();
     }
     if (ticket.timeoutMs < this.#timeoutMs) {
       connection.close();
@@ -362,6 +369,9 @@ export class Sessions {
 }
 
 function ignore(): void {}
+
+const ended = (): EngineError =>
+  new EngineError('unavailable', 'ZooKeeper: the session has ended', { outcome: 'not-applied' });
 
 export const codeOf = (error: unknown): number | undefined =>
   ((error as Error).cause as ZooKeeperRefusal | undefined)?.code;

@@ -1,0 +1,54 @@
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('a waiter whose answers come too late does not keep the lease from others, and gets it when it hears again', () =>
+  simulated(async (shared, env, engine) => {
+    let lateMs = 0;
+    const leases = new Proxy(engine.leases, {
+      get(port, name) {
+        const part = Reflect.get(port, name);
+        if (name !== 'take') return typeof part === 'function' ? part.bind(port) : part;
+        return (request: unknown) => part.call(port, request).finally(() => pause(env, lateMs));
+      },
+    });
+    const slow = new Coordinator(Object.create(engine, { leases: { value: leases } }), env);
+    const first = await shared.lock('x').take();
+    const waiting = slow.lock('x').run(({ token }) => token);
+    await pause(env, 1000);
+    lateMs = 6000;
+    await first.release();
+    await pause(env, 7000);
+    const next = await shared.lock('x').take({ waitMaxMs: 20_000 });
+    lateMs = 0;
+    await next.release();
+    expect(await waiting).toBeGreaterThan(next.token);
+  }));
+
+test('a job goes on where a write that is refused takes longer than is waited for', () =>
+  simulated(async (shared, env, { records }) => {
+    const work = vi.fn();
+    const job = await shared.job('x', { everyMs: 60_000 }, work);
+    const put = records.put.bind(records);
+    let isFirst = true;
+    records.put = async (...given) => {
+      const answer = await put(...given);
+      const isLate = isFirst || !answer.stored;
+      isFirst = false;
+      if (isLate) await pause(env, 6000);
+      return answer;
+    };
+    await pause(env, 90_000);
+    expect(work).toHaveBeenCalled();
+    await job.stop();
+  }));
+
+test('a saga ends where each entry of its journal takes longer than is waited for at first', () =>
+  simulated(async (shared, env, { logs }) => {
+    const append = logs.append.bind(logs);
+    logs.append = (...given) => append(...given).finally(() => pause(env, 7000));
+    const ended = shared.sagas('s', [{ name: 'a', run: () => 1 }]).run('x', 1);
+    expect(await Promise.race([ended, pause(env, 120_000)])).toMatchObject({ kind: 'completed' });
+    await shared.close();
+  }));
