@@ -80,3 +80,7 @@ test.each([
 ])('that %s is not found may be for a right: %s', (table, mayBe) => {
   expect(isDenied(new EngineError('not-prepared', `relation "${table}" does not exist`))).toBe(mayBe);
 });
+
+test('an expired password says nothing against what was to be written', () => {
+  expect(isDenied(new EngineError('refused', 'MySQL: You must SET PASSWORD (1820)'))).toBe(true);
+});

@@ -1,8 +1,8 @@
 import { EngineError } from './engine-error.ts';
 
-/** Of etcd, Quorate and Consul; PostgreSQL; MySQL; Redis, also within a script; ZooKeeper. */
+/** Of etcd, Quorate and Consul; PostgreSQL; MySQL, also for a password that has expired; Redis, also within a script; ZooKeeper. */
 const DENIED =
-  /permission denied|\(42501\)|\((?:1044|1142|1143|1227)\)|NOPERM|ACL failure|script can't (?:run|access)|^ZooKeeper: not allowed/i;
+  /permission denied|\(42501\)|\((?:1044|1142|1143|1227|1820)\)|NOPERM|ACL failure|script can't (?:run|access)|^ZooKeeper: not allowed/i;
 
 /** A right is missing, which says nothing against what was to be written. Scripts that revoke all and grant anew take rights away for a moment. */
 export function isDenied(error: unknown): boolean {

@@ -21,7 +21,7 @@ test('what waits for a connection to a silent address goes to the next one, and 
   for (const server of servers) server.close().closeAllConnections();
 });
 
-test.each([200, 404, 429])('an address whose proxy answers %i is passed over', async (status) => {
+test.each([200, 404, 408, 429])('an address whose proxy answers %i is passed over', async (status) => {
   const servers = [
     createServer((_request, response) => response.writeHead(status).end(`{"code":${status}}`)),
     createServer((_request, response) => response.end('{"Results":[],"header":{}}')),

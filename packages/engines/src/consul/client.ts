@@ -149,7 +149,7 @@ export class ConsulClient {
 
   async #ask(question: Question, isExpected: Expected): Promise<Answer> {
     const isOwn = (answer: Answer): boolean =>
-      isExpected(answer) || !(isOfProxy(answer.status) || answer.status === 429);
+      isExpected(answer) || !(isOfProxy(answer.status) || LATER.includes(answer.status));
     const answer = await this.#endpoints.ask({ ...question, headers: this.#headers }, isOwn);
     if (isExpected(answer)) {
       this.#hasAnswered = true;
@@ -165,6 +165,9 @@ export class ConsulClient {
 /** Of an answer that is not as expected: a proxy that finds no agent, or shows its page for times of maintenance. */
 const isOfProxy = (status: number): boolean => status < 400 || status === 404;
 
+/** The request took too long to arrive, or was one too many. */
+const LATER: readonly number[] = [408, 429];
+
 function refusal({ status, text }: Answer): EngineError {
   const said = `Consul: ${cutTo(text.trim(), 200) || `status ${status}`}`;
   if (/Session TTL/.test(text))
@@ -172,7 +175,7 @@ function refusal({ status, text }: Answer): EngineError {
       'refused',
       `${said}: give a ttlMs in between, and say ttlMinMs if the server has another session_ttl_min`,
     );
-  if (status >= 500 || status === 429) return new EngineError('unavailable', said);
+  if (status >= 500 || LATER.includes(status)) return new EngineError('unavailable', said);
   const advice = {
     401: 'give a token',
     403: 'give a token that may write the keys of the prefix, and sessions; for lists, one that may read them (to a command as consul://TOKEN@host)',

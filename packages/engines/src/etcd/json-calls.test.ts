@@ -18,6 +18,7 @@ test.each([
 test('what a proxy says is an outage; that it knows no such page, only once etcd has answered', async () => {
   const answers: [number, string][] = [
     [404, 'no'],
+    [408, 'too slow'],
     [429, 'later'],
     [500, '{"message":"no member"}'],
     [503, '{"code":503,"message":"no member"}'],
@@ -39,7 +40,7 @@ test('what a proxy says is an outage; that it knows no such page, only once etcd
   const seen: unknown[] = [];
   while (answers.length > 0) seen.push(await calls.ask('/v3/kv/range', {}).catch(({ code }) => code));
   expect(seen).toEqual([
-    ...['refused', 'unavailable', 'unavailable', 'unavailable', 'refused'],
+    ...['refused', 'unavailable', 'unavailable', 'unavailable', 'unavailable', 'refused'],
     { header: {} },
     ...Array<string>(6).fill('unavailable'),
   ]);

@@ -187,9 +187,9 @@ function objectIn(text: string): Told & { readonly error?: unknown } {
   }
 }
 
-/** Of a load balancer that finds no member, or has too much to do. Some say that they know no such page, or have one for that case. */
+/** Of a load balancer that finds no member, has too much to do, or has waited too long for the request. Some say that they know no such page, or have one for that case. */
 const isOfProxy = (status: number, hasAnswered: boolean): boolean =>
-  status >= 500 || status === 429 || (hasAnswered && (status === 404 || status < 400));
+  status >= 500 || status === 408 || status === 429 || (hasAnswered && (status === 404 || status < 400));
 
 /** At a glance, for the choice of an address. */
 const looksOwn = ({ status, text }: Answer): boolean =>
