@@ -14,3 +14,6 @@ export function moreRows(found: number, made: Rows | undefined, amount: number, 
   if (made !== undefined && found < made[1]) return made[0] === 0 ? undefined : [0, made[1]];
   return [found, Math.min(max, found + Math.max(ROWS_FIRST, Math.min(3 * found, CALLS_AHEAD * amount), amount))];
 }
+
+/** How often a statement is repeated that took nothing though there is enough: others were just making the rows, or had them locked. */
+export const RACES_MAX = 10;

@@ -354,6 +354,21 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
+  test('a quota gives places that a rival had locked for a moment', () =>
+    asked((rival) =>
+      asked(async (client) => {
+        const query = (text: string, values?: unknown[]) =>
+          client.query(text, values).finally(() => rival.query('rollback'));
+        const shared = postgres({ query }, { schema: 'rivals' });
+        await shared.prepare();
+        await rival.query(`insert into rivals.quorate_quota select 'x', generate_series(0, 2), now()`);
+        await rival.query('begin; select from rivals.quorate_quota limit 2 for update');
+        expect(await shared.limit('x', { max: 3, windowMs: 60_000 }).tryTake({ amount: 2 })).toMatchObject({
+          taken: true,
+        });
+      }),
+    ));
+
   test('rows of limits come as they are needed, and go when nobody has used them for an hour', () =>
     asked(async (client) => {
       const open = () => postgres(client, { schema: 'tidy' });

@@ -1,7 +1,7 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it counts. */
 
 import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
-import { moreRows, type Rows } from '../quota-rows.ts';
+import { moreRows, RACES_MAX, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import { broughtBack, type Query } from './client.ts';
 import { bytes, microseconds, NOW, NUMBERS, unchecked } from './expressions.ts';
@@ -16,9 +16,6 @@ export const meterStatements = ({ meter, quota }: MeterTables): string[] => [
   `create table if not exists ${quota} (
   name varbinary(600), place int, free_at bigint not null, primary key (name, place), index free (name, free_at)) engine = InnoDB`,
 ];
-
-/** How often a statement is repeated that took nothing though there is enough: others were just making the rows, or had them locked. */
-const RACES_MAX = 10;
 
 /** Of new rows: free, and not yet taken for unused. */
 const A_WHILE_AGO = `${NOW} - ${microseconds(UNUSED_MS / 2)}`;

@@ -1,7 +1,7 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it counts. */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
-import { moreRows, ROWS_FIRST, type Rows } from '../quota-rows.ts';
+import { moreRows, RACES_MAX, ROWS_FIRST, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
 import { END } from './expressions.ts';
@@ -164,6 +164,8 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
       await this.#query(this.#quota.insert, [name, ...made]);
       answer = await ask();
     }
+    // The least wait: they are free.
+    for (let races = 0; answer.waitMs === 1 && races < RACES_MAX; races++) answer = await ask();
     if (isNew) this.#quota.unused.addedNow(name);
     // The server's clock was set back, or the window was longer before.
     if (answer.outlasts) await this.#query(this.#quota.correct, [name, windowMs]);
