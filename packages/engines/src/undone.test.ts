@@ -24,6 +24,12 @@ test('so is a generator', () => {
   expect(warn.mock.calls[0]?.[0]).toMatch(/a generator, which nobody runs/);
 });
 
+test('and a function', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfUndone('a delivery', () => {});
+  expect(warn.mock.calls[0]?.[0]).toMatch(/a function, which nobody calls/);
+});
+
 test('and a process that still runs', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnOfUndone('a backup', { exitCode: null, kill() {} });

@@ -34,14 +34,15 @@ export function handedOut<T>(result: T): T {
 
 /** Once for each `what` and doubt, of which there are few. */
 export function warnOfUndone(what: string, result: unknown): void {
-  if (typeof result !== 'object' || result === null) return;
-  const doubt = doubtAbout(what, result);
+  if (Object(result) !== result) return;
+  const doubt = doubtAbout(what, result as object);
   if (doubt === undefined || warned.has(what + doubt)) return;
   warned.add(what + doubt);
   globalThis.process?.emitWarning?.(`${what} counts as done, but has given ${doubt}`, { code: 'QUORATE_UNDONE' });
 }
 
 function doubtAbout(what: string, result: object): string | undefined {
+  if (typeof result === 'function') return 'a function, which nobody calls: call it, or hand it over itself';
   const [subscribe, pipe, ok, status, json] = ['subscribe', 'pipe', 'ok', 'status', 'json'].map((name) =>
     partOf(result, name),
   );

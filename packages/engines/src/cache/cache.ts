@@ -242,7 +242,7 @@ export class Cache<V> {
       const old = kept && { value: kept.value, ageMs, revision: stored!.revision };
       // What this one has waited for may grow old sooner than it looks again.
       const isAwaited = isNew && kept.isFailing !== true && stored!.revision !== (firstRevision ?? stored!.revision);
-      if (isAwaited && !needsNoWait && ageMs <= LOOK_MAX_MS) {
+      if (isAwaited && !needsNoWait && ageMs <= freshMs + staleMs + ENGINE_MS) {
         if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#place.lines.closing);
         return old!;
       }
@@ -292,8 +292,11 @@ export class Cache<V> {
       const isDeleted = stored === undefined && !goesByAge && taken.retryAfterMs > this.#fetchers.ttlMs + RETRY_MS;
       if (isDeleted && env.clock.monotonic() - startedAt > loadMs)
         return this.#fetchAlone(key, 0n, freshMs - taken.retryAfterMs);
-      // Consul ends the lease of one who has died after twice its time, which must leave time to fetch.
-      const waitMaxMs = 2 * Math.max(loadMs, this.#fetchers.ttlMs) + (this.#fetchers.goesByAge ? loadMs : 0) + RETRY_MS;
+      // Consul ends the lease of one who has died after twice its time, and elsewhere he may just have renewed it: that must leave time to fetch.
+      const waitMaxMs =
+        2 * Math.max(loadMs, this.#fetchers.ttlMs) +
+        (this.#fetchers.goesByAge ? loadMs : Math.ceil(loadMs / 3)) +
+        RETRY_MS;
       if (lastedMs > waitMaxMs) {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.

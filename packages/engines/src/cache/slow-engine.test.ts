@@ -41,7 +41,7 @@ test('who has seen the value of another too late, and fails to fetch its own, is
       .cache('c', load, { freshMs: 200, staleIfErrorMs: 60_000, loadMs: 1000, onError() {} })
       .get('k');
     await pause(env, 900);
-    await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall() - 500, attempt: '' }), 0n);
+    await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall() - 2500, attempt: '' }), 0n);
     expect(await given).toBe('old');
     expect(load).toHaveBeenCalledOnce();
   }));

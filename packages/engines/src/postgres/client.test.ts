@@ -6,6 +6,7 @@ test.each([
   ['an address', 'postgres://localhost', 'client must be a pg.Pool'],
   ['a class', class Pool {}, 'not the function Pool'],
   ['a client of MySQL', { query: () => {}, escapeId: () => {} }, 'hand it to mysql()'],
+  ['a pool of Slonik', { query() {}, oneFirst() {}, maybeOneFirst() {} }, 'is one of Slonik'],
   ['what neon() gives', Object.assign(() => {}, { query() {}, unsafe() {}, transaction() {} }), 'hand over the Pool'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => postgres(client as never)).toThrow(message);

@@ -42,6 +42,8 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   // It has a `query` too, and would answer each statement with a syntax error.
   if (typeof query === 'function' && 'escapeId' in client)
     throw invalid(`${what} is one of MySQL: hand it to mysql() of quorate/engines/mysql`);
+  if (typeof query === 'function' && 'oneFirst' in client && 'maybeOneFirst' in client)
+    throw invalid(`${what} is one of Slonik, which takes no statement as text: hand over one of pg or postgres.js`);
   // Neon's: its `unsafe` sends nothing.
   if (typeof client === 'function' && typeof query === 'function' && 'transaction' in client && !('begin' in client))
     throw invalid(`${what} asks over HTTP, where no transaction stays open: hand over the Pool of its package`);
@@ -60,9 +62,11 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     };
     return asking(client, ask);
   }
-  throw invalid(
-    `${what} must be a pg.Pool, a pg.Client or what postgres() of postgres.js gives, not ${shown(client)}${OF_AN_ORM}`,
-  );
+  const wanted =
+    what === 'tx'
+      ? 'a client of pg after begin, or what sql.begin() of postgres.js hands on'
+      : 'a pg.Pool, a pg.Client or what postgres() of postgres.js gives';
+  throw invalid(`${what} must be ${wanted}, not ${shown(client)}${OF_AN_ORM}`);
 }
 
 /** A `pg.Client` keeps what it is asked until somebody connects it: that may be never. Only its own fields tell. */
