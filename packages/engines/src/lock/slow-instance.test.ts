@@ -1,5 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
+import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -52,3 +53,19 @@ test('a saga ends where each entry of its journal takes longer than is waited fo
     expect(await Promise.race([ended, pause(env, 120_000)])).toMatchObject({ kind: 'completed' });
     await shared.close();
   }));
+
+test('a waiter that wakes with two questions under way does not give back what the second has won', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  await using shared = memory();
+  const { leases } = shared.engine;
+  const silence = () => new Promise<never>(() => {});
+  const take = vi.spyOn(leases, 'take').mockResolvedValueOnce({ kind: 'busy', retryAfterMs: 50 });
+  take.mockImplementationOnce(silence).mockImplementationOnce(silence);
+  const waiting = shared.lock('x').take();
+  await vi.advanceTimersByTimeAsync(6000);
+  // No promise goes on between these timers.
+  vi.advanceTimersByTime(10_000);
+  await using held = await waiting;
+  expect(await shared.locks()).toMatchObject([{ token: held.token }]);
+});

@@ -64,6 +64,7 @@ export class Tenure {
   #attempt: string;
   /** What its questions have taken since the last was answered in time. */
   #inVainMs = 0;
+  #lastTake = 0;
   #token: bigint | undefined;
   /** The kernel compares tokens as numbers; it gets the count of those won here. */
   #ordinal = 0;
@@ -268,6 +269,7 @@ export class Tenure {
       return this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(PAUSE_MIN_MS) });
     }
     this.#owes = true;
+    this.#lastTake = id;
     this.#asking = 'under way';
     const sentAt = this.#env.clock.monotonic();
     const attempt = this.#attempt;
@@ -379,7 +381,9 @@ export class Tenure {
     }
     this.#events.hindered(error);
     this.#inVainMs += Math.min(this.#env.clock.monotonic() - sentAt, timeoutMs);
-    const isDeaf = !this.#isOver && this.#inVainMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
+    // After a sleep the next question may be under way, and about to be granted.
+    const isIdle = !this.#isOver && id === this.#lastTake;
+    const isDeaf = isIdle && this.#inVainMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
     if (isDeaf) this.#beginAnew();
     this.#step({ kind: 'failed', id, retryAfterMs: isDeaf ? this.#spread(2 * POLL_MS) : this.#pauseAfterFailure() });
   }
