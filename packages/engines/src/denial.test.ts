@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { certificateFault } from './certificates.ts';
 import { Coordinator } from './coordinator.ts';
 import { isDenied } from './denial.ts';
 import { EngineError } from './engine-error.ts';
@@ -84,3 +85,31 @@ test.each([
 test('an expired password says nothing against what was to be written', () => {
   expect(isDenied(new EngineError('refused', 'MySQL: You must SET PASSWORD (1820)'))).toBe(true);
 });
+
+test.each([
+  { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' },
+  { code: 'ERR_TLS_CERT_ALTNAME_INVALID' },
+  { message: 'alert bad certificate' },
+  { message: 'wrong version number' },
+])('nor does %o of a new connection', (error) => {
+  expect(isDenied(certificateFault('etcd', 'the server', error))).toBe(true);
+});
+
+test('no refusal of a small result undoes a saga', () =>
+  simulated(async (shared, env, engine) => {
+    const refuse = () => void vi.spyOn(engine.logs, 'append').mockRejectedValueOnce(new EngineError('refused', 'no'));
+    const steps = [{ name: 'a', run: vi.fn().mockImplementationOnce(refuse), compensate() {} }];
+    await Promise.allSettled([shared.sagas('s', steps).run('x', 1)]);
+    await shared.close();
+    await using next = new Coordinator(engine, env);
+    const sagas = next.sagas('s', steps);
+    void sagas.recover();
+    expect(await sagas.run('x', 1)).toMatchObject({ kind: 'completed' });
+  }));
+
+test.each(["etcd: status 403 and 'RBAC'", 'Consul: RBAC: give a token'])(
+  'a right may be missing at a proxy: %s',
+  (said) => {
+    expect(isDenied(new EngineError('refused', said))).toBe(true);
+  },
+);

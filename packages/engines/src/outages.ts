@@ -85,7 +85,7 @@ const LOGIN_REFUSALS: readonly RegExp[] = [
   /^PostgreSQL: .*(\(28(000|P01)\)|password must be a)/s,
   /^MySQL: .*(\((1044|1045|1129|1130|1184|1698|1862|3118|3955|4150|4151)\)|public key)/is,
   /^Redis: (WRONGPASS|NOAUTH) /,
-  /invalid user ID or password|ACL not found/,
+  /invalid user ID or password|invalid auth token|ACL not found/,
 ];
 
 /** A login that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */

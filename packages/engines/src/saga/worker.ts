@@ -337,10 +337,13 @@ function withAskedPause<I, R>(
 const isUnfit = (error: unknown): error is EngineError =>
   error instanceof EngineError && error.code === 'refused' && !isDenied(error);
 
+/** Characters. Whatever is wrong when so few are refused, it is no reason to undo a saga. */
+const ALWAYS_FITS = 1000;
+
 /** A result that the engine refuses, most often for its size, counts as one that JSON cannot hold: the step was done, and will not be better the next time. */
 function insteadOf<I, R>(record: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
   const isResult = record.kind === 'done' && record.direction === 'forward';
-  if (!(isResult && isUnfit(error))) throw error;
+  if (!(isResult && isUnfit(error) && JSON.stringify(record).length > ALWAYS_FITS)) throw error;
   const { step, direction } = record;
   const why = `what step ${step} gives cannot be kept: ${error.message}`;
   return { kind: 'unknown', step, direction, isFinal: true, why };
