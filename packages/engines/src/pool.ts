@@ -19,6 +19,9 @@ interface MysqlPool {
 
 type Pool = PgPool & MysqlPool;
 
+/** Like `in`, also through a `Proxy` that opens its pool at first use, and hands on only what is read. */
+export const has = (client: object, name: string): boolean => name in client || Reflect.get(client, name) !== undefined;
+
 /** Undefined: there is no bound, or it is not known. */
 function connectionsMax(client: unknown): number | undefined {
   const { pool, config, options } = client as Pool;

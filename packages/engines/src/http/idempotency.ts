@@ -14,6 +14,8 @@ const OPTIONS: Names<IdempotencyOptions> = { required: true, sender: true, ttlMs
 // biome-ignore lint/suspicious/noExplicitAny: the types of three frameworks, of which none is imported
 export type IdempotencyMiddleware = (...parameters: any[]) => any;
 
+const ELSEWHERE = 'idempotency(shared) is for use() of Express and Hono, and for register() of Fastify';
+
 /**
  * A POST or PATCH that comes again with its `Idempotency-Key` gets the first answer, from any instance of the application, and is not carried out again. 409 while
  * the first is in progress, 422 when the key came with another request. All answers are kept but those that ask to come again:
@@ -38,10 +40,12 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
     // Koa's have two parameters, too.
     if (typeof second === 'function' && typeof Object(first).req?.header === 'function')
       return answerHono(shared, options, first as HonoContext, second as () => Promise<void>);
-    throw invalid('idempotency(shared) is for use() of Express and Hono, and for register() of Fastify');
+    throw invalid(ELSEWHERE);
   };
   // Adapters wait for `next` only when there are three parameters, which Fastify refuses of an async function.
   const middleware: IdempotencyMiddleware = (first, second, third) => {
+    // Elysia would only print a rejection, and serve without it.
+    if (second === undefined && typeof Object(first).addHook !== 'function') throw invalid(ELSEWHERE);
     const answering = answer(first, second, third);
     // restify goes on when a promise resolves, whatever was answered.
     return typeof Object(first).getRoute === 'function' ? void answering.catch(third) : answering;

@@ -1,6 +1,7 @@
 /** The application's own client as one function. Recognised by its shape: nothing of `mysql2` is imported. */
 import { certificateFault } from '../certificates.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { has } from '../pool.ts';
 
 /** Pools and connections of `mysql2/promise`. */
 export interface MysqlPromiseClient {
@@ -45,7 +46,9 @@ export function queryOf(client: MysqlClient, what: string): Query {
   const { promise } = (client ?? {}) as Partial<MysqlCallbackClient>;
   const asking = typeof promise === 'function' ? (client as MysqlCallbackClient).promise() : client;
   if (typeof (asking as MysqlPromiseClient | undefined)?.query !== 'function')
-    throw invalid(`${what} must be a pool of mysql2 or mysql2/promise, not ${shown(client)}`);
+    throw invalid(
+      `${what} must be a ${what === 'tx' ? 'connection' : 'pool'} of mysql2 or mysql2/promise, not ${shown(client)}`,
+    );
   // It has a `query` too, and would answer each statement with a syntax error.
   if ('escapeIdentifier' in client || 'totalCount' in client)
     throw invalid(`${what} is one of PostgreSQL: hand it to postgres() of quorate/engines/postgres`);
@@ -59,7 +62,7 @@ export function queryOf(client: MysqlClient, what: string): Query {
   const ask = (sql: string, values?: readonly unknown[]): Promise<[unknown, unknown]> =>
     (asking as MysqlPromiseClient).query({ sql, values, ...ROWS } as unknown as string);
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.
-  const isPool = 'getConnection' in (asking as object);
+  const isPool = has(asking as object, 'getConnection');
   return async (sql, values) => {
     const answer = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
     if (!Array.isArray(answer))

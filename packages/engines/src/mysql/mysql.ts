@@ -11,7 +11,7 @@ import { EngineError, invalid } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
-import { metered, obstacleOf, takesMaxOn } from '../pool.ts';
+import { has, metered, obstacleOf, takesMaxOn } from '../pool.ts';
 import type {
   Fence,
   Guarantees,
@@ -428,6 +428,6 @@ export function mysql(client: MysqlClient, options: MysqlOptions = {}): Coordina
   return new Coordinator(
     new MysqlEngine(client, options),
     options.env ?? ownEnv(),
-    hearErrors('getConnection' in client ? client : undefined),
+    hearErrors(has(client, 'getConnection') ? client : undefined),
   );
 }

@@ -1,4 +1,4 @@
-import { hasOnlyOne } from '../pool.ts';
+import { has, hasOnlyOne } from '../pool.ts';
 import type { MysqlClient, Query } from './client.ts';
 import { IN_TRANSACTION } from './within.ts';
 
@@ -6,7 +6,7 @@ const warned = new WeakSet<object>();
 
 /** `query`, with a warning for the first answer that shows an open transaction in a pool. Tests leave a transaction open on purpose, on a pool of one. */
 export function warningOfOpenTransactions(client: MysqlClient, query: Query): Query {
-  if (!('getConnection' in client) || hasOnlyOne(client)) return query;
+  if (!has(client, 'getConnection') || hasOnlyOne(client)) return query;
   return async (sql, values) => {
     const result = await query(sql, values);
     if (((result.serverStatus ?? 0) & IN_TRANSACTION) === 0 || warned.has(client)) return result;

@@ -6,7 +6,15 @@ import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
 import { anotherTransaction, type Claimed, type Pinned, type Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
-import { asked, type MysqlClient, type MysqlPromiseClient, queryOf, saysReadOnly, undoneBy } from './client.ts';
+import {
+  asked,
+  type MysqlCallbackClient,
+  type MysqlClient,
+  type MysqlPromiseClient,
+  queryOf,
+  saysReadOnly,
+  undoneBy,
+} from './client.ts';
 import { bytes, either, GROWN, INSERT } from './expressions.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
 import { storedIn } from './stored.ts';
@@ -37,7 +45,7 @@ function endedEarly(error: unknown): unknown {
 
 /** Throws for a single connection. */
 export function poolOf(client: MysqlClient): Pool {
-  const pool = ('promise' in client ? client.promise() : client) as Partial<Pool>;
+  const pool = ((client as Partial<MysqlCallbackClient>).promise?.() ?? client) as Partial<Pool>;
   if (pool.getConnection !== undefined) return pool as Pool;
   const message = 'a single connection has one transaction at a time: give mysql() a pool, or hand on yours as tx';
   throw new EngineError('unsupported', message);

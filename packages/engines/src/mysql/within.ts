@@ -2,6 +2,7 @@
 
 import { EngineError, invalid } from '../engine-error.ts';
 import { isControl } from '../lent.ts';
+import { has } from '../pool.ts';
 import { endOf } from '../settled.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
 import { either } from './expressions.ts';
@@ -26,7 +27,7 @@ const outside = (): EngineError =>
   invalid('tx must be a connection within a transaction: what getConnection() gives, after beginTransaction()');
 
 function queryOn(tx: MysqlClient): Query {
-  if (typeof tx === 'object' && tx !== null && 'getConnection' in tx) throw outside();
+  if (typeof tx === 'object' && tx !== null && has(tx, 'getConnection')) throw outside();
   return queryOf(tx, 'tx');
 }
 

@@ -257,3 +257,11 @@ test('the event of a WebSocket, which has no words, is given some', async () => 
   const client = { query: () => Promise.reject({ [Symbol.toStringTag]: 'ErrorEvent' }) };
   await expect(postgres(client).locks()).rejects.toThrow('its WebSocket has failed');
 });
+
+test('a statement that has met the copy of an index is repeated, also on a pool that is opened at first use', async () => {
+  const message = 'duplicate key value violates unique constraint "quorate_expiry_pkey_ccnew"';
+  const errors = [Object.assign(new Error(message), { code: '23505', severity: 'ERROR' })];
+  const pool = { totalCount: 0, query: async () => (errors.length > 0 ? Promise.reject(errors.pop()) : { rows: [] }) };
+  const lazy = new Proxy({} as PostgresClient, { get: (_target, name) => Reflect.get(pool, name) });
+  expect(await postgres(lazy).engine.records.get('k')).toBeUndefined();
+});

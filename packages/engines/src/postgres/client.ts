@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { certificateFault } from '../certificates.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { has } from '../pool.ts';
 import { warnOfVersion3 } from './unsafe-clients.ts';
 
 /** `pg.Pool`, `pg.Client` and what `pool.connect()` gives. */
@@ -82,7 +83,7 @@ const unconnected = (): EngineError =>
 
 /** Pools, and postgres.js itself, take another connection for each statement, which is a transaction of its own there. */
 export const isShared = (client: PostgresClient): boolean =>
-  'unsafe' in client ? !('savepoint' in client || 'release' in client) : 'totalCount' in client;
+  has(client, 'unsafe') ? !(has(client, 'savepoint') || has(client, 'release')) : has(client, 'totalCount');
 
 /** Pgpool-II would send reads to a standby, which may be behind. */
 const atPrimary = (text: string): string => (/^(?:select|with)/.test(text) ? `/*NO LOAD BALANCE*/ ${text}` : text);
@@ -102,7 +103,9 @@ async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
     try {
       return await ask();
     } catch (error) {
-      if (!UNDONE.has(codeOf(error) as string)) throw error;
+      // `on conflict` may miss the copy of an index that is rebuilt concurrently, which may have got its name by now.
+      const isOfCopy = codeOf(error) === '23505' && /_cc(?:new|old)|quorate_expiry_pkey/.test(messageOf(error));
+      if (!isOfCopy && !UNDONE.has(codeOf(error) as string)) throw error;
       if (attempt === ATTEMPTS_MAX)
         throw new EngineError('unavailable', `PostgreSQL: ${messageOf(error)}`, {
           cause: error,
@@ -141,7 +144,7 @@ export function queryWithin(tx: PostgresClient): Query {
   const query = queryOf(tx, 'tx');
   if (isShared(tx)) throw outside();
   warnOfVersion3(tx);
-  const isReserved = 'unsafe' in tx && !('savepoint' in tx);
+  const isReserved = has(tx, 'unsafe') && !has(tx, 'savepoint');
   return async (text, params) => {
     // `begin` may be on its way. What is written outside stays, whatever is said afterwards.
     if (isOutside(tx)) await query('select 1');

@@ -3,7 +3,7 @@ import { Coordinator } from '../coordinator.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
-import { hasOnlyOne, metered } from '../pool.ts';
+import { has, hasOnlyOne, metered } from '../pool.ts';
 import type { Guarantees, Joined, Logs, Meters, Records } from '../ports.ts';
 import { Turns } from '../turns.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
@@ -147,7 +147,7 @@ export function postgres(client: PostgresClient, options: PostgresOptions = {}):
   const own = owning(options?.subscriber);
   const engine = new PostgresEngine(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
-  const pool = 'totalCount' in client ? client : undefined;
+  const pool = has(client, 'totalCount') ? client : undefined;
   const ears = hearErrors(pool, options.subscriber);
   return new Coordinator(engine, options.env ?? ownEnv(), {
     [Symbol.dispose]() {

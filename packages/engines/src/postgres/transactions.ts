@@ -3,6 +3,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
 import { anotherTransaction, type Pinned, type Transactions } from '../once/transactions.ts';
+import { has } from '../pool.ts';
 import { type EngineEnv, limited } from '../world.ts';
 import {
   asked,
@@ -67,8 +68,8 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   run<T>(work: (tx: PostgresClient) => Promise<T>): Promise<T> {
     const { client } = this;
-    if ('begin' in client) return withPostgresJs(client as PostgresJs, work);
-    if ('totalCount' in client) return withPool(this.#env, client as unknown as PgPool, work);
+    if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work);
+    if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
     const message = 'a single connection has one transaction at a time: give postgres() a pool, or hand on yours as tx';
     throw new EngineError('unsupported', message);
   }

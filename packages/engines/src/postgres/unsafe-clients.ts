@@ -1,5 +1,5 @@
 /** Warnings of clients whose statements may run in another transaction than is meant. They are the application's, so only it can mend that. */
-import { hasOnlyOne } from '../pool.ts';
+import { has, hasOnlyOne } from '../pool.ts';
 
 interface Connection {
   /** Otherwise its commit may be on the way. */
@@ -17,7 +17,7 @@ const watched = new WeakSet<object>();
 
 /** Once for each `pg.Pool`. Tests leave a transaction open on purpose, on a pool of one. */
 export function warnOfOpenTransactions(client: object): void {
-  if (!('totalCount' in client) || hasOnlyOne(client) || watched.has(client)) return;
+  if (!has(client, 'totalCount') || hasOnlyOne(client) || watched.has(client)) return;
   watched.add(client);
   let hasWarned = false;
   (client as Pool).on?.('acquire', (connection) => {
