@@ -254,7 +254,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /**
    * For the end of the process, as in a handler of SIGTERM: who waits is sent away, who holds something is asked to stop by its signal, and what is still held after `timeoutMs`
    * is given back, for which a silent engine gets 5 seconds more. After an outage, or with hardly any time, a lease or an instance may be left to expire.
-   * The application's client stays open. Work that calls it, as a job or a delivery, must not await it: it waits for that work.
+   * The application's client stays open. Work that calls it, as a job or a delivery, must not await it: it waits for that work. A second call does not shorten the `jobsMs` and `requestsMs` of the first.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
@@ -269,8 +269,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     if (grace !== undefined) await grace;
     this.#stop();
     const open = [this.#holdings, this.#transactions, this.#running.runs];
-    const ended = (): Promise<unknown> => Promise.all(open.map((each) => each.emptied()));
-    if (open.some(({ size }) => size > 0)) await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
+    const isBusy = (): boolean => open.some(({ size }) => size > 0);
+    const ended = async (): Promise<void> => {
+      // A `once` may begin meanwhile.
+      while (isBusy()) await Promise.all(open.map((each) => each.emptied()));
+    };
+    if (isBusy()) await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
     // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
     const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
     const release = (): Promise<unknown> => Promise.allSettled([...this.#holdings].map((held) => held.release()));

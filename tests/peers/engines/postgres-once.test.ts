@@ -307,6 +307,20 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       expect([await pay('a\\b'), await pay('twice')]).toEqual(['a\\b', 'a\\b']);
     });
 
+    test('is waited for by a close that began before it', async () => {
+      const shared = postgres(sql);
+      const held = await shared.lock('report').take();
+      const ends: string[] = [];
+      const closed = shared.close().then(() => ends.push('closed'));
+      const released = held.release();
+      await shared.once('pay', async () => {
+        await pause(200);
+        ends.push('paid');
+      });
+      await Promise.all([released, closed]);
+      expect(ends).toEqual(['paid', 'closed']);
+    });
+
     test('may be a list of queries, with fragments and savepoints', async () => {
       await postgres(sql).once('pay', (tx) => [
         tx`insert into ${tx('t')} ${tx`values (1)`}`,

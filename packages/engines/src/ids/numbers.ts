@@ -1,6 +1,6 @@
 import { WallTime } from '@quorate/patterns/base';
 import type { WorkerIdRegistry } from '@quorate/patterns/ids';
-import { inTime } from '../in-time.ts';
+import { ANSWER_MS, inTime } from '../in-time.ts';
 import { owe, releaseOwed } from '../lock/owed.ts';
 import type { Leases, Records } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
@@ -13,7 +13,6 @@ interface Own {
   ordinal: number;
 }
 
-const ANSWER_MS = 3000;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 

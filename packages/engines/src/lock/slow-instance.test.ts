@@ -1,31 +1,38 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
-test('a waiter whose answers come too late does not keep the lease from others, and gets it when it hears again', () =>
+test.each([6000, 250])('a waiter whose questions end after %i ms without an answer lets others have the lease', (ms) =>
   simulated(async (shared, env, engine) => {
     let lateMs = 0;
+    const lose = async (): Promise<void> => {
+      if (lateMs === 0) return;
+      await pause(env, lateMs);
+      throw new EngineError('unavailable', 'Command timed out');
+    };
     const leases = new Proxy(engine.leases, {
       get(port, name) {
         const part = Reflect.get(port, name);
         if (name !== 'take') return typeof part === 'function' ? part.bind(port) : part;
-        return (request: unknown) => part.call(port, request).finally(() => pause(env, lateMs));
+        return (request: unknown) => part.call(port, request).finally(lose);
       },
     });
     const slow = new Coordinator(Object.create(engine, { leases: { value: leases } }), env);
     const first = await shared.lock('x').take();
     const waiting = slow.lock('x').run(({ token }) => token);
     await pause(env, 1000);
-    lateMs = 6000;
+    lateMs = ms;
     await first.release();
     await pause(env, 7000);
     const next = await shared.lock('x').take({ waitMaxMs: 20_000 });
     lateMs = 0;
     await next.release();
     expect(await waiting).toBeGreaterThan(next.token);
-  }));
+  }),
+);
 
 test('a job goes on where a write that is refused takes longer than is waited for', () =>
   simulated(async (shared, env, { records }) => {

@@ -44,6 +44,7 @@ const POLL_HINTED_MS = 5000;
 const MARGIN = 0.1;
 /** The part by which a pause is longer at most. */
 const SPREAD = 0.25;
+const AT_ONCE_MS = 40;
 
 export class Tenure {
   readonly #leases: Leases;
@@ -62,7 +63,7 @@ export class Tenure {
   /** Only who waits listens. */
   #hints: AbortController | undefined;
   #attempt: string;
-  /** What its questions have taken since the last was answered in time. */
+  /** For how long it has asked since the last answer that came in time. */
   #inVainMs = 0;
   #lastTake = 0;
   #token: bigint | undefined;
@@ -380,12 +381,14 @@ export class Tenure {
       return this.#events.failed(error);
     }
     this.#events.hindered(error);
-    this.#inVainMs += Math.min(this.#env.clock.monotonic() - sentAt, timeoutMs);
+    const [tookMs, pauseMs] = [this.#env.clock.monotonic() - sentAt, this.#pauseAfterFailure()];
+    // What fails at once has found no server. A client may have a short time limit of its own.
+    if (tookMs >= AT_ONCE_MS) this.#inVainMs += Math.min(tookMs + pauseMs, timeoutMs);
     // After a sleep the next question may be under way, and about to be granted.
     const isIdle = !this.#isOver && id === this.#lastTake;
     const isDeaf = isIdle && this.#inVainMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
     if (isDeaf) this.#beginAnew();
-    this.#step({ kind: 'failed', id, retryAfterMs: isDeaf ? this.#spread(2 * POLL_MS) : this.#pauseAfterFailure() });
+    this.#step({ kind: 'failed', id, retryAfterMs: isDeaf ? this.#spread(2 * POLL_MS) : pauseMs });
   }
 
   /** Questions whose answers come too late may have won the lease, and would keep it from others for ever. */
