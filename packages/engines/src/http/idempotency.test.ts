@@ -1,3 +1,5 @@
+import { IncomingMessage, ServerResponse } from 'node:http';
+import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { memory } from '../memory/index.ts';
 import { idempotency } from './idempotency.ts';
@@ -21,4 +23,16 @@ test('it has three parameters, by which koa-connect knows that it is to wait', (
 test('restify gets no promise, after which it would go on a second time', () => {
   let calls = 0;
   expect([idempotency(memory())({ method: 'GET', getRoute() {} }, {}, () => calls++), calls]).toEqual([undefined, 1]);
+});
+
+test('restify is told to stop when a request has been answered here', async () => {
+  const request = Object.assign(new IncomingMessage(new Socket()), { method: 'POST', getRoute() {} });
+  request.headers['idempotency-key'] = 'k'.repeat(5000);
+  const response = new ServerResponse(request);
+  expect(await new Promise((next) => idempotency(memory())(request, response, next))).toBe(false);
+  expect(response.statusCode).toBe(400);
+});
+
+test('a framework that takes the middleware for its plugin is stopped at once', () => {
+  expect(() => idempotency(memory())({ use() {} })).toThrow('is for use() of Express');
 });

@@ -46,9 +46,14 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   const middleware: IdempotencyMiddleware = (first, second, third) => {
     // Elysia would only print a rejection, and serve without it.
     if (second === undefined && typeof Object(first).addHook !== 'function') throw invalid(ELSEWHERE);
-    const answering = answer(first, second, third);
-    // restify goes on when a promise resolves, whatever was answered.
-    return typeof Object(first).getRoute === 'function' ? void answering.catch(third) : answering;
+    if (typeof Object(first).getRoute !== 'function') return answer(first, second, third);
+    // restify goes on when a promise resolves, whatever was answered; and counts a request as open until `next`.
+    let goesOn = false;
+    const next: Next = (error) => {
+      goesOn = true;
+      third(error);
+    };
+    return void answer(first, second, next).then(() => goesOn || third(false), third);
   };
   // Otherwise Fastify applies it to nothing but what is registered within.
   return Object.assign(middleware, { [Symbol.for('skip-override')]: true });
