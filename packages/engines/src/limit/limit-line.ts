@@ -14,8 +14,6 @@ import { AMOUNTS_MAX, KNOWN_MAX_MS, Refusals } from './refusals.ts';
 const IMPATIENT_TURNS = 10;
 /** A question that comes at the very moment may find a debt that is nothing but rounding. */
 const ROUNDING_MS = 0.01;
-/** For the answer's way. */
-const SPARE_MS = 1000;
 
 /** There is not enough for the first who waits. Meanwhile the engine is asked only for those who do not. */
 interface Sleep {
@@ -136,7 +134,7 @@ export class LimitLine {
     const sum = callers.reduce((total, { wish }) => total + wish.amount, 0);
     const [number, askedAt] = [this.#calls, this.#env.clock.monotonic()];
     const alone = callers.length === 1 ? callers[0] : undefined;
-    const mayGoAhead = alone !== undefined && this.#maySpendAhead(alone, askedAt);
+    const mayGoAhead = alone !== undefined && this.#maySpendAhead(alone.wish, askedAt);
     // It costs some engines more.
     const ahead = mayGoAhead && this.#portions.isShort;
     const known = ahead ? undefined : this.#refusals.known(sum, askedAt, alone === undefined);
@@ -171,8 +169,8 @@ export class LimitLine {
   }
 
   /** What is spent ahead is gone; so who may soon give up does not. */
-  #maySpendAhead({ wish: { amount, signal }, giveUpAt }: Caller, now: number): boolean {
-    if (this.#meter.perSecond === undefined || giveUpAt - now < this.#meter.timeFor(amount) + SPARE_MS) return false;
+  #maySpendAhead({ waitMaxMs, signal }: Wish, now: number): boolean {
+    if (this.#meter.perSecond === undefined || waitMaxMs !== Number.POSITIVE_INFINITY) return false;
     return signal === undefined || !this.#limits.isImpatient(this.#meter.name, now);
   }
 
