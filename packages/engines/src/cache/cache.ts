@@ -292,11 +292,7 @@ export class Cache<V> {
       const isDeleted = stored === undefined && !goesByAge && taken.retryAfterMs > this.#fetchers.ttlMs + RETRY_MS;
       if (isDeleted && env.clock.monotonic() - startedAt > loadMs)
         return this.#fetchAlone(key, 0n, freshMs - taken.retryAfterMs);
-      // Consul ends the lease of one who has died after twice its time, and elsewhere he may just have renewed it: that must leave time to fetch.
-      const waitMaxMs =
-        2 * Math.max(loadMs, this.#fetchers.ttlMs) +
-        (this.#fetchers.goesByAge ? loadMs : Math.ceil(loadMs / 3)) +
-        RETRY_MS;
+      const waitMaxMs = this.#fetchers.takeoverMs + RETRY_MS;
       if (lastedMs > waitMaxMs) {
         const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
         // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.

@@ -59,6 +59,12 @@ export class FetchLeases {
     return this.#goesByAge ? this.ttlMs : Math.min(this.ttlMs, ENGINE_MS);
   }
 
+  /** Until another has fetched in place of one who has died. Consul ends his lease after twice its time, and elsewhere he may just have renewed it. */
+  get takeoverMs(): number {
+    const loadMs = this.#loadMs;
+    return 2 * Math.max(loadMs, this.ttlMs) + (this.#goesByAge ? loadMs : Math.ceil(loadMs / RENEW_PART));
+  }
+
   /** When it rejects, what the engine gives all the same is given back, however late. */
   async take(name: string, attempt: string, closing: AbortSignal, ttlMs: number = this.ttlMs): Promise<Taken> {
     const [env, leases] = [this.#env, this.#patient];
