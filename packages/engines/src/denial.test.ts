@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { certificateFault } from './certificates.ts';
 import { Coordinator } from './coordinator.ts';
-import { isDenied } from './denial.ts';
+import { isDenied, LARGE_BYTES } from './denial.ts';
 import { EngineError } from './engine-error.ts';
 import type { Claim } from './once/claims.ts';
 import type { Records } from './ports.ts';
@@ -83,7 +83,7 @@ test.each([
 });
 
 test('an expired password says nothing against what was to be written', () => {
-  expect(isDenied(new EngineError('refused', 'MySQL: You must SET PASSWORD (1820)'))).toBe(true);
+  expect(isDenied(new EngineError('refused', 'MySQL: You must SET PASSWORD (1820)'), LARGE_BYTES)).toBe(true);
 });
 
 test.each([
@@ -92,24 +92,46 @@ test.each([
   { message: 'alert bad certificate' },
   { message: 'wrong version number' },
 ])('nor does %o of a new connection', (error) => {
-  expect(isDenied(certificateFault('etcd', 'the server', error))).toBe(true);
+  expect(isDenied(certificateFault('etcd', 'the server', error), LARGE_BYTES)).toBe(true);
 });
 
-test('no refusal of a small result undoes a saga', () =>
-  simulated(async (shared, env, engine) => {
-    const refuse = () => void vi.spyOn(engine.logs, 'append').mockRejectedValueOnce(new EngineError('refused', 'no'));
-    const steps = [{ name: 'a', run: vi.fn().mockImplementationOnce(refuse), compensate() {} }];
-    await Promise.allSettled([shared.sagas('s', steps).run('x', 1)]);
-    await shared.close();
-    await using next = new Coordinator(engine, env);
-    const sagas = next.sagas('s', steps);
-    void sagas.recover();
-    expect(await sagas.run('x', 1)).toMatchObject({ kind: 'completed' });
-  }));
+const strange = new EngineError('refused', 'in words that nobody knows');
+
+test.each([
+  [10_000, 'completed'],
+  [LARGE_BYTES, 'compensated'],
+])('a saga whose result of %i bytes meets an unknown refusal is %s', (bytes, kind) =>
+  simulated(async (shared, _env, { logs }) => {
+    const run = vi.fn(() => {
+      vi.spyOn(logs, 'append').mockRejectedValueOnce(strange);
+      return 'x'.repeat(bytes);
+    });
+    const end = await shared.sagas('s', [{ name: 'a', run, compensate() {} }]).run('x', 1);
+    expect([end.kind, run.mock.calls.length]).toEqual([kind, 1]);
+  }),
+);
+
+test.each([
+  [10_000, 10_000],
+  [LARGE_BYTES, 'applied'],
+])('work whose answer of %i bytes meets an unknown refusal is not done again', (bytes, second) =>
+  simulated(async (shared, _env, { records }) => {
+    const work = vi.fn(() => {
+      vi.spyOn(records, 'put').mockRejectedValueOnce(strange);
+      return 'x'.repeat(bytes);
+    });
+    const ask = () =>
+      shared.once('k', work).then(
+        ({ length }) => length,
+        ({ outcome }) => outcome,
+      );
+    expect([await ask(), await ask(), work.mock.calls.length]).toEqual([second, second, 1]);
+  }),
+);
 
 test.each(["etcd: status 403 and 'RBAC'", 'Consul: RBAC: give a token'])(
   'a right may be missing at a proxy: %s',
   (said) => {
-    expect(isDenied(new EngineError('refused', said))).toBe(true);
+    expect(isDenied(new EngineError('refused', said), LARGE_BYTES)).toBe(true);
   },
 );

@@ -1,6 +1,5 @@
 import { Calls } from '../calls.ts';
-import { isDenied } from '../denial.ts';
-import { EngineError } from '../engine-error.ts';
+import { isTooLarge, LARGE_BYTES } from '../denial.ts';
 import type { Place } from '../lock/lock.ts';
 import type { Fence } from '../ports.ts';
 import { limited } from '../world.ts';
@@ -14,8 +13,6 @@ export interface Page {
 
 /** May be asked several times, and gives the same record when there is nothing to do. */
 type Change = (record: JobRecord | undefined) => JobRecord | undefined;
-
-const LARGE_BYTES = 32_768;
 
 /** The record of one job on its engine, and the time there. */
 export class JobBook<Tx> {
@@ -60,8 +57,7 @@ export class JobBook<Tx> {
     try {
       return (await this.#ask('writing', () => records.put(JOBS + this.#name, bytes, revision, under))).stored;
     } catch (error) {
-      const isRefused = error instanceof EngineError && error.code === 'refused' && !isDenied(error);
-      if (!isRefused || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
+      if (!isTooLarge(error, bytes.length) || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
       const shorter = { ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) };
       const write = (): Promise<boolean> => this.#write(shorter, revision, under);
       // MySQL hangs up after its refusal, and this may get that connection.

@@ -59,7 +59,7 @@ export class Begun<Tx> {
   /** `answer` undefined: nothing was done. When the engine is away for as long as the lease lasts it rejects, and goes on trying. */
   end(answer: Uint8Array | undefined): Promise<void> {
     const tell = (): Promise<boolean> => this.#ask(() => this.#replace(answer));
-    return tellInTime(this.#place, this.#held, tell, () => void this.#later(answer));
+    return tellInTime(this.#place, this.#held, tell, answer?.length ?? 0, () => void this.#later(answer));
   }
 
   /** A write of which nobody knows the outcome may show long after it was given up, as when its commit waits for a standby. So it is looked for until it does, ever more seldom. */
@@ -86,7 +86,7 @@ export class Begun<Tx> {
   }
 
   #later(answer: Uint8Array | undefined): Promise<void> {
-    return tellLate(this.#place, () => this.#ask(() => this.#replace(answer)));
+    return tellLate(this.#place, () => this.#ask(() => this.#replace(answer)), answer?.length);
   }
 
   /** Whether there was a record. */

@@ -147,10 +147,12 @@ function impatient<Tx>({ env }: Place<Tx>, key: string, claimed: Claim, limitMs:
 function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Array) => Promise<void>): Claim {
   return {
     async keep(reply, instead) {
+      let answer: Uint8Array | undefined;
       try {
-        await end(encodeAnswer(fingerprint, reply));
+        answer = encodeAnswer(fingerprint, reply);
+        await end(answer);
       } catch (error) {
-        if (instead === undefined || held.isOver || isDenied(error)) throw error;
+        if (instead === undefined || held.isOver || isDenied(error, answer?.length)) throw error;
         await end(encodeAnswer(fingerprint, instead));
         throw error;
       } finally {
@@ -189,9 +191,9 @@ async function keep<Tx>(
     isKept = true;
   };
   const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
-  await tellInTime(place, held, tell, () => {
+  await tellInTime(place, held, tell, answer.length, () => {
     const { untold } = ownOf(place);
     untold.add(held.name);
-    void tellLate(place, tell).then(() => untold.delete(held.name));
+    void tellLate(place, tell, answer.length).then(() => untold.delete(held.name));
   });
 }

@@ -18,6 +18,7 @@ export async function tellInTime<Tx>(
   { env }: Place<Tx>,
   held: Held<Tx>,
   tell: () => Promise<unknown>,
+  bytes: number,
   later: () => void,
 ): Promise<void> {
   const since = env.clock.monotonic();
@@ -25,8 +26,8 @@ export async function tellInTime<Tx>(
     try {
       return void (await tell());
     } catch (error) {
-      if (!mayPass(error) && !isDenied(error)) throw error;
-      if (held.isOver || (isDenied(error) && env.clock.monotonic() - since > DENIED_MS)) {
+      if (!mayPass(error) && !isDenied(error, bytes)) throw error;
+      if (held.isOver || (isDenied(error, bytes) && env.clock.monotonic() - since > DENIED_MS)) {
         later();
         throw error;
       }
@@ -36,12 +37,16 @@ export async function tellInTime<Tx>(
 }
 
 /** For what an engine that was away has to hear, when no caller waits for that any more. Never rejects. */
-export async function tellLate<Tx>({ env, lines }: Place<Tx>, tell: () => Promise<unknown>): Promise<void> {
+export async function tellLate<Tx>(
+  { env, lines }: Place<Tx>,
+  tell: () => Promise<unknown>,
+  bytes: number = 0,
+): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX && !lines.closing.aborted; attempt++) {
     try {
       return void (await tell());
     } catch (error) {
-      if (!mayPass(error) && !isDenied(error)) return;
+      if (!mayPass(error) && !isDenied(error, bytes)) return;
     }
     await rest(env, AGAIN_MS, lines.closing);
   }

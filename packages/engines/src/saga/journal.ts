@@ -28,7 +28,7 @@ const AGAIN_MS = 100;
 /** Entries in one answer. */
 const READ_MAX = 200;
 
-const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
+export const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
 export const decode = <T>(bytes: Uint8Array): T => JSON.parse(new TextDecoder().decode(bytes)) as T;
 
 /** All of a journal. `read`: gives at most `limit` entries. */
@@ -66,12 +66,13 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     // Another runner may write the same record. No reader looks at the nonce, and earlier versions left it out.
     const entry = encode({ ...record, nonce: drawId(this.#env) });
     const { logs } = this.#engine;
-    return this.#insist(`writing ${log}`, async () => {
+    const write = async (): Promise<boolean> => {
       if (await logs.append(log, BigInt(position), entry, this.#held)) return true;
       // It may be this one, whose answer was lost: also a proxy may have sent it twice.
       const [present] = await logs.read(log, BigInt(position), 1);
       return present !== undefined && present.length === entry.length && present.every((byte, i) => byte === entry[i]);
-    });
+    };
+    return this.#insist(`writing ${log}`, write, entry.length);
   }
 
   /** Does nothing where engines cannot: then it stays. */
@@ -94,7 +95,8 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   /** A record that is written once. False when there is one already. */
   async note(key: string, value: unknown): Promise<boolean> {
     const { records } = this.#engine;
-    return (await this.#insist(`writing ${key}`, () => records.put(key, encode(value), 0n, this.#held))).stored;
+    const bytes = encode(value);
+    return (await this.#insist(`writing ${key}`, () => records.put(key, bytes, 0n, this.#held), bytes.length)).stored;
   }
 
   /** One write in each attempt: one that was given up must not go on at its late answer, and remove what has been noted since. */
@@ -108,14 +110,14 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   }
 
   /** As long as the lease lasts nobody else goes on with a saga, so this one must not give up. */
-  async #insist<T>(what: string, call: () => Promise<T>): Promise<T> {
+  async #insist<T>(what: string, call: () => Promise<T>, bytes: number = 0): Promise<T> {
     for (let denials = 0, limitMs = TIMEOUT_MS; ; ) {
       try {
         return await this.#pace.run(() => limited(this.#env, limitMs, what, call));
       } catch (error) {
         // It may take several round trips, on a link that is quick enough for the one which keeps the lease.
         if (Object(error).code === 'timed-out') limitMs = Math.min(limitMs + TIMEOUT_MS, 5 * TIMEOUT_MS);
-        const mayPass = isDenied(error)
+        const mayPass = isDenied(error, bytes)
           ? ++denials < DENIED_MS / AGAIN_MS
           : error instanceof EngineError && error.retryable;
         if (!mayPass || this.#held.isOver) throw error;

@@ -1,13 +1,12 @@
 import { runSaga, type SagaEnd, type SagaPlan, type SagaRecord } from '@quorate/patterns/transactions';
 import { askedPauseMs } from '../asked-pause.ts';
-import { isDenied } from '../denial.ts';
-import { EngineError } from '../engine-error.ts';
+import { isTooLarge } from '../denial.ts';
 import { inTime } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import type { Pace } from '../pace.ts';
 import { drawId, rest, spreadPauseMs } from '../world.ts';
-import { type Begun, type Claim, SagaJournal } from './journal.ts';
+import { type Begun, type Claim, encode, SagaJournal } from './journal.ts';
 import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
 import type { Suspects } from './suspects.ts';
@@ -308,7 +307,7 @@ export class SagaWorker<Tx, I, R> {
     try {
       if (await this.#journal.note(key, { ...end, results })) return true;
     } catch (error) {
-      if (!isUnfit(error)) throw error;
+      if (!isTooLarge(error, encode(results).length)) throw error;
       await this.#journal.note(key, { kind: end.kind });
     }
     // A runner before may have written either.
@@ -334,16 +333,10 @@ function withAskedPause<I, R>(
   return retryAfterMs > 0 ? { ...record, retryAfterMs } : record;
 }
 
-const isUnfit = (error: unknown): error is EngineError =>
-  error instanceof EngineError && error.code === 'refused' && !isDenied(error);
-
-/** Characters. Whatever is wrong when so few are refused, it is no reason to undo a saga. */
-const ALWAYS_FITS = 1000;
-
-/** A result that the engine refuses, most often for its size, counts as one that JSON cannot hold: the step was done, and will not be better the next time. */
+/** A result that the engine refuses for its size counts as one that JSON cannot hold: the step was done, and will not be better the next time. */
 function insteadOf<I, R>(record: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
   const isResult = record.kind === 'done' && record.direction === 'forward';
-  if (!(isResult && isUnfit(error) && JSON.stringify(record).length > ALWAYS_FITS)) throw error;
+  if (!(isResult && isTooLarge(error, encode(record).length))) throw error;
   const { step, direction } = record;
   const why = `what step ${step} gives cannot be kept: ${error.message}`;
   return { kind: 'unknown', step, direction, isFinal: true, why };
