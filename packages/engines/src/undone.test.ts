@@ -30,6 +30,12 @@ test('and a function', () => {
   expect(warn.mock.calls[0]?.[0]).toMatch(/a function, which nobody calls/);
 });
 
+test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('and an Effect, but not its Exit: %s', (mark) => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  for (const _id of ['Exit', 'Effect']) warnOfUndone(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
+});
+
 test('and a process that still runs', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnOfUndone('a backup', { exitCode: null, kill() {} });

@@ -48,6 +48,7 @@ function doubtAbout(what: string, result: object): string | undefined {
   );
   if (typeof subscribe === 'function' && typeof pipe === 'function')
     return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
+  if (isEffect(result)) return 'an Effect, which nobody runs: return Effect.runPromise() of it';
   if (GENERATORS.has(partOf(result, Symbol.toStringTag)))
     return 'a generator, which nobody runs: write an async function';
   if (partOf(result, 'exitCode') === null && typeof partOf(result, 'kill') === 'function')
@@ -56,6 +57,12 @@ function doubtAbout(what: string, result: object): string | undefined {
     return 'a saga that was undone or is stuck: throw a SagaRefusal unless it has completed';
   if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
   return undefined;
+}
+
+/** By the marks of versions 3 and 4. An `Exit` and an `Option` have them too, and nothing left to run. */
+function isEffect(result: object): boolean {
+  const isMarked = [Symbol.for('effect/Effect'), '~effect/Effect'].some((mark) => mark in result);
+  return isMarked && (result as { toJSON?(): { _id?: unknown } }).toJSON?.()?._id === 'Effect';
 }
 
 /** Some objects throw at what they do not have. */

@@ -47,6 +47,16 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     },
   );
 
+  test('is a transaction on what @fastify/postgres wraps its pool in, which is none itself', async () => {
+    const wrapped = { pool, query: pool.query.bind(pool), transact() {} };
+    const shared = postgres(wrapped);
+    await shared.once('a', (tx) => tx.query('insert into t values (1)').then(() => {}));
+    expect(await kept()).toEqual([1]);
+    await expect(async () => shared.outbox().send(wrapped, { key: 'k', body: 1 })).rejects.toThrow(
+      'within a transaction',
+    );
+  });
+
   test('that the server has ended meanwhile says why', async () => {
     const done = postgres(pool).once('slow', async (tx) => {
       await tx.query('set local idle_in_transaction_session_timeout = 10');

@@ -284,3 +284,10 @@ test('a signal of older packages ends the wait of a fetch', () =>
     signal.dispatchEvent(new Event('abort'));
     await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
   }));
+
+test('a fetch of data: calls no service, and spends nothing', () =>
+  simulated(async (shared) => {
+    const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
+    expect(await limitFetch(async (url: string) => url, limit)('data:,')).toBe('data:,');
+    expect(await limit.left()).toBe(1);
+  }));

@@ -81,9 +81,15 @@ const unconnected = (): EngineError =>
     outcome: 'not-applied',
   });
 
+/** The pool within `app.pg` of `@fastify/postgres`; any other client as it is. */
+export function unwrapped(client: PostgresClient): PostgresClient {
+  const { pool, transact } = Object(client);
+  return typeof transact === 'function' && has(Object(pool), 'totalCount') ? pool : client;
+}
+
 /** Pools, and postgres.js itself, take another connection for each statement, which is a transaction of its own there. */
 export const isShared = (client: PostgresClient): boolean =>
-  has(client, 'unsafe') ? !(has(client, 'savepoint') || has(client, 'release')) : has(client, 'totalCount');
+  has(client, 'unsafe') ? !(has(client, 'savepoint') || has(client, 'release')) : has(unwrapped(client), 'totalCount');
 
 /** Pgpool-II would send reads to a standby, which may be behind. */
 const atPrimary = (text: string): string => (/^(?:select|with)/.test(text) ? `/*NO LOAD BALANCE*/ ${text}` : text);

@@ -19,6 +19,7 @@ import {
   type Query,
   queryOf,
   queryWithin,
+  unwrapped,
 } from './client.ts';
 import { MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './postgres-leases.ts';
@@ -143,7 +144,8 @@ export function postgres<Own extends PostgresJsClient>(
 ): TypedCoordinator<PostgresJsClient, PostgresJsClient & Own>;
 export function postgres(client: PostgresJsClient, options?: PostgresOptions): Coordinator<PostgresJsClient>;
 export function postgres(client: PostgresClient, options?: PostgresOptions): Coordinator<PostgresClient>;
-export function postgres(client: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
+export function postgres(given: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
+  const client = unwrapped(given);
   const own = owning(options?.subscriber);
   const engine = new PostgresEngine(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
