@@ -100,6 +100,7 @@ test.each([
   'PostgreSQL: FATAL of a pooler (08P01)',
   'PostgreSQL: permesso negato, in postinit.c (42501)',
   'Consul: ACL not found',
+  'etcd: etcdserver: invalid auth token',
   'MySQL: Host is not allowed to connect (1130)',
   'MySQL: init_connect command failed (1184)',
   'MySQL: Account is blocked due to 5 consecutive failed logins (3955)',

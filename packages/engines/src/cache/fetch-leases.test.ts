@@ -62,3 +62,16 @@ test('a value grows older while a silent engine is to store it', () =>
     link.set('pass');
     await cut.close();
   }));
+
+test('only one fetches in place of who dies at the end of a long fetch, though he takes as long', () =>
+  simulated(async (_shared, env, engine) => {
+    const link = new PortLink();
+    const load = vi.fn(() => pause(env, 29_500).then(() => 1));
+    const get = (shared: Coordinator) =>
+      shared.cache('rates', load, { freshMs: 60_000, loadMs: 30_000, onError() {} }).get('EUR');
+    void get(new Coordinator(link.before<never>(engine), env));
+    void pause(env, 29_000).then(() => link.set('cut'));
+    await pause(env, 10);
+    expect(await Promise.all([1, 2].map(() => get(new Coordinator(engine, env))))).toEqual([1, 1]);
+    expect(load).toHaveBeenCalledTimes(2);
+  }));

@@ -23,3 +23,11 @@ test('a mistake in what the client was given is told, and not waited out', () =>
     leases.take = () => Promise.reject(new TypeError('no certificate'));
     await expect(shared.ids('orders')).rejects.toThrow('no certificate');
   }));
+
+test('a number is had though its lease takes several slow round trips', () =>
+  simulated(async (shared, env, { leases }) => {
+    const take = leases.take.bind(leases);
+    leases.take = (request) => pause(env, 4000).then(() => take(request));
+    const ids = await Promise.race([shared.ids('orders'), pause(env, 20_000)]);
+    expect(ids?.next()).toBeDefined();
+  }));
