@@ -132,3 +132,13 @@ test('once begins no work when the removal of its trial row was interrupted', as
   const done = mysql(pool as never).once('k', () => expect.unreachable());
   await expect(done).rejects.toMatchObject({ message: 'MySQL: a statement was interrupted', retryable: true });
 });
+
+test.each([
+  [2e6, 'refused'],
+  [3e6, 'unavailable'],
+])('a pool that hangs up on a megabyte, and takes packets of %i, counts as %s', async (most, code) => {
+  const query = async ({ sql }: { sql: string }) =>
+    sql.includes('@@max_allowed_packet') ? [[{ most }]] : Promise.reject(new Error('write ECONNRESET'));
+  const { records } = mysql({ query, getConnection() {} } as never).engine;
+  await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toMatchObject({ code });
+});

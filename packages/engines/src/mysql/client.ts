@@ -64,7 +64,8 @@ export function queryOf(client: MysqlClient, what: string): Query {
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.
   const isPool = has(asking as object, 'getConnection');
   return async (sql, values) => {
-    const answer = await asked(() => (isPool ? untilDone(() => ask(sql, values)) : ask(sql, values)), values);
+    const onPool = () => untilDone(() => ask(sql, values)).catch((error) => blameSize(error, values ?? [], ask));
+    const answer = await asked(isPool ? onPool : () => ask(sql, values), values);
     if (!Array.isArray(answer))
       throw new EngineError('invalid-argument', `${what} must be of mysql2, whose query() gives [rows, fields]`, {
         outcome: 'unknown',
@@ -156,9 +157,26 @@ export function saysReadOnly(error: unknown): boolean {
 /** Half of the least `max_allowed_packet` that is usual: bytes are sent as digits. */
 const LARGE_BYTES = 512 * 1024;
 
-/** The server hangs up on a statement that is too large, often before its reason is read. */
+const sizeOf = (values: readonly unknown[]): number =>
+  values.flat().reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0);
+
+/** The server hangs up on a statement that is too large, often before its reason is read: then another connection says what it takes. */
+async function blameSize(
+  error: unknown,
+  values: readonly unknown[],
+  ask: (sql: string) => Promise<[unknown, unknown]>,
+): Promise<never> {
+  const size = sizeOf(values);
+  if (size < LARGE_BYTES || typeof Object(error).sqlState === 'string') throw error;
+  const [rows] = await ask('select @@max_allowed_packet as most').catch(() => []);
+  const most = Number(Object(rows)[0]?.most);
+  if (!(2 * size > most)) throw error;
+  throw new EngineError('refused', `MySQL: ${2 * size} bytes are too large for a max_allowed_packet of ${most}`);
+}
+
+/** Where that cannot be asked. */
 function adviceOnSize(values: readonly unknown[]): string {
-  const size = values.flat().reduce<number>((sum, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0);
+  const size = sizeOf(values);
   return size < LARGE_BYTES ? '' : `: should that come again, see that max_allowed_packet is above ${2 * size}`;
 }
 

@@ -167,6 +167,7 @@ describe('an outbox', () => {
     const whenPoisoned = 'skipp' as never;
     await expect(outbox.relay(() => {}, { whenPoisoned })).rejects.toThrow("whenPoisoned must be 'hold-key' or 'skip'");
     await expect(outbox.send({ key: 'a', body: 1 } as never)).rejects.toThrow('send must get the transaction first');
+    await expect(outbox.send(undefined, [] as never)).rejects.toThrow('send(tx, ...messages)');
     const { name, guarantees, leases, records, logs } = shared.engine;
     const engine: Engine = { name, guarantees, leases, records, logs };
     expect(() => new Coordinator(engine, {} as never).outbox()).toThrow('memory has no transactions in which messages');

@@ -102,6 +102,7 @@ export class Outbox<Tx = never, M = unknown> {
   /** Writes messages in `tx`, to be called after all else that this writes: so their order is that of the changes. */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = messages.map((message) => {
+      if (Array.isArray(message)) throw invalid('send takes no list: say send(tx, ...messages)');
       const { key, body, ...surplus } = message ?? {};
       if (body !== undefined && Object.keys(surplus).length > 0 && !warned.has(this.#bells)) {
         warned.add(this.#bells);

@@ -324,7 +324,7 @@ function translated(error: unknown): EngineError {
   // What is no answer of the server is a connection that broke, or was never made. `pg` gives these no code.
   if (state === undefined || isPassing(state, error)) {
     // A pooler may have lost the server in the middle of a statement; and a session that is ended while it commits says so afterwards.
-    const isCutOff = /^(?:08|XX|58|57P0[12]|25P04)/.test(state ?? '') || isPanic(Object(error));
+    const isCutOff = /^(?:08|XX|58|40003|57P0[12]|25P04)/.test(state ?? '') || isPanic(Object(error));
     const outcome = state === undefined || isCutOff ? 'unknown' : 'not-applied';
     const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : adviceAtEnd(message);
     return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome });
