@@ -43,6 +43,9 @@ test.each([300, 20_000])('so does a request, for %i ms', (forMs) =>
 test('a request that is refused before its handler leaves its key free', () =>
   simulated(async (shared, env, { records }) => {
     const claim = () => shared.claim('k', 'f', undefined, 60_000, 'broken off');
+    // As with tables that know no ends.
+    const put = records.put.bind(records);
+    records.put = (key, value, revision, under) => put(key, value, revision, under);
     vi.spyOn(records, 'expire').mockRejectedValueOnce(new EngineError('not-prepared', 'no table'));
     await expect(claim()).rejects.toMatchObject({ outcome: 'not-applied' });
     await pause(env, 100);

@@ -109,9 +109,12 @@ export interface Records {
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
-    /** What `expire` has said of the record goes on counting. Without this, an engine may forget it. */
-    expiry?: 'kept',
-  ): Promise<{ readonly stored: boolean; readonly revision: bigint }>;
+    /**
+     * `kept`: what `expire` has said of the record goes on counting. Without this, an engine may forget it. A number: as `expire` with so many ms, in the same step as the
+     * write, so that no crash comes between them. An engine that does so answers `setsEnd`, whether it has stored or not.
+     */
+    expiry?: 'kept' | number,
+  ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly setsEnd?: true }>;
   /** All keys that begin so, in the order of their UTF-8 bytes. */
   list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
   /** Those of `list`, in any order: where revisions cost a question each, or come with all values. */

@@ -224,6 +224,25 @@ export const onceCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: 'an end that is written with a record is that of this write, and of none that fails',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { records } = client!.shared.engine;
+        const [brief, lasting, value] = [drawId(subject.env), drawId(subject.env), Uint8Array.of(1)];
+        const { revision, setsEnd } = await records.put(brief, value, 0n, undefined, 3_600_000);
+        if (setsEnd === undefined) return;
+        await records.put(lasting, value, 0n, undefined, 3_600_000);
+        const late = await records.put(lasting, value, 0n, undefined, subject.ttlMs);
+        expectEqual([late.stored, late.setsEnd], [false, true], 'the answer to a write that comes late');
+        await records.put(brief, value, revision, undefined, subject.ttlMs);
+        const isThere = async (key: string): Promise<boolean> =>
+          (await records.removeIfOver?.(key)) !== true && (await records.get(key)) !== undefined;
+        const until = subject.env.clock.monotonic() + 4 * subject.ttlMs;
+        while (subject.env.clock.monotonic() < until && (await isThere(brief))) await pause(subject.env, 100);
+        expectEqual([await isThere(brief), await isThere(lasting)], [false, true], 'which of the two are there');
+      }),
+  },
+  {
     name: 'of several who come together when the time of an answer is up, none gets it',
     run: (subject) =>
       withClients(subject, 2, async (...clients) => {

@@ -3,8 +3,9 @@
  * syncs its disk for each while everything else waits.
  */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { EngineEnv } from '../world.ts';
+import { drawId, type EngineEnv } from '../world.ts';
 import type { Keyspace } from './keyspace.ts';
+import { leaseOf } from './keyspace-leases.ts';
 
 /** Of etcd and of Quorate: 285 years. */
 const SECONDS_MAX = 9_000_000_000;
@@ -34,7 +35,7 @@ export class ExpiryLeases {
   }
 
   /** One that ends no sooner than that. `id`: for a new one. */
-  async ending(afterMs: number, id: bigint): Promise<bigint> {
+  async ending(afterMs: number, id: bigint = leaseOf(drawId(this.#env))): Promise<bigint> {
     const seconds = Math.min(Math.ceil(afterMs / 1000), SECONDS_MAX);
     const now = this.#env.clock.monotonic();
     const open = this.#open.get(String(seconds));

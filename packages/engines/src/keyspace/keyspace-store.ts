@@ -1,6 +1,7 @@
 /** Records and logs. A write under a lease is one transaction with the question whether that lease's key is still there. */
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import type { ExpiryLeases } from './expiry-leases.ts';
 import { type Change, type Condition, type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
 import { type KeyspaceLeases, leaseOf } from './keyspace-leases.ts';
@@ -60,15 +61,17 @@ export class KeyspaceRecords implements Records {
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
-    expiry?: 'kept',
-  ): Promise<{ stored: boolean; revision: bigint }> {
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
     const own = this.#prefix + key;
     const condition = { key: own, target: 'mod', result: 'equal', revision: ifRevision } as const;
     const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n } as const;
-    const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, value };
+    const end = typeof expiry === 'number' &&
+      value !== undefined && { lease: await this.#place.expiries.ending(expiry) };
+    const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, ...end, value };
     const { succeeded, revision, present } = await write(this.#place, [condition], step, under);
-    if (succeeded) return { stored: true, revision: value === undefined ? 0n : revision };
-    return { stored: false, revision: present?.modRevision ?? 0n };
+    if (succeeded) return putAnswer(true, value === undefined ? 0n : revision, expiry);
+    return putAnswer(false, present?.modRevision ?? 0n, expiry);
   }
 
   /** By a lease. The record gets another revision by that. */

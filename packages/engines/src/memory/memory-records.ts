@@ -1,5 +1,6 @@
 import type { Clock } from '@quorate/env';
 import type { Fence, Records, Stored } from '../ports.ts';
+import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
 
@@ -22,6 +23,10 @@ export class MemoryRecords implements Records {
   }
 
   async expire(key: string, afterMs: number): Promise<void> {
+    this.#setEnd(key, afterMs);
+  }
+
+  #setEnd(key: string, afterMs: number): void {
     const now = this.#clock.monotonic();
     this.#ends.set(key, now + afterMs);
     if (this.#ends.size < this.#sweepAt) return;
@@ -56,13 +61,14 @@ export class MemoryRecords implements Records {
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
-  ): Promise<{ stored: boolean; revision: bigint }> {
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
     this.#leases.check(under);
     const present = this.#records.get(key)?.revision ?? 0n;
-    if (present !== ifRevision) return { stored: false, revision: present };
+    if (present !== ifRevision) return putAnswer(false, present, expiry);
     if (value === undefined) {
       this.#delete(key);
-      return { stored: true, revision: 0n };
+      return putAnswer(true, 0n, expiry);
     }
     // An end may have been noted after the record before was removed.
     if (present === 0n) this.#ends.delete(key);
@@ -70,7 +76,8 @@ export class MemoryRecords implements Records {
     // A copy, which `slice` of a Buffer is not.
     this.#records.set(key, { value: new Uint8Array(value), revision: this.#revision });
     this.#changes.add({ key, revision: this.#revision });
-    return { stored: true, revision: this.#revision };
+    if (typeof expiry === 'number') this.#setEnd(key, expiry);
+    return putAnswer(true, this.#revision, expiry);
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {

@@ -24,6 +24,8 @@ export class Begun<Tx> {
   #revision = 0n;
   /** The key may be another's from then on: attempts that were given up, and are answered late, must not set its time. */
   #isReplaced = false;
+  /** The engine does so with each write. */
+  #setsEnd = false;
 
   constructor(place: Place<Tx>, held: Held<Tx>, keepMs: number | undefined) {
     this.#place = place;
@@ -38,7 +40,8 @@ export class Begun<Tx> {
     const { records } = this.#place.engine;
     const write = async (): Promise<void> => {
       const mark = encodeAnswer(fingerprint, unfinished, token);
-      const { stored, revision } = await records.put(name, mark, 0n, this.#held);
+      const { stored, revision, setsEnd = false } = await records.put(name, mark, 0n, this.#held, this.#keepMs);
+      this.#setsEnd = setsEnd;
       // A proxy has let a replica say that there is none.
       if (!stored && begunBy(await records.get(name)) !== token) throw inProgress(name);
       this.#revision = revision;
@@ -94,10 +97,10 @@ export class Begun<Tx> {
     const { name, token } = this.#held;
     const { records } = this.#place.engine;
     const isOld = this.#place.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
-    if (isOld && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
+    if (isOld && !this.#setsEnd && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
     let ended: Uint8Array | undefined;
-    // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
-    while (!(await records.put(name, answer, this.#revision)).stored) {
+    // It has another revision when an acknowledgement was lost; none when its time was up.
+    while (!(await records.put(name, answer, this.#revision, undefined, this.#keepMs)).stored) {
       const stored = await records.get(name);
       ended = begunBy(stored) === token ? undefined : stored?.value;
       if (ended !== undefined) break;
@@ -110,7 +113,7 @@ export class Begun<Tx> {
   }
 
   async #expire(): Promise<void> {
-    if (this.#keepMs === undefined || this.#isReplaced) return;
+    if (this.#keepMs === undefined || this.#setsEnd || this.#isReplaced) return;
     await this.#place.engine.records.expire!(this.#held.name, this.#keepMs);
   }
 

@@ -7,6 +7,7 @@ import type { Held } from '../lock/held.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import type { Engine, Fence, Records, Stored } from '../ports.ts';
+import type { PutAnswer } from '../put-answer.ts';
 import { limited } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { Begun } from './begun.ts';
@@ -173,12 +174,13 @@ async function keep<Tx>(
   const { engine, env } = place;
   let isKept = false;
   const put = async (): Promise<void> => {
-    const { stored } = await engine.records.put(held.name, answer, 0n, held).catch(async (error: unknown) => {
+    const write = (under?: Fence): Promise<PutAnswer> => engine.records.put(held.name, answer, 0n, under, keepMs);
+    const { stored, setsEnd } = await write(held).catch(async (error: unknown) => {
       if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
       // Unless another is at the work by now, the next one shall hear that it is done.
       const isFree = (await holderOf(engine.leases, held.name)) === 'nobody';
       if (!isFree) throw error;
-      return engine.records.put(held.name, answer, 0n);
+      return write();
     });
     // What is there already is this one, whose acknowledgement was lost, or that of who had the lease before.
     const found = stored ? answer : (await engine.records.get(held.name))?.value;
@@ -187,7 +189,7 @@ async function keep<Tx>(
     if (found === undefined || !sameBytes(found, answer))
       throw new EngineError('lease-lost', `${held.name} was done by another as well, whose answer counts: ask again`);
     // An attempt that was given up may come here when the key has a later answer, with another time.
-    if (keepMs !== undefined && !isKept) await engine.records.expire!(held.name, keepMs);
+    if (keepMs !== undefined && !setsEnd && !isKept) await engine.records.expire!(held.name, keepMs);
     isKept = true;
   };
   const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);

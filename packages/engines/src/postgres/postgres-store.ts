@@ -2,6 +2,7 @@
 import { leaseLost } from '../engine-error.ts';
 import { inProgress } from '../once/answers.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import { bytesOf, digitsOf, isNull, type Query, type Row } from './client.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
@@ -54,6 +55,8 @@ export class PostgresRecords implements Records {
   readonly #query: Query;
   readonly #record: string;
   readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
+  /** With the record's end, of `$6`. */
+  readonly #ending: (isNew: boolean) => string;
   readonly #outside: PostgresRecords | undefined;
   readonly #expire: string;
   readonly #sweep: string;
@@ -76,6 +79,7 @@ export class PostgresRecords implements Records {
     ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
     const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict do nothing`;
+    const update = `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`;
     // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
     const anew = `, ended as (delete from ${expiry} where key = (
   select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
@@ -85,9 +89,7 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
       addAnew: written(insert, anew, same),
       insert: written(insert),
       insertAnew: written(insert, anew),
-      update: written(
-        `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`,
-      ),
+      update: written(update),
       remove: written(
         `delete from ${record} where key = $1 and $2::text is null and rev = $3::bigint and exists (select from may)`,
       ),
@@ -106,10 +108,15 @@ select exists (select from removed) as done, not exists (select from due)
         ? `, ${swept(tables, SWEPT)} select true as done from noted`
         : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
     // What is read runs first: were its own row waited for with those of others locked, two would wait for each other.
-    this.#expire = `with noted as (
-  insert into ${expiry} (key, until) select $1, ${END('$2')} where ${impatient}
+    const noted = (until: string): string => `noted as (
+  insert into ${expiry} (key, until) select $1, ${until}
   on conflict (key) do update set until = excluded.until returning 1
-)${rest}`;
+)`;
+    this.#expire = `with ${noted(`${END('$2')} where ${impatient}`)}${rest}`;
+    this.#ending = (isNew) => {
+      const also = `, ${noted(`${END('$6')} from written`)}, ${swept(tables, SWEPT)}`;
+      return `${written(isNew ? insert : update, also)}, exists (select from noted) as done`;
+    };
   }
 
   /** Rejects with `in-progress` when another transaction takes longer to remove it than a sweep does. */
@@ -153,19 +160,26 @@ select exists (select from removed) as done, not exists (select from due)
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
-  ): Promise<{ stored: boolean; revision: bigint }> {
-    const { insert, insertAnew, update, remove } = this.#statements;
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
     const isNew = ifRevision === 0n;
+    // Within a transaction the two are one step anyway.
+    const mayEnd = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
+    const end = mayEnd && (await this.#hasEnds(this.#query)) ? [expiry] : [];
     // Removing what should not be there changes nothing: only a lease is to be judged.
     if (!(isNew && value === undefined) || under !== undefined) {
-      const statement =
-        value === undefined ? remove : !isNew ? update : (await this.#hasEnds(this.#query)) ? insertAnew : insert;
-      const parameters = [key, value ? digitsOf(value) : null, String(ifRevision), ...fenceOf(under)];
+      const statement = end.length > 0 ? this.#ending(isNew) : await this.#writing(value, isNew);
+      const parameters = [key, value ? digitsOf(value) : null, String(ifRevision), ...fenceOf(under), ...end];
       const { rev } = checked(await this.#query(statement, parameters), under);
-      if (typeof rev === 'string') return { stored: true, revision: value === undefined ? 0n : BigInt(rev) };
+      if (typeof rev === 'string') return putAnswer(true, value === undefined ? 0n : BigInt(rev), end[0]);
     }
     const revision = (await this.get(key))?.revision ?? 0n;
-    return { stored: isNew && value === undefined && revision === 0n, revision };
+    return putAnswer(isNew && value === undefined && revision === 0n, revision, end[0]);
+  }
+
+  async #writing(value: Uint8Array | undefined, isNew: boolean): Promise<string> {
+    const { insert, insertAnew, update, remove } = this.#statements;
+    return value === undefined ? remove : !isNew ? update : (await this.#hasEnds(this.#query)) ? insertAnew : insert;
   }
 
   /** Whether a new record was stored. Undefined, and nothing is, when the transaction is not the one that has `BEGUN` then. */

@@ -4,6 +4,7 @@
  */
 import { leaseLost } from '../engine-error.ts';
 import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import { type Run, saysFull, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { GROWN } from './redis-leases.ts';
@@ -12,12 +13,31 @@ import { fromText, toText } from './stored-bytes.ts';
 /** KEYS lease, …; ARGV its token, or '' when none is asked for. */
 const LOST = `ARGV[1] ~= '' and redis.call('hget', KEYS[1], 'token') ~= ARGV[1]`;
 
+/** Gives `added`, if there is one, its end, and removes so many records at most whose time is up. */
+const SWEEP = `
+local function sweep(revisions, values, index, expiry, most, added, ms)
+  local time = redis.call('time')
+  local now = time[1] * 1000 + math.floor(time[2] / 1000)
+  if added then redis.call('zadd', expiry, string.format('%.0f', now + ms), added) end
+  local over = redis.call('zrangebyscore', expiry, '-inf', string.format('%.0f', now), 'limit', 0, most)
+  for _, key in ipairs(over) do
+    redis.call('hdel', revisions, key)
+    redis.call('hdel', values, key)
+    redis.call('zrem', index, key)
+    redis.call('zrem', expiry, key)
+  end
+  return #over
+end`;
+
+/** Who adds one takes some away, so that there is never much to do. */
+const SWEPT = 10;
+
 /**
- * KEYS lease, last, revisions, values, index, removal, expiry; ARGV token, key, expected revision, id, value or '' to remove. Gives {result, revision}. With a
- * record goes the id of its writer; that of who removed it is kept for longer than a client tries to send something. A new record has no end, whatever the one
- * before had. A full server lets a script pass whose first write removes: so does a new record under a lease, which is the result of work that has been done.
+ * KEYS lease, last, revisions, values, index, removal, expiry; ARGV token, key, expected revision, id, value or '' to remove, perhaps its time in ms. Gives {result, revision}. With a
+ * record goes the id of its writer; that of who removed it is kept for longer than a client tries to send something. A new record has not the end of the one
+ * before. A full server lets a script pass whose first write removes: so does a new record under a lease, which is the result of work that has been done.
  */
-const PUT = scriptOf(`${GROWN}
+const PUT = scriptOf(`${GROWN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
 if id == ARGV[4] then return {1, present} end
 if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
@@ -38,25 +58,14 @@ if present == '0' then
   redis.call('zadd', KEYS[5], 0, ARGV[2])
   redis.call('zrem', KEYS[7], ARGV[2])
 end
+if ARGV[6] then sweep(KEYS[3], KEYS[4], KEYS[5], KEYS[7], ${SWEPT}, ARGV[2], ARGV[6]) end
 return {1, revision}`);
 
-/** KEYS revisions, values, index, expiry. Removes so many records at most whose time is up. */
-const sweep = (most: number): string => `
-local time = redis.call('time')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if ARGV[1] then redis.call('zadd', KEYS[4], string.format('%.0f', now + ARGV[2]), ARGV[1]) end
-local over = redis.call('zrangebyscore', KEYS[4], '-inf', string.format('%.0f', now), 'limit', 0, ${most})
-for _, key in ipairs(over) do
-  redis.call('hdel', KEYS[1], key)
-  redis.call('hdel', KEYS[2], key)
-  redis.call('zrem', KEYS[3], key)
-  redis.call('zrem', KEYS[4], key)
-end
-return #over`;
-
-/** ARGV key, time in ms. Who adds one takes some away, so that there is never much to do. */
-const EXPIRE = scriptOf(sweep(10));
-const MAKE_ROOM = scriptOf(sweep(1000));
+/** KEYS revisions, values, index, expiry; ARGV key, time in ms. */
+const EXPIRE = scriptOf(`${SWEEP}
+return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ${SWEPT}, ARGV[1], ARGV[2])`);
+const MAKE_ROOM = scriptOf(`${SWEEP}
+return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], 1000)`);
 
 /** A server that is full takes no new record, by which old ones would go; but it lets them be removed. What it has refused is asked once more if any were. */
 export function makingRoom(run: Run, { revisions, values, index, expiry }: Keys): Run {
@@ -151,14 +160,16 @@ export class RedisRecords implements Records {
     value: Uint8Array | undefined,
     ifRevision: bigint,
     under?: Fence,
-  ): Promise<{ stored: boolean; revision: bigint }> {
-    const { last, revisions, values, index, lease, removal, expiry } = this.#keys;
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
+    const { last, revisions, values, index, lease, removal, expiry: ends } = this.#keys;
     const id = this.#drawId();
-    const keys = [lease(under?.name ?? ''), last, revisions, values, index, removal(id), expiry];
+    const keys = [lease(under?.name ?? ''), last, revisions, values, index, removal(id), ends];
     const args = [tokenOf(under), key, String(ifRevision), id, value === undefined ? '' : toText(value)];
+    if (typeof expiry === 'number') args.push(String(expiry));
     const [result, revision] = (await this.#run(PUT, keys, args)) as [unknown, unknown];
     checkHeld(result, under);
-    return { stored: Number(result) === 1, revision: BigInt(String(revision)) };
+    return putAnswer(Number(result) === 1, BigInt(String(revision)), expiry);
   }
 
   async expire(key: string, afterMs: number): Promise<void> {
