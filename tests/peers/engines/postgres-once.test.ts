@@ -57,6 +57,14 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     );
   });
 
+  test('has tables with keys: those that were restored without are refused, and give no lock', async () => {
+    const shared = postgres(pool, { schema: 'restored' });
+    await shared.prepare();
+    await pool.query('alter table restored.quorate_lease drop constraint quorate_lease_pkey');
+    await expect(shared.prepare()).rejects.toThrow('no primary key on "restored".quorate_lease, as after');
+    await expect(shared.lock('x').tryTake()).rejects.toThrow('lacks its primary key');
+  });
+
   test('that the server has ended meanwhile says why', async () => {
     const done = postgres(pool).once('slow', async (tx) => {
       await tx.query('set local idle_in_transaction_session_timeout = 10');

@@ -110,7 +110,8 @@ async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
       return await ask();
     } catch (error) {
       // `on conflict` may miss the copy of an index that is rebuilt concurrently, which may have got its name by now.
-      const isOfCopy = codeOf(error) === '23505' && /_cc(?:new|old)|quorate_expiry_pkey/.test(messageOf(error));
+      const isOfCopy =
+        codeOf(error) === '23505' && /_cc(?:new|old)|quorate_(?:expiry|lease)_pkey/.test(messageOf(error));
       if (!isOfCopy && !UNDONE.has(codeOf(error) as string)) throw error;
       if (attempt === ATTEMPTS_MAX)
         throw new EngineError('unavailable', `PostgreSQL: ${messageOf(error)}`, {
@@ -332,11 +333,15 @@ function translated(error: unknown): EngineError {
   return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, details);
 }
 
+export const KEYS_ADVICE =
+  'as after pg_restore -t: restore all of the dump, or add the keys that the text of migration names';
+
 const ADVICE: Readonly<Record<string, string>> = {
   '23502':
     ": if the sequence was dropped, alter table quorate_outbox alter seq set default nextval('quorate_outbox_number'), and set it above each seq and pos",
   '25P02': ': a statement before this one has failed, so the transaction can only be rolled back',
   '42P05': ': leave out { prepares: true } behind a pooler that does not know of prepared statements',
+  '42P10': `: a table quorate_* lacks its primary key, ${KEYS_ADVICE}`,
   '42501':
     ': let their owner run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*, and usage on the sequence quorate_outbox_number; work that sets a role must set it back',
 };

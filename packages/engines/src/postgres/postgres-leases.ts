@@ -61,7 +61,7 @@ export class PostgresLeases implements Leases {
 ), born as (
   insert into ${table} (name, owner, token, until)
   select $1, $2, ${GROWN(`coalesce((select token from ${table} where name = ${FLOOR}), 0)`)}, ${END('$3')}
-  where not exists (select from ${table} where name = $1) on conflict do nothing returning token
+  where not exists (select from ${table} where name = $1) on conflict (name) do nothing returning token
 )${also}
 select token::text as token, null::float8 as wait, null as holder, false as is_new from taken
 union all select token::text, null, null, true from born

@@ -1,5 +1,6 @@
 import { checkKnown, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
+import { EngineError } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
@@ -11,6 +12,7 @@ import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 import {
   isShared,
+  KEYS_ADVICE,
   type PgClient,
   type PgPool,
   type PostgresClient,
@@ -118,9 +120,13 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
 
   /** Asks first: who may not create tables may still find that all are there, and so may everybody on a server that only reads. */
   async prepare(): Promise<void> {
-    const found =
-      'select bool_and(to_regclass(name) is not null) as done from json_array_elements_text($1::text::json) name';
+    const found = `select bool_and(c.oid is not null) as done, string_agg(name, ', ') filter (
+  where relkind = 'r' and not exists (select from pg_index where indrelid = c.oid and indisunique)) as keyless
+from json_array_elements_text($1::text::json) name left join pg_class c on c.oid = to_regclass(name)`;
     const [row] = await this.#query(found, [JSON.stringify(this.#created)]);
+    // Without them two would hold one lock.
+    if (typeof row?.['keyless'] === 'string')
+      throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${row['keyless']}, ${KEYS_ADVICE}`);
     if (row?.['done'] === true) return;
     // Beside the others: in the first schema of `search_path`, new tables would hide them.
     const [used] = await this.#query(schemaOf('$1::text'), [this.#created[0]]);
