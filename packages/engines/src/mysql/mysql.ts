@@ -43,6 +43,7 @@ import { checkHeld, fenceOf, guard, heldIn } from './fences.ts';
 import { MysqlMeters, meterStatements } from './mysql-meters.ts';
 import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
+import { missingOf } from './present-tables.ts';
 import { warnOfSeveralWriters } from './several-writers.ts';
 import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions, poolOf } from './transactions.ts';
@@ -377,7 +378,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     if (Number(session?.['keeps'] ?? 1) === 0)
       throw invalid('client must leave autocommit on: nothing that is done here would be kept, or seen by others');
     await warnOfSeveralWriters(this.#query);
-    const missing = await this.#missing();
+    const missing = await missingOf(this.#query, this.#database, Object.values(this.#tables));
     try {
       if (missing.length > 0) for (const statement of this.#statements) await this.#query(statement);
     } catch (error) {
@@ -405,16 +406,6 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     if (Number(claims) === 0 || String(level) !== 'READ-UNCOMMITTED') return Number(claims);
     await this.#query(`select place from ${claim} limit 1 lock in share mode`);
     return Number((await this.#query(count)).rows[0]?.['claims']);
-  }
-
-  async #missing(): Promise<readonly string[]> {
-    const tables = Object.values(this.#tables);
-    const nameOf = (table: string): string => table.slice(table.lastIndexOf('quorate_'));
-    const found = `select table_name as name from information_schema.tables
-where table_schema = ifnull(?, database()) and table_name in (?) ${ALL}`;
-    const { rows } = await this.#query(found, [this.#database ?? null, tables.map(nameOf)]);
-    const names = new Set(rows.map(({ name }) => String(name)));
-    return tables.filter((table) => !names.has(nameOf(table)));
   }
 }
 
