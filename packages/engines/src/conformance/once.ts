@@ -233,8 +233,9 @@ export const onceCases: readonly EngineCase[] = [
         if (setsEnd === undefined) return;
         await records.put(lasting, value, 0n, undefined, 3_600_000);
         const late = await records.put(lasting, value, 0n, undefined, subject.ttlMs);
-        expectEqual([late.stored, late.setsEnd], [false, true], 'the answer to a write that comes late');
-        await records.put(brief, value, revision, undefined, subject.ttlMs);
+        expectEqual(late.stored, false, 'the answer to a write that comes late');
+        const written = await records.put(brief, value, revision, undefined, subject.ttlMs);
+        if (written.setsEnd === undefined) await records.expire?.(brief, subject.ttlMs);
         const isThere = async (key: string): Promise<boolean> =>
           (await records.removeIfOver?.(key)) !== true && (await records.get(key)) !== undefined;
         const until = subject.env.clock.monotonic() + 4 * subject.ttlMs;

@@ -30,3 +30,15 @@ test.each([
   for await (const change of records.watch('k', stop.signal, need)) expect(change.revision).toBe(1n);
   expect(starts).toEqual(expected);
 });
+
+test.each([
+  [1000, 10_000n, undefined],
+  [60_000, 60_000n, true],
+])('a record for %i ms is written with a lease that outlasts a slow link', async (afterMs, lease, setsEnd) => {
+  const txn = async (_conditions: unknown, steps: unknown) => {
+    expect(steps).toMatchObject([{ lease }]);
+    return { succeeded: true, revision: 1n, found: [] };
+  };
+  const records = new KeyspaceRecords({ keyspace: { txn }, expiries: { ending: BigInt } } as never, async () => {});
+  expect((await records.put('k', Uint8Array.of(1), 0n, undefined, afterMs)).setsEnd).toBe(setsEnd);
+});

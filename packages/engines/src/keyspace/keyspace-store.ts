@@ -39,6 +39,9 @@ type Pause = () => Promise<void>;
 /** So many of the longest keys fit into an answer of Quorate. */
 const PAGE = 8000;
 
+/** A shorter lease might be over before its write arrives. Such a record has this time until `expire` gives it its own. */
+const BRIEF_MS = 10_000;
+
 export class KeyspaceRecords implements Records {
   readonly #place: Place;
   readonly #prefix: string;
@@ -67,11 +70,12 @@ export class KeyspaceRecords implements Records {
     const condition = { key: own, target: 'mod', result: 'equal', revision: ifRevision } as const;
     const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n } as const;
     const end = typeof expiry === 'number' &&
-      value !== undefined && { lease: await this.#place.expiries.ending(expiry) };
+      value !== undefined && { lease: await this.#place.expiries.ending(Math.max(expiry, BRIEF_MS)) };
     const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, ...end, value };
     const { succeeded, revision, present } = await write(this.#place, [condition], step, under);
-    if (succeeded) return putAnswer(true, value === undefined ? 0n : revision, expiry);
-    return putAnswer(false, present?.modRevision ?? 0n, expiry);
+    const exact = Number(expiry) >= BRIEF_MS ? expiry : undefined;
+    if (succeeded) return putAnswer(true, value === undefined ? 0n : revision, exact);
+    return putAnswer(false, present?.modRevision ?? 0n, exact);
   }
 
   /** By a lease. The record gets another revision by that. */

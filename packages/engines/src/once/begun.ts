@@ -9,7 +9,7 @@ import type { Place } from '../lock/lock.ts';
 import { prolong } from '../prolong.ts';
 import { limited } from '../world.ts';
 import { begunBy, encodeAnswer, inProgress } from './answers.ts';
-import { mayPass, tellInTime, tellLate } from './late.ts';
+import { attemptsAt, mayPass, tellInTime, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
 /** Some 25 looks in ten minutes. */
@@ -49,7 +49,7 @@ export class Begun<Tx> {
     };
     const writing = write();
     try {
-      await this.#ask(() => writing);
+      await limited(this.#place.env, TIMEOUT_MS, `keeping the answer of ${name}`, () => writing);
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
       if (!isLate && !mayPass(error) && this.#revision === 0n) throw error;
@@ -61,8 +61,8 @@ export class Begun<Tx> {
 
   /** `answer` undefined: nothing was done. When the engine is away for as long as the lease lasts it rejects, and goes on trying. */
   end(answer: Uint8Array | undefined): Promise<void> {
-    const tell = (): Promise<boolean> => this.#ask(() => this.#replace(answer));
-    return tellInTime(this.#place, this.#held, tell, answer?.length ?? 0, () => void this.#later(answer));
+    const [tell, bytes] = [this.#replacing(answer), answer?.length ?? 0];
+    return tellInTime(this.#place, this.#held, tell, bytes, () => void tellLate(this.#place, tell, bytes));
   }
 
   /** A write of which nobody knows the outcome may show long after it was given up, as when its commit waits for a standby. So it is looked for until it does, ever more seldom. */
@@ -72,24 +72,27 @@ export class Begun<Tx> {
     const { clock } = this.#place.env;
     const since = clock.monotonic();
     let dueMs = 0;
+    let look: { readonly remove: () => Promise<boolean>; readonly isAwaited: boolean } | undefined;
     void tellLate(this.#place, async () => {
-      const [isAwaited, ageMs] = [mayCome, clock.monotonic() - since];
+      const ageMs = clock.monotonic() - since;
       if (ageMs < dueMs) throw error;
-      if ((await this.#ask(() => this.#replace(undefined))) || !isAwaited) return;
+      look ??= { remove: this.#replacing(undefined), isAwaited: mayCome };
+      if ((await look.remove()) || !look.isAwaited) return;
+      look = undefined;
       dueMs = Math.min(LATER * ageMs, ageMs + BETWEEN_MAX_MS);
       throw error;
     });
     const written = (): Promise<void> => {
       mayCome = false;
-      return this.#later(undefined);
+      return tellLate(this.#place, this.#replacing(undefined));
     };
     void writing.then(written, (reason: unknown) => {
       mayCome = isOpen(reason);
     });
   }
 
-  #later(answer: Uint8Array | undefined): Promise<void> {
-    return tellLate(this.#place, () => this.#ask(() => this.#replace(answer)), answer?.length);
+  #replacing(answer: Uint8Array | undefined): () => Promise<boolean> {
+    return attemptsAt(this.#place, this.#held.name, () => this.#replace(answer));
   }
 
   /** Whether there was a record. */
@@ -99,7 +102,7 @@ export class Begun<Tx> {
     const isOld = this.#place.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
     if (isOld && !this.#setsEnd && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
     let ended: Uint8Array | undefined;
-    // It has another revision when an acknowledgement was lost; none when its time was up.
+    // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
     while (!(await records.put(name, answer, this.#revision, undefined, this.#keepMs)).stored) {
       const stored = await records.get(name);
       ended = begunBy(stored) === token ? undefined : stored?.value;
@@ -115,9 +118,5 @@ export class Begun<Tx> {
   async #expire(): Promise<void> {
     if (this.#keepMs === undefined || this.#setsEnd || this.#isReplaced) return;
     await this.#place.engine.records.expire!(this.#held.name, this.#keepMs);
-  }
-
-  #ask<T>(question: () => Promise<T>): Promise<T> {
-    return limited(this.#place.env, TIMEOUT_MS, `keeping the answer of ${this.#held.name}`, question);
   }
 }

@@ -11,7 +11,7 @@ import type { PutAnswer } from '../put-answer.ts';
 import { limited } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
 import { Begun } from './begun.ts';
-import { tellInTime, tellLate } from './late.ts';
+import { attemptsAt, tellInTime, tellLate } from './late.ts';
 
 /** For an answer to be kept, unless its lease is longer. An engine that is full renews the lease, and takes no answer. */
 const KEEPING_MS = 10_000;
@@ -171,7 +171,7 @@ async function keep<Tx>(
   answer: Uint8Array,
   keepMs: number | undefined,
 ): Promise<void> {
-  const { engine, env } = place;
+  const { engine } = place;
   let isKept = false;
   const put = async (): Promise<void> => {
     const write = (under?: Fence): Promise<PutAnswer> => engine.records.put(held.name, answer, 0n, under, keepMs);
@@ -192,7 +192,7 @@ async function keep<Tx>(
     if (keepMs !== undefined && !setsEnd && !isKept) await engine.records.expire!(held.name, keepMs);
     isKept = true;
   };
-  const tell = (): Promise<void> => limited(env, TIMEOUT_MS, `keeping the answer of ${held.name}`, put);
+  const tell = attemptsAt(place, held.name, put);
   await tellInTime(place, held, tell, answer.length, () => {
     const { untold } = ownOf(place);
     untold.add(held.name);

@@ -1,8 +1,10 @@
 import { DENIED_MS, isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
+import { ANSWER_MS } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
-import { pause, rest } from '../world.ts';
+import { Pace } from '../pace.ts';
+import { limited, pause, rest } from '../world.ts';
 
 const AGAIN_MS = 1000;
 /** Ten minutes. */
@@ -12,6 +14,38 @@ const ATTEMPTS_MAX = 600;
 const againMs = (attempt: number): number => (attempt < 200 ? 50 : AGAIN_MS);
 
 export const mayPass = (error: unknown): boolean => error instanceof EngineError && error.retryable;
+
+const REPETITIONS_MAX = 32;
+const repetitions = new WeakMap<object, Pace>();
+
+function repetitionsAt<Tx>({ lines }: Place<Tx>): Pace {
+  if (!repetitions.has(lines)) repetitions.set(lines, Object.assign(new Pace(), { size: REPETITIONS_MAX }));
+  return repetitions.get(lines)!;
+}
+
+/**
+ * Attempts at `write`, each with a time limit. One that was given up may only stand in a long queue, which repetitions would make ever longer: so they take turns, and its late
+ * success counts.
+ */
+export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => Promise<T>): () => Promise<T> {
+  let [isFirst, isDone] = [true, false];
+  let succeed: (result: T) => void;
+  const success = new Promise<T>((resolve) => {
+    succeed = resolve;
+  });
+  const send = async (): Promise<T> => {
+    succeed(await write());
+    isDone = true;
+    return success;
+  };
+  const attempt = (what: string): Promise<T> => (isDone ? success : limited(place.env, ANSWER_MS, what, send));
+  return () => {
+    // Without its name: all who wait behind it may get that error.
+    if (!isFirst) return Promise.race([success, repetitionsAt(place).run(() => attempt('keeping an answer'))]);
+    isFirst = false;
+    return attempt(`keeping the answer of ${name}`);
+  };
+}
 
 /** For as long as `held` lasts. When it gives up on what may still pass, it calls `later`, and rejects. */
 export async function tellInTime<Tx>(
