@@ -45,6 +45,11 @@ export class Turns {
     this.#isDeaf = true;
   }
 
+  /** The next who waits subscribes again, with the same `hear`. */
+  doubt(): void {
+    this.#subscribed = undefined;
+  }
+
   /** Yields when it is the turn of `attempt`. Subscribes with the first who waits, and again only after that has failed or ended. */
   async *of(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
     this.#subscribed ??= this.#begin();
@@ -64,7 +69,7 @@ export class Turns {
       this.#bells.end();
     };
     try {
-      await this.#subscribe((attempt) => this.#hear(attempt), ended);
+      await this.#subscribe(this.#hear, ended);
       this.#isLive = true;
     } catch (error) {
       // The end of that connection is no news either.
@@ -74,8 +79,8 @@ export class Turns {
     }
   }
 
-  #hear(attempt: string): void {
+  readonly #hear = (attempt: string): void => {
     this.#isDeaf = false;
     if (!this.#bells.ring(attempt)) this.#early.set(attempt, true);
-  }
+  };
 }

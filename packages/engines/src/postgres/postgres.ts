@@ -6,10 +6,9 @@ import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
 import { has, hasOnlyOne, metered } from '../pool.ts';
 import type { Guarantees, Joined, Logs, Meters, Records } from '../ports.ts';
-import { Turns } from '../turns.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
 import { hearErrors } from '../unheard-errors.ts';
-import { drawId, type EngineEnv } from '../world.ts';
+import type { EngineEnv } from '../world.ts';
 import {
   isShared,
   KEYS_ADVICE,
@@ -30,7 +29,7 @@ import { PostgresMeters } from './postgres-meters.ts';
 import { PostgresOutboxes } from './postgres-outboxes.ts';
 import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
 import { createdBy, migrationOf, schemaOf, tablesIn, withoutNotices } from './schema.ts';
-import { owning, type PostgresSubscriber, subscribeBy } from './subscriber.ts';
+import { owning, type PostgresSubscriber, turnsOn } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { warnOfOpenTransactions } from './unsafe-clients.ts';
 
@@ -90,9 +89,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     this.#created = createdBy(schema, this.migration).filter(
       (name) => subscriber !== undefined || name !== tables.waiting,
     );
-    // One for each process: so none hears what is for another.
-    const channel = `quorate_${drawId(env)}`;
-    const line = subscriber && new PostgresLine(query, tables, new Turns(subscribeBy(subscriber, channel)), channel);
+    const line = subscriber && new PostgresLine(query, tables, ...turnsOn(subscriber, env));
     this.leases = new PostgresLeases(query, tables, line, client);
     this.records = records;
     this.logs = new PostgresLogs(query, tables);

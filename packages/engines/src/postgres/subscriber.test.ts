@@ -1,7 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
+import { ownEnv } from '../own-env.ts';
 import { Turns } from '../turns.ts';
-import { owning, subscribeBy } from './subscriber.ts';
+import { owning, subscribeBy, turnsOn } from './subscriber.ts';
 
 class Connection extends EventEmitter {
   isOpen = true;
@@ -38,4 +39,11 @@ test('a connection that is made while everything is being closed is ended', asyn
 test('what the application has connected itself stays its own', () => {
   const postgresJs = Object.assign(() => new Connection(), { listen: async () => {} });
   expect([owning(new Connection()), owning(postgresJs)]).toEqual([undefined, undefined]);
+});
+
+test('engines that come and go on one subscriber leave one listener, on one channel', () => {
+  const made = new Connection();
+  const all = [1, 2, 3].map(() => turnsOn(made, ownEnv()));
+  for (const [turns] of all) void turns.of('a', signal).next();
+  expect([made.listenerCount('notification'), new Set(all.map(([, channel]) => channel)).size]).toEqual([1, 1]);
 });

@@ -1,6 +1,7 @@
 /** The connections over which waiters hear of their turn, by their shapes. */
 import { EngineError, invalid, shown } from '../engine-error.ts';
-import type { Subscribe } from '../turns.ts';
+import { type Subscribe, Turns } from '../turns.ts';
+import { drawId, type EngineEnv } from '../world.ts';
 
 /** A `pg.Client` that is connected and that nobody else uses. */
 export interface PgSubscriber {
@@ -18,6 +19,18 @@ export type PostgresSubscriber =
   | PostgresJsSubscriber
   /** Connects one. Asked for the first who waits, and again when the connection has ended. What it gives is ended by `close()`, or given back to its pool. */
   | (() => PgSubscriber | Promise<PgSubscriber>);
+
+type Hearing = readonly [turns: Turns, channel: string];
+
+const hearings = new WeakMap<PostgresSubscriber, Hearing>();
+
+/** One channel for each subscriber: so none hears what is for another, and engines that come and go leave no more than one listener. */
+export function turnsOn(subscriber: PostgresSubscriber, env: EngineEnv): Hearing {
+  const channel = `quorate_${drawId(env)}`;
+  const hearing = hearings.get(subscriber) ?? [new Turns(subscribeBy(subscriber, channel)), channel];
+  hearings.set(subscriber, hearing);
+  return hearing;
+}
 
 export function subscribeBy(subscriber: PostgresSubscriber, channel: string): Subscribe {
   const { listen } = (subscriber ?? {}) as Partial<PostgresJsSubscriber>;

@@ -5,7 +5,6 @@ import { invalid, shown } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
 import type { Engine, Guarantees, Leases, Logs, Meters, Records } from '../ports.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../sharing.ts';
-import { Turns } from '../turns.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 import { type RedisClient, type Run, runOf, scriptOf, stretchOf } from './client.ts';
@@ -15,7 +14,7 @@ import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { makingRoom, RedisLogs, RedisRecords } from './redis-store.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
-import { type RedisSubscriber, subscribeBy } from './subscriber.ts';
+import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
 const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, env: true };
 
@@ -79,7 +78,7 @@ export class RedisEngine implements Engine {
     this.#keys = keys;
     const draw = (): string => drawId(env);
     const write = makingRoom(run, keys);
-    this.leases = new RedisLeases(write, keys, subscriber && new Turns(subscribeBy(subscriber, keys.turns)));
+    this.leases = new RedisLeases(write, keys, subscriber && turnsOn(subscriber, keys.turns));
     this.records = new RedisRecords(write, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.meters = new RedisMeters(write, keys);

@@ -1,7 +1,7 @@
 /** The connections over which waiters hear of their turn, by their shapes. */
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../engine-error.ts';
-import type { Subscribe } from '../turns.ts';
+import { type Subscribe, Turns } from '../turns.ts';
 import { Faults } from './faults.ts';
 
 /** What `duplicate()` of ioredis gives. */
@@ -93,17 +93,30 @@ export function subscribeWith(subscriber: IoredisSubscriber, channel: string): P
 const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
 const handshakes = new WeakMap<object, Promise<void>>();
 
+/** By channel. Engines come and go, and must not each leave a listener. */
+const turnsBy = new WeakMap<RedisSubscriber, Map<string, Turns>>();
+const hearsBy = new WeakMap<IoredisSubscriber, Map<string, (attempt: string) => void>>();
+
+export function turnsOn(subscriber: RedisSubscriber, channel: string): Turns {
+  const all = turnsBy.get(subscriber) ?? new Map<string, Turns>();
+  const turns = all.get(channel) ?? new Turns(subscribeBy(subscriber, channel));
+  turnsBy.set(subscriber, all.set(channel, turns));
+  // The application may have closed and opened it since.
+  turns.doubt();
+  return turns;
+}
+
 /** Both subscribe again by themselves when they have lost their connection. */
-export function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
+function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be what duplicate() of the client gives, not ${shown(subscriber)}`);
   if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
   const client = subscriber as IoredisSubscriber;
-  let isHeard = false;
   return (hear) => {
-    if (!isHeard) client.on('message', (from, attempt) => from === channel && hear(attempt));
-    isHeard = true;
+    const hears = hearsBy.get(client) ?? new Map<string, typeof hear>();
+    if (hears.size === 0) client.on('message', (from, attempt) => hears.get(from)?.(attempt));
+    hearsBy.set(client, hears.set(channel, hear));
     return subscribeWith(client, channel);
   };
 }
