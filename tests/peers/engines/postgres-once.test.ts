@@ -63,6 +63,11 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await pool.query('alter table restored.quorate_lease drop constraint quorate_lease_pkey');
     await expect(shared.prepare()).rejects.toThrow('no primary key on "restored".quorate_lease, as after');
     await expect(shared.lock('x').tryTake()).rejects.toThrow('lacks its primary key');
+    for (const table of ['quorate_record', 'quorate_meter', 'quorate_quota'])
+      await pool.query(`alter table restored.${table} drop constraint ${table}_pkey`);
+    await expect(shared.engine.records.put('x', Uint8Array.of(1), 0n)).rejects.toThrow('lacks its primary key');
+    for (const limit of [{ perSecond: 1 }, { max: 1, windowMs: 1000 }])
+      await expect(shared.limit('x', limit).tryTake()).rejects.toThrow('lacks its primary key');
   });
 
   test('that the server has ended meanwhile says why', async () => {

@@ -194,6 +194,8 @@ export const sharingConformance: readonly SharingCase[] = [
         await eventually(env, 'the text', '', () => each.get('list'));
         await eventually(env, 'no key', [], () => each.keys());
       }
+      for (const key of ['list', 'never'])
+        expectEqual((await notes[1]!.delete(key)) ?? false, false, 'whether there was a text');
     }),
   },
   {

@@ -142,3 +142,16 @@ test.each([
   const { records } = mysql({ query, getConnection() {} } as never).engine;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toMatchObject({ code });
 });
+
+test('a reset outlasts a deadlock for each row that another one moves', async () => {
+  let deadlocks = 0;
+  const query = async ({ sql }: { sql: string }) => {
+    if (sql.includes('set free_at') && ++deadlocks < 200)
+      throw Object.assign(new Error('Deadlock'), { errno: 1213, sqlState: '40001' });
+    return [[{ taken: 200 }]];
+  };
+  await mysql({ query, getConnection() {} } as never)
+    .limit('x', { max: 200, windowMs: 1000 })
+    .reset();
+  expect(deadlocks).toBe(200);
+});

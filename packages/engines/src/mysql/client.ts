@@ -85,13 +85,13 @@ export function broughtBack(id: bigint, table: string): bigint {
 }
 
 /** For a whole transaction, or a statement that is one. */
-export async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
+export async function untilDone<T>(ask: () => Promise<T>, attemptsMax: number = ATTEMPTS_MAX): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await ask();
     } catch (error) {
       const told = error instanceof EngineError ? error.cause : error;
-      if (!UNDONE.has((told as { errno?: unknown } | undefined)?.errno) || attempt === ATTEMPTS_MAX) throw error;
+      if (!UNDONE.has((told as { errno?: unknown } | undefined)?.errno) || attempt === attemptsMax) throw error;
     }
   }
 }

@@ -3,7 +3,7 @@
 import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
 import { moreRows, RACES_MAX, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
-import { broughtBack, type Query } from './client.ts';
+import { broughtBack, type Query, untilDone } from './client.ts';
 import { bytes, microseconds, NOW, NUMBERS, unchecked } from './expressions.ts';
 
 export interface MeterTables {
@@ -162,7 +162,8 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
     const count = Number(row?.['taken'] ?? 0);
     // By the index that takers lock first, or they deadlock. With a limit, or the row after the last is locked too, which is of another name.
     const free = `update ${quota} force index (free) set free_at = ${A_WHILE_AGO} ${taken} order by free_at limit ?`;
-    if (count > 0) await this.#query(unchecked(free), [bytes(name), count]);
+    // Who waits behind another reset may be undone for each row that this one moves.
+    if (count > 0) await untilDone(() => this.#query(unchecked(free), [bytes(name), count]), count);
   }
 
   async #correct(key: Buffer, window: number): Promise<void> {

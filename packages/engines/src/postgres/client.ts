@@ -110,8 +110,7 @@ async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
       return await ask();
     } catch (error) {
       // `on conflict` may miss the copy of an index that is rebuilt concurrently, which may have got its name by now.
-      const isOfCopy =
-        codeOf(error) === '23505' && /_cc(?:new|old)|quorate_(?:expiry|lease)_pkey/.test(messageOf(error));
+      const isOfCopy = codeOf(error) === '23505' && /_cc(?:new|old)|quorate_(?!outbox)\w+_pkey/.test(messageOf(error));
       if (!isOfCopy && !UNDONE.has(codeOf(error) as string)) throw error;
       if (attempt === ATTEMPTS_MAX)
         throw new EngineError('unavailable', `PostgreSQL: ${messageOf(error)}`, {

@@ -77,7 +77,7 @@ export class PostgresMeters implements Meters {
   update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${forgetful}
 ), made as (
   insert into ${meter} (name, tat) select $1, clock_timestamp() + $2::float8 * interval '1 millisecond'
-  where not exists (select from ${meter} where name = $1) on conflict do nothing returning ${forgetful}
+  where not exists (select from ${meter} where name = $1) on conflict (name) do nothing returning ${forgetful}
 )
 select true as spent, false as made, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
 union all select true, true, 0 from made
@@ -105,7 +105,7 @@ select 0::float8 as wait, $3::int as places, max(place) + 1 as next, false as ou
 union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${places}), (array_agg(place order by free_at))[1],
   exists (select ${places} and free_at > ${END('$4')}), max(free_at) < ${LONG_AGO}
 from (select place, free_at ${places} order by free_at limit $2::int) as first where not exists (select from spent)`,
-      insert: `insert into ${quota} (name, place, free_at) select $1, generate_series($2::int, $3::int - 1), ${A_WHILE_AGO} on conflict do nothing`,
+      insert: `insert into ${quota} (name, place, free_at) select $1, generate_series($2::int, $3::int - 1), ${A_WHILE_AGO} on conflict (name, place) do nothing`,
       unused: unusedIn(query, quota, 'free_at'),
       correct: `update ${quota} set free_at = ${END('$2')} where name = $1 and free_at > ${END('$2')}`,
     };

@@ -78,7 +78,9 @@ export class PostgresRecords implements Records {
       may = held(tables, 4),
     ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
-    const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict do nothing`;
+    // Named, it fails without its key; but also, rarely, beside a `reindex concurrently`, which would end a transaction.
+    const column = outside === undefined ? '(key)' : '';
+    const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict ${column} do nothing`;
     const update = `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`;
     // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
     const anew = `, ended as (delete from ${expiry} where key = (

@@ -58,3 +58,8 @@ test('of Redis one address is asked for', () =>
   expect(openEngine({ url: parseEngineUrl('redis://a:1,b:2'), prefix: undefined, timeoutMs: 1 })).rejects.toThrow(
     'any node',
   ));
+
+test.each(['postgres', 'mysql', 'redis'])('a client that takes one host says so: %s', async (scheme) => {
+  const url = parseEngineUrl(`${scheme}://a:1,b:2`);
+  await expect(openEngine({ url, prefix: undefined, timeoutMs: 1 })).rejects.toThrow('--engine takes one address');
+});

@@ -46,17 +46,21 @@ export async function installed(
   );
 }
 
+function expectOneHost({ host }: URL, where: string): void {
+  if (host.includes(',')) throw new SettingsError(`--engine takes one address ${where}`);
+}
+
 async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
   const { postgres } = await import('@quorate/engines/postgres');
   const options = prefix === undefined ? {} : { schema: prefix };
   const [name, library] = await installed(['pg', 'postgres']);
+  if (name === 'pg') expectOneHost(url, 'with the package pg');
   const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { url, prefix, timeoutMs });
   return { shared: postgres(client, options) as Coordinator<never>, close };
 }
 
 async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
-  if (url.host.includes(','))
-    throw new SettingsError('--engine takes one address of Redis: of a cluster, that of any node');
+  expectOneHost(url, 'of Redis: of a cluster, that of any node');
   const { redis } = await import('@quorate/engines/redis');
   const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
   const [name, library] = await installed(['ioredis', 'redis']);
@@ -65,6 +69,7 @@ async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
 }
 
 async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
+  expectOneHost(url, 'of MySQL');
   const { mysql } = await import('@quorate/engines/mysql');
   const [, client] = await installed(['mysql2/promise']);
   const uri = url.href.replace(/^mariadb:/, 'mysql:');

@@ -40,10 +40,15 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
   }
 
   override async delete(key: string, options?: SessionOption): Promise<boolean> {
-    return this.#edit(key, options, (state) => text.delete(state, 0, text.length(state)));
+    let length = 0;
+    await this.#edit(key, options, (state) => {
+      length = text.length(state);
+      return text.delete(state, 0, length);
+    });
+    return length > 0;
   }
 
-  #type(key: string, options: SessionOption | undefined, partOf: (state: TextState) => ChangedPart): Promise<boolean> {
+  #type(key: string, options: SessionOption | undefined, partOf: (state: TextState) => ChangedPart): Promise<void> {
     return this.#edit(key, options, (state) => this.writer.authors.replace(this.#idOf(key), state, partOf(state)));
   }
 
@@ -55,8 +60,7 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
     return readText(await this.#inTurn(key, options, () => this.ask(GET, key, undefined)));
   }
 
-  /** False when it changes nothing. */
-  #edit(key: string, options: SessionOption | undefined, deltaOf: (state: TextState) => TextState): Promise<boolean> {
+  #edit(key: string, options: SessionOption | undefined, deltaOf: (state: TextState) => TextState): Promise<void> {
     return this.#inTurn(key, options, () => this.#replace(key, deltaOf));
   }
 
@@ -66,21 +70,23 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
     return this.inTime(options, () => this.order.run(line, undefined, call));
   }
 
-  async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<boolean> {
+  async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<void> {
     for (;;) {
       const stored = await this.ask(GET, key, undefined);
       const before = readText(stored);
       const after = text.merge(before, deltaOf(before));
-      if (after === before) return false;
+      if (after === before) return;
+      const bytes = storedOf(after);
+      if (bytes === storedOf(text.empty)) return;
       const digest = createHash('sha1')
         .update(String(stored ?? ''))
         .digest('hex');
-      const bytes = Buffer.from(encodeCrdt(text, after)).toString('base64');
-      if ((await this.change(REPLACE, key, undefined, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0)
-        return true;
+      if ((await this.change(REPLACE, key, undefined, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return;
     }
   }
 }
+
+const storedOf = (state: TextState): string => Buffer.from(encodeCrdt(text, state)).toString('base64');
 
 function readText(stored: unknown): TextState {
   if (stored === null || stored === undefined) return text.empty;
