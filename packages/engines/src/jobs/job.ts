@@ -367,9 +367,9 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** Needs no lease: whoever takes over changes the record, and only that counts. Who is ending tries for as long as a lease lasts, if the work was done. */
   async #writeEnd(held: Held<Tx>, end: End, endedAt: number): Promise<void> {
-    const { env, lines } = this.#place;
+    const { env } = this.#place;
     const until = env.clock.monotonic() + (end.kind === 'done' ? this.#ttlMs : 0);
-    await tellEnd(env, lines.closed, {
+    await tellEnd(this.#place, {
       write: () =>
         this.#book.change((record) => record && finish(record, String(held.token), end, endedAt, this.#rules)),
       pauseMs: (failures) => this.#pauseAfter(failures),

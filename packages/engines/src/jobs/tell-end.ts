@@ -1,7 +1,9 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
-import { type EngineEnv, wait } from '../world.ts';
+import type { Place } from '../lock/lock.ts';
+import { repeat } from '../repetitions.ts';
+import { wait } from '../world.ts';
 
 /** Until the end of a run is written down, another instance may take it for cut off. */
 const TELL_AGAIN_MS = 400;
@@ -18,7 +20,8 @@ interface Telling {
 }
 
 /** Writes down the end of a run, through an outage. Who still tries at `closed` says so within that event: the process may end right after it. */
-export async function tellEnd(env: EngineEnv, closed: AbortSignal, telling: Telling): Promise<void> {
+export async function tellEnd<Tx>(place: Place<Tx>, telling: Telling): Promise<void> {
+  const { closed } = place.lines;
   let last: EngineError | undefined;
   let hasTold = false;
   let denials = 0;
@@ -32,14 +35,14 @@ export async function tellEnd(env: EngineEnv, closed: AbortSignal, telling: Tell
   try {
     for (let attempt = 1; ; attempt++) {
       try {
-        return void (await telling.write());
+        return void (await (attempt === 1 ? telling.write() : repeat(place, telling.write)));
       } catch (error) {
         if (!(error instanceof EngineError)) throw error;
         if (!error.retryable && !(isDenied(error) && ++denials < DENIALS_MAX)) throw error;
         last = error;
       }
       if (attempt >= ATTEMPTS_MIN && (closed.aborted || telling.isLate())) return giveUp.handleEvent();
-      await wait(env, Math.min(telling.pauseMs(attempt), TELL_AGAIN_MS));
+      await wait(place.env, Math.min(telling.pauseMs(attempt), TELL_AGAIN_MS));
     }
   } finally {
     offAbort(closed, giveUp);

@@ -3,7 +3,7 @@ import { EngineError } from '../engine-error.ts';
 import { ANSWER_MS } from '../in-time.ts';
 import type { Held } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
-import { Pace } from '../pace.ts';
+import { repeat } from '../repetitions.ts';
 import { limited, pause, rest } from '../world.ts';
 
 const AGAIN_MS = 1000;
@@ -15,18 +15,7 @@ const againMs = (attempt: number): number => (attempt < 200 ? 50 : AGAIN_MS);
 
 export const mayPass = (error: unknown): boolean => error instanceof EngineError && error.retryable;
 
-const REPETITIONS_MAX = 32;
-const repetitions = new WeakMap<object, Pace>();
-
-function repetitionsAt<Tx>({ lines }: Place<Tx>): Pace {
-  if (!repetitions.has(lines)) repetitions.set(lines, Object.assign(new Pace(), { size: REPETITIONS_MAX }));
-  return repetitions.get(lines)!;
-}
-
-/**
- * Attempts at `write`, each with a time limit. One that was given up may only stand in a long queue, which repetitions would make ever longer: so they take turns, and its late
- * success counts.
- */
+/** Attempts at `write`, each with a time limit. The late success of one that was given up counts. */
 export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => Promise<T>): () => Promise<T> {
   let [isFirst, isDone] = [true, false];
   let succeed: (result: T) => void;
@@ -41,7 +30,7 @@ export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => P
   const attempt = (what: string): Promise<T> => (isDone ? success : limited(place.env, ANSWER_MS, what, send));
   return () => {
     // Without its name: all who wait behind it may get that error.
-    if (!isFirst) return Promise.race([success, repetitionsAt(place).run(() => attempt('keeping an answer'))]);
+    if (!isFirst) return Promise.race([success, repeat(place, () => attempt('keeping an answer'))]);
     isFirst = false;
     return attempt(`keeping the answer of ${name}`);
   };
