@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import type { Claim } from './claims.ts';
@@ -23,3 +24,19 @@ test.each([undefined, 'broken off'])(
       expect(new Set(await Promise.all(keys.map(claim)))).toEqual(new Set(['paid']));
     }),
 );
+
+test('answers that the engine never takes leave turns to another', () =>
+  simulated(async (shared, env, { records }) => {
+    const put = records.put.bind(records);
+    let failures = 0;
+    records.put = async (key, ...rest) => {
+      if (key !== 'once/good') await new Promise(() => {});
+      if (++failures === 1) throw new EngineError('unavailable', 'away');
+      return put(key, ...rest);
+    };
+    for (let i = 0; i < 70; i++) shared.once(`silent ${i}`, () => 1).catch(() => {});
+    await pause(env, 6000);
+    await Promise.allSettled([shared.once('good', () => 1), pause(env, 20_000)]);
+    expect(await records.get('once/good')).toBeDefined();
+    records.put = put;
+  }));

@@ -29,7 +29,7 @@ export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => P
   };
   const attempt = (what: string): Promise<T> => (isDone ? success : limited(place.env, ANSWER_MS, what, send));
   return () => {
-    // Without its name: all who wait behind it may get that error.
+    // Without its name: at `close`, all who wait behind it may get that error.
     if (!isFirst) return Promise.race([success, repeat(place, () => attempt('keeping an answer'))]);
     isFirst = false;
     return attempt(`keeping the answer of ${name}`);
