@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { certificateFault } from './certificates.ts';
+import { certificateFault, parsedOnce } from './certificates.ts';
 import { etcd } from './etcd/index.ts';
 import { zookeeper } from './zookeeper/index.ts';
 
@@ -36,4 +36,18 @@ test('what the server can mend alone may pass, and what has nothing to do with c
     expect(faultOf(code)).toMatchObject({ retryable: false });
   expect(faultOf('sslv3 alert certificate unknown')).toMatchObject({ retryable: false });
   expect(faultOf('ECONNREFUSED')).toBeUndefined();
+});
+
+test.each([
+  [{ code: 'ERR_OSSL_BAD_DECRYPT' }, 'tls.passphrase'],
+  [{ message: 'mac verify failure' }, 'tls.passphrase'],
+  [{ message: 'sslv3 alert certificate expired' }, 'renew tls.cert'],
+])('%o is laid to %s', (error, advice) => {
+  expect(certificateFault('etcd', 'a:1', error)?.message).toContain(advice);
+});
+
+test('certificates are parsed once for all connections, unless the application has done so', () => {
+  const parsed = parsedOnce({ servername: 'a' });
+  expect(parsed).toEqual({ servername: 'a', secureContext: expect.anything() });
+  expect(parsedOnce(parsed).secureContext).toBe(parsed.secureContext);
 });

@@ -1,6 +1,6 @@
 /** What goes wrong between two that speak TLS, in words that say which certificate it is and what to do. Node.js names none. */
 import { isIP } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { EngineError } from './engine-error.ts';
 
 const FOREIGN: ReadonlySet<unknown> = new Set([
@@ -52,12 +52,16 @@ export function certificateFault(
     const names = cert?.subjectaltname ?? cert?.subject?.CN ?? 'nobody';
     return fault('refused', `${its} is for ${names}: use such an address, or give the name as ${option}.servername`);
   }
-  if (/^ERR_OSSL_(?:PEM|X509|UNSUPPORTED|BAD_DECRYPT)/.test(String(code)))
+  if (code === 'ERR_OSSL_BAD_DECRYPT' || message === 'mac verify failure')
+    return fault('refused', `${option}.passphrase is missing or wrong: ${message}`);
+  if (/^ERR_OSSL_(?:PEM|X509|UNSUPPORTED)/.test(String(code)))
     return fault(
       'refused',
       `${option}.cert and ${option}.key must be the texts of a certificate and of its key, not paths: ${message}`,
     );
   // The server ends the connection by saying so.
+  if (/alert (?:number 45|certificate expired)/i.test(message))
+    return fault('unavailable', `${server} says that this client's certificate has expired: renew ${option}.cert`);
   if (
     /alert (?:number 116|number 4[236]|certificate (?:required|unknown)|(?:bad|unsupported) certificate|unknown ca)/i.test(
       message,
@@ -75,4 +79,13 @@ export function certificateFault(
 /** As a browser does it: an address of digits has no name to be asked for. */
 export function namedFor(host: string, tls: ConnectionOptions): ConnectionOptions {
   return isIP(host) === 0 ? { servername: host, ...tls } : tls;
+}
+
+/** Node.js would parse all of `ca` anew for each connection. What cannot be parsed is left for the first call to tell. */
+export function parsedOnce(tls: ConnectionOptions): ConnectionOptions {
+  try {
+    return { ...tls, secureContext: tls.secureContext ?? createSecureContext(tls) };
+  } catch {
+    return tls;
+  }
 }

@@ -10,7 +10,7 @@ import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { AddressBook } from './address-book.ts';
-import { certificateFault } from './certificates.ts';
+import { certificateFault, parsedOnce } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
 import { EngineError, invalid, messageOf, shownAddress } from './engine-error.ts';
 
@@ -70,7 +70,7 @@ export class Endpoints {
     socketsMax: number = SOCKETS_MAX,
   ) {
     this.#service = service;
-    this.#tls = tls;
+    this.#tls = tls && parsedOnce(tls);
     const isList = Array.isArray(endpoints) && endpoints.length > 0;
     if (!isList)
       throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shownAddress(endpoints)}`);

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
 import { mysql } from './mysql/index.ts';
 import { postgres } from './postgres/index.ts';
@@ -100,4 +100,12 @@ test('a connection of a pool of mysql2 may tell of its end twice', async () => {
   expect([1, 2].map(() => connection.emit('error', new Error('write EPIPE')))).toEqual([true, true]);
   await shared.close();
   expect(pool.eventNames()).toEqual([]);
+});
+
+test('errors that come in turn are each one warning', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const client = pgPool();
+  await using _shared = postgres(client);
+  for (const said of 'abab') client.emit('error', new Error(said));
+  expect(warn).toHaveBeenCalledTimes(2);
 });

@@ -33,10 +33,13 @@ function isEmitter(client: unknown): client is Emitter {
   return typeof on === 'function' && typeof off === 'function';
 }
 
+const TOLD_MAX = 20;
+
 class Ear {
   readonly #client: Emitter;
   #users = 0;
-  #told = '';
+  /** The last few: a client may give several in turn, without end. */
+  #told: readonly string[] = [];
   readonly #quiet = new WeakSet<Emitter>();
 
   constructor(client: Emitter) {
@@ -60,8 +63,8 @@ class Ear {
   /** Only where the application does not listen itself, and not for each of many connections that break at once. */
   readonly #tell = (error: unknown): void => {
     const message = messageOf(error);
-    if (message === this.#told || (this.#client.listenerCount?.('error') ?? 1) > 1) return;
-    this.#told = message;
+    if (this.#told.includes(message) || (this.#client.listenerCount?.('error') ?? 1) > 1) return;
+    this.#told = [message, ...this.#told].slice(0, TOLD_MAX);
     const advice = 'the process goes on; listen to the error event of the client to be told of each';
     process.emitWarning(`a connection of the application's client broke: ${message}: ${advice}`, {
       code: 'QUORATE_CONNECTION',

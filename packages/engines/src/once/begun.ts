@@ -52,7 +52,8 @@ export class Begun<Tx> {
       await limited(this.#place.env, TIMEOUT_MS, `keeping the answer of ${name}`, () => writing);
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
-      if (!isLate && !mayPass(error) && this.#revision === 0n) throw error;
+      const mayBeThere = mayPass(error) || Object(error).outcome === 'unknown' || this.#revision !== 0n;
+      if (!isLate && !mayBeThere) throw error;
       this.#takeBack(writing, error as EngineError);
       const message = `${name}: the engine has taken longer than ttlMs to begin it`;
       throw isLate ? new EngineError('unavailable', message, { outcome: 'not-applied', cause: error }) : error;

@@ -10,3 +10,22 @@ test('a client that goes on without its database is warned of', () => {
     client.emit('error', Object.assign(new Error(said), { command: { name: 'select' } }));
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/goes on in 0.*NOPERM/), { code: 'QUORATE_POOL' }]]);
 });
+
+const expired = Object.assign(new Error('expired'), { code: 'CERT_HAS_EXPIRED' });
+
+test('what a client has been asked may be done after a certificate is renewed; not so what comes meanwhile', async () => {
+  const options = { host: 'localhost', port: 6379, sentinels: [] };
+  const client = Object.assign(new EventEmitter(), { status: 'reconnecting', options }).on('error', () => {});
+  const ask = () => Faults.of(client).during(() => new Promise(() => {}));
+  const asked = ask();
+  client.emit('error', expired);
+  await expect(asked).rejects.toMatchObject({ outcome: 'unknown', message: expect.stringContaining('of the server') });
+  await expect(ask()).rejects.toMatchObject({ outcome: 'not-applied' });
+});
+
+test('a client that never says that it is ready is asked again after a fault', async () => {
+  const client = new EventEmitter().on('error', () => {});
+  const faults = Faults.of(client);
+  client.emit('error', expired);
+  expect(await faults.during(async () => 'answer')).toBe('answer');
+});

@@ -11,6 +11,7 @@ interface Listening {
   readonly options?: Place &
     Resending & {
       readonly socket?: Place;
+      readonly sentinels?: unknown;
       readonly redisOptions?: Resending;
       readonly clusterNodeRetryStrategy?: unknown;
     };
@@ -103,9 +104,15 @@ export class Faults {
       warnOfDatabase(error);
     // A cluster has one of its servers' errors within its own.
     const { lastNodeError = error } = (error ?? {}) as { readonly lastNodeError?: unknown };
-    const { host, port, socket = { host, port } } = this.#client.options ?? {};
-    const server = socket.host === undefined ? 'the server' : `${socket.host}:${socket.port}`;
-    this.#fault = certificateFault('Redis', server, lastNodeError);
-    if (this.#fault !== undefined) for (const fail of this.#waiting) fail(this.#fault);
+    const { status, isReady, options } = this.#client;
+    const { host, port, socket = { host, port }, sentinels } = options ?? {};
+    const server = socket.host === undefined || sentinels ? 'the server' : `${socket.host}:${socket.port}`;
+    const fault = certificateFault('Redis', server, lastNodeError);
+    // Pools of `redis` never say that they are ready again.
+    if ((status ?? isReady) !== undefined) this.#fault = fault;
+    if (fault === undefined) return;
+    // The client keeps what it was asked, and sends it once it gets through.
+    const ofWaiters = new EngineError(fault.code, fault.message, { outcome: 'unknown', cause: fault.cause });
+    for (const fail of this.#waiting) fail(ofWaiters);
   }
 }
