@@ -29,7 +29,21 @@ export async function acceptable(answer: Answer, accepted: string = ''): Promise
   } catch {
     return answer;
   }
-  return { ...answer, headers: answer.headers.filter(([name]) => !OF_CODED.includes(name.toLowerCase())), body };
+  return { ...asPlain(answer), body };
+}
+
+const asPlain = (answer: Answer): Answer => ({
+  ...answer,
+  headers: answer.headers.filter(([name]) => !OF_CODED.includes(name.toLowerCase())),
+});
+
+/** `fetch` decodes a body, and leaves its headers. Bun and Deno know that of the first answer only. Not for `deflate`, which some send in a form that is not read here. */
+export async function trulyLabelled(answer: Answer, coding: string | null): Promise<Answer> {
+  if (coding === null || coding === 'deflate') return answer;
+  return decoded(answer.body, coding).then(
+    () => answer,
+    (error) => ('errno' in error ? asPlain(answer) : answer),
+  );
 }
 
 const listOf = (header: string): string[] => header.toLowerCase().replaceAll(/\s/g, '').split(',');

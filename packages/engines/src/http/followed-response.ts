@@ -1,4 +1,5 @@
 import { HAVE_NO_BODY, isShort, lengthOf } from './answer.ts';
+import { trulyLabelled } from './codings.ts';
 import { lastingClone } from './lasting-clone.ts';
 import { type Answer, BROKEN_OFF, invitesRepeat } from './requests.ts';
 
@@ -86,12 +87,13 @@ export class FollowedResponse {
       patience?.removeEventListener('abort', giveUp);
     }
     const answer = { ...head, body: Buffer.concat(chunks) };
-    if (answer.body.length === Number(lengthOf(answer))) return answer;
+    const coding = response.headers.get('content-encoding');
+    if (answer.body.length === Number(lengthOf(answer))) return trulyLabelled(answer, coding);
     // `fetch` decodes a body, and leaves its headers.
-    if (isShort(answer) && !response.headers.has('content-encoding') && !invitesRepeat(answer)) return BROKEN_OFF;
+    if (isShort(answer) && coding === null && !invitesRepeat(answer)) return BROKEN_OFF;
     const isOnePiece = !hasWaited && chunks.length <= 1;
     // Who adds nothing after its client has left has most likely been told by other middleware.
     const mayHaveStopped = left.aborted && !isOnePiece && (client.isWatched || chunks.length === chunksSeen);
-    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : answer;
+    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : trulyLabelled(answer, coding);
   }
 }

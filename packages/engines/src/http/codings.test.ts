@@ -1,0 +1,15 @@
+import { gzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { FollowedResponse } from './followed-response.ts';
+
+test.each([
+  ['gzip', true, gzipSync('paid')],
+  ['gzip', false, Buffer.from('paid')],
+  ['br', false, Buffer.from('{"paid":true}')],
+  ['unknown', true, Buffer.from('paid')],
+])('a Response keeps its label %s unless fetch has decoded it: %s', async (coding, isKept, body) => {
+  const response = new Response(body, { headers: { 'content-encoding': coding } });
+  const client = { left: new AbortController().signal, isWatched: false };
+  const { answer } = new FollowedResponse(response, client, 1000);
+  expect(await answer).toMatchObject({ body, headers: isKept ? [['content-encoding', coding]] : [] });
+});
