@@ -123,11 +123,14 @@ export function testSessions(port: () => number): void {
     expect((await pool.query('select i from t, quorate_outbox order by i'))[0]).toEqual([{ i: 0 }, { i: 1 }]);
   });
 
-  test.each(['drop primary key', 'engine = MyISAM'])('tables are refused after %s', async (change) => {
-    const { pool, shared } = await opened(`copied_${change.slice(0, 4)}`);
-    await pool.query(`alter table quorate_lease ${change}`);
-    await expect(shared.prepare()).rejects.toThrow('MySQL: quorate_lease must have the primary key and the engine');
-  });
+  test.each(['drop primary key', 'add my_row_id int primary key, drop primary key', 'engine = MyISAM'])(
+    'tables are refused after %s',
+    async (change) => {
+      const { pool, shared } = await opened(`copied_${change.slice(0, 3)}`);
+      await pool.query(`alter table quorate_lease ${change}`);
+      await expect(shared.prepare()).rejects.toThrow('MySQL: quorate_lease must have the primary key and the engine');
+    },
+  );
 
   test('a quota works with sql_safe_updates', async () => {
     const limit = (await opened('safe', 'sql_safe_updates = 1')).shared.limit('x', { max: 20, windowMs: 60_000 });

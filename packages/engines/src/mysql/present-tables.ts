@@ -15,8 +15,9 @@ export async function missingOf(
 ): Promise<readonly string[]> {
   const ask = async (sql: string) => (await query(`${sql} ${ALL}`, [database ?? null, tables.map(nameOf)])).rows;
   const found = await ask(`select table_name as name, engine as kind from information_schema.tables ${OURS}`);
+  // Not any: MySQL may have made one up.
   const keyless = await ask(`select table_name as name from information_schema.columns ${OURS}
-group by table_name having max(column_key = 'PRI') = 0`);
+group by table_name having max(column_key in ('PRI', 'UNI') and column_name in ('name', 'place', 'seq')) = 0`);
   // A view has neither.
   const unfit = found.filter(
     ({ name, kind }) =>
@@ -27,7 +28,7 @@ group by table_name having max(column_key = 'PRI') = 0`);
     const names = unfit.map(({ name }) => name).join(', ');
     throw new EngineError(
       'not-prepared',
-      `MySQL: ${names} must have the primary key and the engine that the text of migration names`,
+      `MySQL: ${names} must have the primary key and the engine of migration: create the tables by that text, and copy the rows in`,
     );
   }
   const names = new Set(found.map(({ name }) => String(name)));

@@ -50,7 +50,8 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'cache.fill',
 ];
 
-type Channel<Kind extends OperationKind> = TracingChannel<unknown, OperationCall<Kind>>;
+/** Both the same: versions of `@types/node` differ in their order. */
+type Channel<Kind extends OperationKind> = TracingChannel<OperationCall<Kind>, OperationCall<Kind>>;
 
 /** Undefined where there is no such module, as in a browser. An import would keep everything from being loaded there. */
 export function channelOf<Kind extends OperationKind>(kind: Kind): Channel<Kind> | undefined {

@@ -333,7 +333,7 @@ function translated(error: unknown): EngineError {
 }
 
 export const KEYS_ADVICE =
-  'as after pg_restore -t: restore all of the dump, or add the keys that the text of migration names';
+  'as after pg_restore -t: restore all of the dump, or create the tables by the text of migration and copy the rows in';
 
 const ADVICE: Readonly<Record<string, string>> = {
   '23502':

@@ -78,6 +78,8 @@ export class Connection {
     this.#socket.once('connect', () => {
       peer = this.#socket.remoteAddress;
     });
+    // The hello leaves only then, and this process may have been busy before.
+    for (const step of ['lookup', 'connect', 'secureConnect']) this.#socket.once(step, () => this.#awaitAnswer());
     const where = `${address.host}:${address.port}`;
     const fail = (why: string, fault?: EngineError): void => {
       if (this.#waiting.length > 0) book.failed(peer);

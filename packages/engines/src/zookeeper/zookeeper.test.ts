@@ -168,3 +168,13 @@ test('a connection that has ended while the process stood still is not asked', a
   expect(await shared.engine.records.get('x')).toBeUndefined();
   await end();
 });
+
+test('a process that is busy before it has connected does not take the server for silent', async () => {
+  const { shared, end } = await serve((socket) => socket.destroy());
+  await new Promise(setImmediate);
+  const asked = shared.engine.records.get('k');
+  await new Promise(process.nextTick);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1600);
+  await expect(asked).rejects.toThrow('the connection has ended');
+  await end();
+});
