@@ -49,7 +49,7 @@ export class Begun<Tx> {
     };
     const writing = write();
     try {
-      await limited(this.#place.env, TIMEOUT_MS, `keeping the answer of ${name}`, () => writing);
+      await limited(this.#place.env, TIMEOUT_MS, `noting that ${name} is to begin`, () => writing);
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
       const mayBeThere = mayPass(error) || Object(error).outcome === 'unknown' || this.#revision !== 0n;

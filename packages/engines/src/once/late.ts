@@ -27,12 +27,12 @@ export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => P
     isDone = true;
     return success;
   };
-  const attempt = (what: string): Promise<T> => (isDone ? success : limited(place.env, ANSWER_MS, what, send));
+  const attempt = (): Promise<T> =>
+    isDone ? success : limited(place.env, ANSWER_MS, `keeping the answer of ${name}`, send);
   return () => {
-    // Without its name: at `close`, all who wait behind it may get that error.
-    if (!isFirst) return Promise.race([success, repeat(place, () => attempt('keeping an answer'))]);
+    if (!isFirst) return Promise.race([success, repeat(place, attempt)]);
     isFirst = false;
-    return attempt(`keeping the answer of ${name}`);
+    return attempt();
   };
 }
 
