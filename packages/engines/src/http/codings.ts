@@ -37,13 +37,16 @@ const asPlain = (answer: Answer): Answer => ({
   headers: answer.headers.filter(([name]) => !OF_CODED.includes(name.toLowerCase())),
 });
 
-/** `fetch` decodes a body, and leaves its headers. Bun and Deno know that of the first answer only. Not for `deflate`, which some send in a form that is not read here. */
-export async function trulyLabelled(answer: Answer, coding: string | null): Promise<Answer> {
-  if (coding === null || coding === 'deflate') return answer;
-  return decoded(answer.body, coding).then(
-    () => answer,
-    (error) => ('errno' in error ? asPlain(answer) : answer),
-  );
+/** `fetch` decodes a body, and leaves its headers. Bun and Deno know that of the first answer only. */
+export function trulyLabelled(answer: Answer, coding: string | null): Answer {
+  return cannotBe(coding?.toLowerCase(), answer.body) ? asPlain(answer) : answer;
+}
+
+function cannotBe(coding: string | undefined, body: Uint8Array): boolean {
+  if (coding === 'gzip' || coding === 'x-gzip') return body[0] !== 0x1f || body[1] !== 0x8b;
+  // The others may begin in many ways, but are no text. Brotli makes one sign of nothing.
+  const isKnown = DECODERS.has(coding ?? '') && body.length > 1;
+  return isKnown && !/[^\P{Cc}\t\n\r]|\uFFFD/u.test(new TextDecoder().decode(body));
 }
 
 const listOf = (header: string): string[] => header.toLowerCase().replaceAll(/\s/g, '').split(',');
