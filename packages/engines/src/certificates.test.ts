@@ -40,6 +40,8 @@ test('what the server can mend alone may pass, and what has nothing to do with c
 
 test.each([
   [{ code: 'ERR_OSSL_BAD_DECRYPT' }, 'tls.passphrase'],
+  [{ message: 'SSLV3_ALERT_BAD_CERTIFICATE' }, 'give tls.cert'],
+  [{ message: 'received fatal alert: CertificateRequired' }, 'give tls.cert'],
   [{ message: 'mac verify failure' }, 'tls.passphrase'],
   [{ message: 'sslv3 alert certificate expired' }, 'renew tls.cert'],
 ])('%o is laid to %s', (error, advice) => {

@@ -59,11 +59,11 @@ export function certificateFault(
       'refused',
       `${option}.cert and ${option}.key must be the texts of a certificate and of its key, not paths: ${message}`,
     );
-  // The server ends the connection by saying so.
-  if (/alert (?:number 45|certificate expired)/i.test(message))
+  // The server ends the connection by saying so. Bun and Deno spell that in their ways.
+  if (/alert:?.(?:number 45|certificate.?expired)/i.test(message))
     return fault('unavailable', `${server} says that this client's certificate has expired: renew ${option}.cert`);
   if (
-    /alert (?:number 116|number 4[236]|certificate (?:required|unknown)|(?:bad|unsupported) certificate|unknown ca)/i.test(
+    /alert:?.(?:number 116|number 4[236]|certificate.?(?:required|unknown)|(?:bad|unsupported).?certificate|unknown.?ca)/i.test(
       message,
     )
   )

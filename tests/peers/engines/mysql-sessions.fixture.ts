@@ -132,6 +132,20 @@ export function testSessions(port: () => number): void {
     },
   );
 
+  test('tables may have a further column, but not lose their auto_increment', async () => {
+    const { pool } = await opened('by_house_rule');
+    // As @fastify/mysql has it.
+    const shared = mysql({ pool: pool.pool, query() {}, escapeId() {} } as never);
+    for (const table of ['lease', 'fence', 'meter'])
+      await pool.query(`alter table quorate_${table} add made int default 0`);
+    await shared.prepare();
+    expect(await shared.lock('new').run(() => shared.limit('new', { perSecond: 1 }).tryTake())).toMatchObject({
+      taken: true,
+    });
+    await pool.query('alter table quorate_outbox modify seq bigint not null');
+    await expect(shared.prepare()).rejects.toThrow(/quorate_outbox must .* auto_increment/);
+  });
+
   test('a quota works with sql_safe_updates', async () => {
     const limit = (await opened('safe', 'sql_safe_updates = 1')).shared.limit('x', { max: 20, windowMs: 60_000 });
     for (let i = 0; i < 10; i++) await limit.take();

@@ -42,6 +42,12 @@ const ATTEMPTS_MAX = 10;
 /** Whatever the application has chosen for its own statements. */
 const ROWS = { rowsAsArray: false, nestTables: false, typeCast: (_field: unknown, usual: () => unknown) => usual() };
 
+/** What is within `app.mysql` of `@fastify/mysql`, a plain object; any other client as it is. */
+export function unwrapped(client: MysqlClient): MysqlClient {
+  const { pool, connection, on } = Object(client);
+  return on === undefined && Object.hasOwn(Object(client), 'escapeId') ? (pool ?? connection ?? client) : client;
+}
+
 export function queryOf(client: MysqlClient, what: string): Query {
   const { promise } = (client ?? {}) as Partial<MysqlCallbackClient>;
   const asking = typeof promise === 'function' ? (client as MysqlCallbackClient).promise() : client;

@@ -78,7 +78,7 @@ export class MysqlMeters implements Meters {
       }
       const [row] = (await this.#query(`select ${spent} as spent from ${meter} where name = ?`, [key])).rows;
       if (row === undefined) {
-        await this.#query(`insert ignore into ${meter} values (?, ${A_WHILE_AGO})`, [key]);
+        await this.#query(`insert ignore into ${meter} (name, tat) values (?, ${A_WHILE_AGO})`, [key]);
         this.#unusedRates.addedNow(name);
         continue;
       }

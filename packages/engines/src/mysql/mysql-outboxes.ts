@@ -135,7 +135,7 @@ from ${this.#free} and pos is null order by seq limit ?`;
     const name = bytes(outbox);
     expectPool();
     let last = Number(found[0]!['last'] ?? 0);
-    if (last === 0) await ask(`${INSERT} ignore into ${tables.number} values (?, 0)`, [name]);
+    if (last === 0) await ask(`${INSERT} ignore into ${tables.number} (name, last) values (?, 0)`, [name]);
     // The counter comes last: with it before the list, MySQL changes only the first message.
     const number = (rows: string): string => `update ${this.#fenced}
 straight_join (select name from ${tables.number} where name = ? and last = ? limit 1 for update) seen

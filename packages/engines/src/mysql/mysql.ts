@@ -37,6 +37,7 @@ import {
   type Query,
   queryOf,
   type Result,
+  unwrapped,
 } from './client.ts';
 import { ALL, bytes, either, GROWN, INSERT, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
 import { checkHeld, fenceOf, guard, heldIn } from './fences.ts';
@@ -93,7 +94,7 @@ function statementsOf(database: string | undefined, tables: Tables): string[] {
 }
 
 const fillingOf = ({ claim }: Tables, insert: string = 'insert ignore'): string =>
-  `${insert} into ${claim} select i from ${NUMBERS}`;
+  `${insert} into ${claim} (place) select i from ${NUMBERS}`;
 
 /** Its token is the floor. No text has these bytes. */
 const FLOOR = Buffer.of(0xff);
@@ -150,8 +151,8 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${atLeast('s.
       // Two statements: reading it in the second would lock the gap in which others insert their names.
       const { rows: floors } = await this.#query(`select token from ${fence} where name = ?`, [FLOOR]);
       const floor = Number(floors[0]?.['token'] ?? 0);
-      await this.#query(`insert ignore into ${fence} values (?, greatest(${NOW}, ?))`, [key, floor]);
-      await this.#query(`insert ignore into ${lease} values (?, null, 0, 0)`, [key]);
+      await this.#query(`insert ignore into ${fence} (name, token) values (?, greatest(${NOW}, ?))`, [key, floor]);
+      await this.#query(`insert ignore into ${lease} (name, owner, token, until) values (?, null, 0, 0)`, [key]);
       this.#unused.added(name);
       isKnown = true;
     }
@@ -176,7 +177,7 @@ where l.name > ? and l.name <= ? and f.token < ? and l.until < ? ${ALL}`;
   async #remove(names: readonly unknown[], since: unknown): Promise<void> {
     const { lease, fence } = this.#tables;
     // First, so that whoever does not find a name any more finds this.
-    const raise = `insert into ${fence} values (?, ?) on duplicate key update token = greatest(token, ?)`;
+    const raise = `insert into ${fence} (name, token) values (?, ?) on duplicate key update token = greatest(token, ?)`;
     await this.#query(raise, [FLOOR, since, since]);
     const byKey = 'force index (primary)';
     // By their full names: there may be no present database, in which aliases would be looked for.
@@ -415,7 +416,8 @@ export function mysql<Own extends MysqlPromiseClient>(
   options?: MysqlOptions,
 ): TypedCoordinator<MysqlClient, Own>;
 export function mysql(client: MysqlClient, options?: MysqlOptions): Coordinator<MysqlClient>;
-export function mysql(client: MysqlClient, options: MysqlOptions = {}): Coordinator<MysqlClient> {
+export function mysql(given: MysqlClient, options: MysqlOptions = {}): Coordinator<MysqlClient> {
+  const client = unwrapped(given);
   return new Coordinator(
     new MysqlEngine(client, options),
     options.env ?? ownEnv(),

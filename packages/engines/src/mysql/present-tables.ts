@@ -17,7 +17,8 @@ export async function missingOf(
   const found = await ask(`select table_name as name, engine as kind from information_schema.tables ${OURS}`);
   // Not any: MySQL may have made one up.
   const keyless = await ask(`select table_name as name from information_schema.columns ${OURS}
-group by table_name having max(column_key in ('PRI', 'UNI') and column_name in ('name', 'place', 'seq')) = 0`);
+group by table_name having max(column_key in ('PRI', 'UNI') and column_name in ('name', 'place', 'seq')) = 0
+  or max(column_name = 'seq' and extra not like '%auto_increment%') = 1`);
   // A view has neither.
   const unfit = found.filter(
     ({ name, kind }) =>
@@ -28,7 +29,7 @@ group by table_name having max(column_key in ('PRI', 'UNI') and column_name in (
     const names = unfit.map(({ name }) => name).join(', ');
     throw new EngineError(
       'not-prepared',
-      `MySQL: ${names} must have the primary key and the engine of migration: create the tables by that text, and copy the rows in`,
+      `MySQL: ${names} must have the primary key and the engine of migration, with its auto_increment: create the tables by that text, and copy the rows in`,
     );
   }
   const names = new Set(found.map(({ name }) => String(name)));
