@@ -19,6 +19,7 @@ export class JobBook<Tx> {
   readonly #place: Place<Tx>;
   readonly #name: string;
   readonly #timeoutMs: number;
+  #wasThere = false;
 
   constructor(place: Place<Tx>, name: string, timeoutMs: number) {
     this.#place = place;
@@ -35,7 +36,13 @@ export class JobBook<Tx> {
 
   async read(): Promise<Page> {
     const { records } = this.#place.engine;
+    const isExpected = this.#wasThere;
     const stored = await this.#ask('reading', () => records.get(JOBS + this.#name));
+    this.#wasThere = stored !== undefined;
+    if (isExpected && stored === undefined) {
+      const message = `the record of the job ${this.#name} is gone: it counts as new, is not paused, and makes up for nothing that was due; runNow() does`;
+      globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JOB' });
+    }
     return { record: stored && decodeRecord(stored.value), revision: stored?.revision ?? 0n };
   }
 

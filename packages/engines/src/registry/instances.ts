@@ -36,7 +36,7 @@ interface Seen<V> {
 const SLACK = 2;
 /** So many slow looks in a row are the usual thing. */
 const LOOKS_KEPT = 3;
-/** In one look, side by side: the list stands still meanwhile. */
+/** Side by side; more in one look only while that is quick, since the list stands still meanwhile. */
 const REMOVALS_MAX = 32;
 const LAST_SIGN = new TextEncoder().encode('{}');
 
@@ -58,6 +58,8 @@ export class Instances<V> implements AsyncDisposable {
     instancesMax: Number.POSITIVE_INFINITY,
     removeCriticalMs: Number.POSITIVE_INFINITY,
     changesMax: 0,
+    // It finds a tenth of these with each look.
+    expiriesPerSecondMax: 100_000,
   });
   #lookedAt: number | undefined;
   /** How long the last looks took. */
@@ -130,7 +132,8 @@ export class Instances<V> implements AsyncDisposable {
     for (const id of this.#seen.keys()) if (!found.has(id)) this.#forget(id, now);
     this.#registry.step({ kind: 'tick' }, now, []);
     const lost = this.#registry.catalog.instancesOf(this.service).filter(({ isLost }) => isLost);
-    await Promise.all(lost.slice(0, REMOVALS_MAX).map(({ id }) => this.#giveUp(id, now)));
+    do await Promise.all(lost.splice(0, REMOVALS_MAX).map(({ id }) => this.#giveUp(id, now)));
+    while (lost.length > 0 && this.#env.clock.monotonic() - begunAt < this.#pollMs / 2);
     this.#tell();
   }
 

@@ -195,3 +195,15 @@ test('an instance that ends before it has its id again is not left behind', () =
     await me.end();
     expect((await shared.instances('web')).all).toEqual([]);
   }));
+
+test('hundreds that die together are gone together', () =>
+  simulated(async (shared, env, engine) => {
+    const link = new PortLink();
+    const zone = new Coordinator(link.before<never>(engine), env);
+    for (let i = 0; i < 300; i++) await zone.register('web', i, { ttlMs: 3000 });
+    const seen = await shared.instances('web');
+    link.set('cut');
+    expect(seen.all).toHaveLength(300);
+    await pause(env, 6500);
+    expect(seen.all).toEqual([]);
+  }));

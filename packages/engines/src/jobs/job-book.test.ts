@@ -1,0 +1,13 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
+
+test('a record that the engine has lost is one warning', () =>
+  simulated(async (shared, env, { records }) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await shared.job('night', { everyMs: 10_000 }, () => {});
+    await pause(env, 25_000);
+    await records.put('job/night', undefined, (await records.get('job/night'))!.revision);
+    await pause(env, 100_000);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('the job night is gone'), { code: 'QUORATE_JOB' }]]);
+  }));
