@@ -285,9 +285,11 @@ test('a signal of older packages ends the wait of a fetch', () =>
     await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
   }));
 
-test('a fetch of data: calls no service, and spends nothing', () =>
+test('the empty address by which clients probe their fetch spends nothing; any other does', () =>
   simulated(async (shared) => {
     const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
     expect(await limitFetch(async (url: string) => url, limit)('data:,')).toBe('data:,');
     expect(await limit.left()).toBe(1);
+    await limitFetch(async (url: string) => url, limit)('data:,rates');
+    expect(await limit.left()).toBe(0);
   }));

@@ -22,7 +22,7 @@ export function limitFetch<Input, Init extends object, Answer>(
   checkKnown('limitFetch', options, OPTIONS);
   return async (input, init) => {
     // It calls nobody. So clients of OpenAI and others find out which `fetch` they have, before an upload.
-    if (typeof input === 'string' && input.startsWith('data:')) return fetch(input, init);
+    if (input === 'data:,') return fetch(input, init);
     // A `Request` has one of its own, which `signal: null` takes away.
     const signal =
       (init as { signal?: unknown } | undefined)?.signal === null ? undefined : (signalOf(init) ?? signalOf(input));
