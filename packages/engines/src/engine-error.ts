@@ -47,6 +47,12 @@ export class EngineError extends Error {
 export const isEngineError = (error: unknown): error is EngineError =>
   (error as Error | undefined)?.name === 'EngineError';
 
+/** For the error of a repetition, when an earlier copy may have had its effect. */
+export function asUnknown(error: EngineError): EngineError {
+  const { code, message, cause, retryable, outcome } = error;
+  return outcome === 'unknown' ? error : new EngineError(code, message, { cause, retryable, outcome: 'unknown' });
+}
+
 export function invalid(message: string): EngineError {
   return new EngineError('invalid-argument', message);
 }

@@ -132,6 +132,12 @@ export function testSessions(port: () => number): void {
     },
   );
 
+  test('an index that was dropped is named, with where to find it', async () => {
+    const { pool, shared } = await opened('without_index');
+    await pool.query('alter table quorate_quota drop index free');
+    await expect(shared.limit('x', { max: 1, windowMs: 1000 }).tryTake()).rejects.toThrow(/'free'.*text of migration/);
+  });
+
   test('tables may have a further column, but not lose their auto_increment', async () => {
     const { pool } = await opened('by_house_rule');
     // As @fastify/mysql has it.

@@ -70,6 +70,18 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await expect(shared.limit('x', limit).tryTake()).rejects.toThrow('lacks its primary key');
   });
 
+  test.each([
+    ['elsewhere', 'alter table elsewhere.quorate_lease add id serial primary key'],
+    ['invalid', 'create unique index concurrently on invalid.quorate_lease (name)'],
+  ])('has no tables whose key is %s', async (schema, change) => {
+    const shared = postgres(pool, { schema });
+    await shared.prepare();
+    await pool.query(`alter table ${schema}.quorate_lease drop constraint quorate_lease_pkey`);
+    await pool.query(`insert into ${schema}.quorate_lease (name) values ('twice'), ('twice')`);
+    await pool.query(change).catch((error) => expect(error.code).toBe('23505'));
+    await expect(shared.prepare()).rejects.toMatchObject({ code: 'not-prepared' });
+  });
+
   test('that the server has ended meanwhile says why', async () => {
     const done = postgres(pool).once('slow', async (tx) => {
       await tx.query('set local idle_in_transaction_session_timeout = 10');

@@ -52,3 +52,12 @@ test('a lost number of ids that the engine still has is given back, so that it c
     await pause(env, 10_000);
     expect(ids.next()).toMatch(/^\d+$/);
   }));
+
+test.each(['unknown', 'not-applied'] as const)('a take whose first question was %s is so, whatever the last', (first) =>
+  simulated(async (shared, _env, { leases }) => {
+    let asked = 0;
+    leases.take = () =>
+      Promise.reject(new EngineError('unavailable', 'away', { outcome: asked++ === 0 ? first : 'not-applied' }));
+    await expect(shared.lock('x').tryTake()).rejects.toMatchObject({ message: 'away', outcome: first });
+  }),
+);

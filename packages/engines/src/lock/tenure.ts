@@ -4,7 +4,7 @@
  */
 import { Instant } from '@quorate/patterns/base';
 import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from '@quorate/patterns/election';
-import { EngineError } from '../engine-error.ts';
+import { asUnknown, EngineError } from '../engine-error.ts';
 import type { Leases, Taken } from '../ports.ts';
 import { drawId, type EngineEnv, limited } from '../world.ts';
 import { Admission, type Lane, type Ticket } from './admission.ts';
@@ -378,7 +378,7 @@ export class Tenure {
       this.#finish();
       // The lease may be ours all the same, and would keep others out until its end.
       if (this.#mayHaveArrived) void releaseOrOwe(this.#leases, this.#owed);
-      return this.#events.failed(error);
+      return this.#events.failed(this.#mayHaveArrived && !isFinal ? asUnknown(error) : error);
     }
     this.#events.hindered(error);
     const [tookMs, pauseMs] = [this.#env.clock.monotonic() - sentAt, this.#pauseAfterFailure()];

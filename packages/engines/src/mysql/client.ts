@@ -210,6 +210,8 @@ function translated(error: unknown, values: readonly unknown[]): EngineError {
       `${message}: call prepare() once, or run the text of migration; where connections change their database, say { database }`,
       details,
     );
+  if (errno === 1176)
+    return new EngineError('refused', `MySQL: ${message}: add it as the text of migration has it`, details);
   if (errno === 1046)
     return new EngineError(
       'refused',

@@ -265,3 +265,9 @@ test('a statement that has met the copy of an index is repeated, also on a pool 
   const lazy = new Proxy({} as PostgresClient, { get: (_target, name) => Reflect.get(pool, name) });
   expect(await postgres(lazy).engine.records.get('k')).toBeUndefined();
 });
+
+test('a statement whose completion the server calls unknown is called so', async () => {
+  const query = () => Promise.reject(Object.assign(new Error('ambiguous'), { code: '40003', severity: 'ERROR' }));
+  const put = postgres({ query }).engine.records.put('x', Uint8Array.of(1), 0n);
+  await expect(put).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+});

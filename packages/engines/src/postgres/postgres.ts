@@ -118,7 +118,8 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
   /** Asks first: who may not create tables may still find that all are there, and so may everybody on a server that only reads. */
   async prepare(): Promise<void> {
     const found = `select bool_and(c.oid is not null) as done, string_agg(name, ', ') filter (
-  where relkind = 'r' and not exists (select from pg_index where indrelid = c.oid and indisunique and indisvalid)) as keyless
+  where relkind = 'r' and not exists (select from pg_index join pg_attribute on attrelid = indrelid and attnum = any (indkey)
+    where indrelid = c.oid and indisunique and indisvalid and attname in ('name', 'key', 'log', 'seq'))) as keyless
 from json_array_elements_text($1::text::json) name left join pg_class c on c.oid = to_regclass(name)`;
     const [row] = await this.#query(found, [JSON.stringify(this.#created)]);
     // Without them two would hold one lock.

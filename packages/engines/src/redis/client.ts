@@ -1,6 +1,6 @@
 /** The application's own client, whichever it is, as one function. Recognised by its shape: nothing of `ioredis` or `redis` is imported. */
 import { createHash } from 'node:crypto';
-import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { asUnknown, EngineError, invalid, messageOf, shown } from '../engine-error.ts';
 import { Faults } from './faults.ts';
 
 /** `Redis` and `Cluster` of ioredis. */
@@ -47,10 +47,8 @@ export function runOf(client: RedisClient): Run {
     const told = translated(error, isCluster(client));
     // The Sentinel client of `redis` does not tell of its connections.
     const mayBeRepeated = breaks !== faults.breaks || ('getSentinelNode' in client && told.retryable);
-    if (!mayBeRepeated) return told;
     // The client may have sent it again, and only that was refused.
-    const { code, message, cause, retryable } = told;
-    return new EngineError(code, message, { cause, retryable, outcome: 'unknown' });
+    return mayBeRepeated ? asUnknown(told) : told;
   };
   return async (asked, keys, args = []) => {
     const script = inDatabaseOf(client, asked);

@@ -1,7 +1,7 @@
 /** What keeps the application's client from its server: it tells that only to those who listen, and what is asked of it meanwhile ends late, with less to say. */
 import { errorMonitor } from 'node:events';
 import { certificateFault } from '../certificates.ts';
-import { EngineError, messageOf } from '../engine-error.ts';
+import { asUnknown, EngineError, messageOf } from '../engine-error.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;
@@ -112,7 +112,6 @@ export class Faults {
     if ((status ?? isReady) !== undefined) this.#fault = fault;
     if (fault === undefined) return;
     // The client keeps what it was asked, and sends it once it gets through.
-    const ofWaiters = new EngineError(fault.code, fault.message, { outcome: 'unknown', cause: fault.cause });
-    for (const fail of this.#waiting) fail(ofWaiters);
+    for (const fail of this.#waiting) fail(asUnknown(fault));
   }
 }
