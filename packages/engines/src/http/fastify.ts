@@ -110,7 +110,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
     }
     if ('claim' in verdict) {
       // What is written there is the answer as it was sent, after all hooks, and also that of handlers which write it themselves.
-      followed.set(reply, follow(request.raw, reply.raw, verdict.claim));
+      followed.set(reply, follow(request.raw, reply.raw, verdict.claim, request));
       return undefined;
     }
     // As it was sent the first time: hooks that change what is sent have done so, and that of sessions would save an old one.

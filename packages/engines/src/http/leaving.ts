@@ -33,29 +33,44 @@ export function noteReads(object: object, name: string, note: () => void): void 
 export class Leaving {
   readonly #parties: readonly EventEmitter[];
   readonly #earlier: readonly unknown[];
+  #isWatched = false;
   #isKnown = false;
+  #hasHappened = false;
   #isOverlooking = false;
 
-  /** `stream`: in HTTP/2 the socket is that of many requests. */
-  constructor(request: IncomingMessage & { readonly stream?: EventEmitter }, response: ServerResponse) {
+  /** `stream`: in HTTP/2 the socket is that of many requests. `wrapper`: the framework's own request. */
+  constructor(
+    request: IncomingMessage & { readonly stream?: EventEmitter },
+    response: ServerResponse,
+    wrapper?: object,
+  ) {
     const connection = request.httpVersionMajor > 1 ? request.stream : request.socket;
     // Adapters for serverless functions make up a socket, which tells nothing.
     this.#parties = [request, response, ...(typeof connection?.listeners === 'function' ? [connection] : [])];
-    this.#earlier = this.#listeners();
+    // These come before the response's `close`, by when those who listen once are gone.
+    request.prependOnceListener('aborted', () => this.#noteListeners(request.listeners('error')));
+    if (request.httpVersionMajor > 1)
+      for (const event of EVENTS) this.#parties[2]?.prependOnceListener(event, () => this.#noteListeners());
+    const watch = (): void => {
+      this.#isWatched = true;
+    };
+    for (const each of [request, wrapper ?? {}]) noteReads(each, 'signal', watch);
+    this.#earlier = [...this.#listeners(), ...request.listeners('error')];
   }
 
   /** The client has left. To be called before the handler is told. */
   happen(): void {
-    this.#isKnown = this.#listeners().some((listener) => !this.#earlier.includes(listener));
+    this.#hasHappened = true;
+    this.#noteListeners();
     const note = (): void => {
       this.#isKnown ||= !this.#isOverlooking;
     };
     for (const party of this.#parties) for (const name of PROPERTIES) noteReads(party, name, note);
   }
 
-  /** It has listened for it, or asked since. */
+  /** It has listened for it, taken the request's signal, or asked since. */
   get isKnown(): boolean {
-    return this.#isKnown;
+    return this.#isKnown || (this.#hasHappened && this.#isWatched);
   }
 
   /** It has asked in another way. */
@@ -72,6 +87,10 @@ export class Leaving {
     } finally {
       this.#isOverlooking = before;
     }
+  }
+
+  #noteListeners(further: readonly unknown[] = []): void {
+    this.#isKnown ||= [...this.#listeners(), ...further].some((listener) => !this.#earlier.includes(listener));
   }
 
   #listeners(): unknown[] {

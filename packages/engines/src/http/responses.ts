@@ -24,7 +24,8 @@ export function send(response: ServerResponse, answer: Answer): void {
   if (answer.body.length > 0 && answer.status !== 204) response.setHeader('content-length', answer.body.length);
   // Before the end: together with it, Node.js garbles file names that are not ASCII.
   response.writeHead(answer.status);
-  response.end(answer.body);
+  // Even an empty one is refused for a 204 by `rejectNonStandardBodyWrites`.
+  response.end(answer.body.length > 0 ? answer.body : undefined);
 }
 
 /** `stream`: of HTTP/2. Over HTTP/1 an application may have given that name to something else. */
@@ -73,9 +74,14 @@ const lost = new FinalizationRegistry<Claimed>(giveUp);
 
 /**
  * Listens to what the handler writes, and holds its end back until the answer is kept. What it gives is to be called when the body comes from a source that is cancelled once
- * the client has left.
+ * the client has left. `wrapper`: the framework's own request.
  */
-export function follow(request: IncomingMessage, response: ServerResponse, claim: Claimed): () => void {
+export function follow(
+  request: IncomingMessage,
+  response: ServerResponse,
+  claim: Claimed,
+  wrapper?: object,
+): () => void {
   const chunks: Uint8Array[] = [];
   /** How many there were when the client left. */
   let chunksSeen: number | undefined;
@@ -86,6 +92,8 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   let mayBeCut = request.httpVersionMajor > 1 && hasLeft(response);
   let head: Head | undefined;
   let isSettled = false;
+  /** From the handler's end on; resolves when that has been handed on. */
+  let ending: Promise<void> | undefined;
   const settle = (): boolean => {
     if (isSettled) return false;
     isSettled = true;
@@ -122,7 +130,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
   response.on('pipe', (source) => {
     if (hasLeft(response) || chunksSeen !== undefined) whenStalled(source, abandon);
   });
-  const leaving = new Leaving(request, response);
+  const leaving = new Leaving(request, response, wrapper);
   const noteLeaving = (): void => {
     // A compression would make a stream of the answer, which stops where nobody reads.
     request.headers['accept-encoding'] = 'identity';
@@ -144,16 +152,21 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     return written;
   };
   own.write = (...parameters) => {
-    if (isSettled) return false;
+    if (ending !== undefined) return refuseWrite(parameters.at(-1));
+    if (isSettled) return write.apply(response, parameters);
     chunks.push(...bytesOf(parameters));
     // Its callback gets an error.
     if (chunksSeen !== undefined && typeof parameters.at(-1) === 'function') leaving.tell();
     return leaving.overlooking(() => write.apply(response, parameters));
   };
   own.end = (...parameters) => {
-    if (isSettled) return response;
+    if (ending !== undefined) {
+      const callback = parameters.at(-1);
+      if (typeof callback === 'function') ending.then(() => end.call(response, callback)).catch(callback as Method);
+      return response;
+    }
     // What is refused is refused now, to the handler, which may still answer otherwise.
-    if (!isBody(parameters[0])) return end.apply(response, parameters);
+    if (isSettled || !isBody(parameters[0])) return end.apply(response, parameters);
     const isStreamed = chunks.length > 0 || hadBegun;
     const isKnown = leaving.isKnown;
     const all = [...chunks, ...bytesOf(parameters)];
@@ -168,7 +181,7 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
     const isCut = lengthOf(answer) === undefined ? mayHaveStopped || hasStopped : isShort(answer);
     const letGo = holdOpen(request, response);
-    void keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))
+    ending = keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;
         own.write = write;
@@ -182,6 +195,12 @@ export function follow(request: IncomingMessage, response: ServerResponse, claim
     return response;
   };
   return () => (hasLeft(response) || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
+}
+
+function refuseWrite(callback: unknown): false {
+  const error = Object.assign(new Error('write after end'), { code: 'ERR_STREAM_WRITE_AFTER_END' });
+  if (typeof callback === 'function') queueMicrotask(() => callback(error));
+  return false;
 }
 
 /** Within which a source that was paused at its last chunk ends, or one that a compression holds up goes on. */

@@ -23,3 +23,9 @@ test('errors made afterwards have their frames again, also when making one has f
   ).toThrow('cannot be made');
   expect(frames(new Error('after that'))).toBeGreaterThan(0);
 });
+
+test('where the limit cannot be set, the error is made all the same', ({ onTestFinished }) => {
+  Object.defineProperty(Error, 'stackTraceLimit', { writable: false });
+  onTestFinished(() => void Object.defineProperty(Error, 'stackTraceLimit', { writable: true }));
+  expect(withoutStack(() => new Error('no')).message).toBe('no');
+});

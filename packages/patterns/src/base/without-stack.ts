@@ -7,8 +7,8 @@ const stacks = Error as { stackTraceLimit?: number };
  */
 export function withoutStack<E extends Error>(create: () => E): E {
   const limit = stacks.stackTraceLimit;
-  if (limit === undefined) return create();
-  stacks.stackTraceLimit = 0;
+  // `Error` may be frozen.
+  if (limit === undefined || !Reflect.set(stacks, 'stackTraceLimit', 0)) return create();
   try {
     return create();
   } finally {

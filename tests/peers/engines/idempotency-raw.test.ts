@@ -1,0 +1,97 @@
+import { once } from 'node:events';
+import { request, type ServerResponse } from 'node:http';
+import { connect } from 'node:http2';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { idempotency } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import Fastify, { type FastifyRequest } from 'fastify';
+import { expect, onTestFinished, test } from 'vitest';
+
+type Handler = (raw: ServerResponse, request: FastifyRequest, closed: Promise<unknown>) => Promise<unknown>;
+type Options = { readonly http2?: true; readonly handlerTimeout?: number; readonly http?: object };
+
+/** `ask` gives the status of a request, and leaves then. `result`: of the handler. */
+async function served(options: Options, handle: Handler) {
+  const shared = memory();
+  const app = Fastify(options as object);
+  let closed: Promise<unknown>;
+  app.addHook('onRequest', async (_request, { raw }) => {
+    closed ??= once(raw, 'close').then(() => sleep(1));
+  });
+  await app.register(idempotency(shared));
+  const result = new Promise((resolve) => {
+    app.post('/', (asked, reply) => resolve(handle(reply.hijack().raw, asked, closed)));
+  });
+  const url = await app.listen({ host: '127.0.0.1', port: 0 });
+  const session = options.http2 && connect(url);
+  onTestFinished(async () => {
+    session?.destroy();
+    await Promise.all([app.close(), shared.close()]);
+  });
+  const headers = { 'idempotency-key': 'k' };
+  const ask = async (): Promise<number> => {
+    const sent = session?.request({ ':method': 'POST', ...headers }) ?? request(url, { method: 'POST', headers });
+    const [head] = await once(sent.end(), 'response');
+    sent.destroy();
+    const status = head.statusCode ?? head[':status'];
+    return status === 409 ? ask() : status;
+  };
+  return { ask, result };
+}
+
+test.each<[string, Options, (request: FastifyRequest) => unknown, number]>([
+  ['nothing', {}, () => {}, 200],
+  ['aborted, once', {}, ({ raw }) => raw.once('aborted', () => {}), 500],
+  ['an error', {}, ({ raw }) => raw.on('error', () => {}), 500],
+  ['the signal of a time limit', { handlerTimeout: 60_000 }, ({ signal }) => signal, 500],
+  ['nothing, over HTTP/2', { http2: true }, () => {}, 200],
+  ['close, once, over HTTP/2', { http2: true }, ({ raw }) => raw.once('close', () => {}), 500],
+  ['the signal, over HTTP/2', { http2: true }, ({ signal }) => signal, 500],
+])('an answer in pieces whose client leaves, and whose handler hears %s', async (_, options, listen, status) => {
+  const { ask, result } = await served(options, async (raw, asked, closed) => {
+    listen(asked);
+    raw.write('[1');
+    await closed;
+    raw.end(']');
+  });
+  await Promise.all([ask(), result]);
+  expect(await ask()).toBe(status);
+});
+
+test('a write to an answer that was given up calls back', async () => {
+  const { ask, result } = await served({}, async (raw, _asked, closed) => {
+    raw.write('begun');
+    await closed;
+    return new Promise((resolve) => raw.destroy().write('more', resolve));
+  });
+  await ask();
+  expect(await result).toMatchObject({ code: 'ERR_STREAM_DESTROYED' });
+});
+
+test('so does its end, over HTTP/2', async () => {
+  const { ask, result } = await served({ http2: true }, async (raw, _asked, closed) => {
+    raw.write('begun');
+    await closed;
+    raw.write('more');
+    return new Promise((resolve) => raw.end(() => resolve('ended')));
+  });
+  await ask();
+  expect(await result).toBe('ended');
+});
+
+test('so do a write and an end after the end', async () => {
+  const { ask, result } = await served({}, (raw) => {
+    raw.end('all');
+    const ended = new Promise((resolve) => raw.end(() => resolve('ended')));
+    return Promise.all([new Promise((resolve) => raw.write('more', resolve)), ended]);
+  });
+  await ask();
+  expect(await result).toMatchObject([{ code: 'ERR_STREAM_WRITE_AFTER_END' }, 'ended']);
+});
+
+test('a 204 is repeated by a server that refuses its body', async () => {
+  const { ask } = await served({ http: { rejectNonStandardBodyWrites: true } }, async (raw) =>
+    raw.writeHead(204).end(),
+  );
+  expect([await ask(), await ask()]).toEqual([204, 204]);
+});
