@@ -47,6 +47,8 @@ export class Numbers implements WorkerIdRegistry {
     reservedUntil: WallTime,
   ): Promise<{ readonly fencingToken: number; readonly notBefore: WallTime | undefined } | undefined> {
     const key = this.#key(worker);
+    // Only if answers come in time by now: each claim prolongs what the one before may have won, and keeps it from others.
+    if (this.#own.has(worker)) await this.#records.get(key);
     // Asked again, it is the same attempt: the answer before may have been lost.
     const own = this.#own.get(worker) ?? { attempt: drawId(this.#env), token: 0n, ordinal: 0 };
     this.#own.set(worker, own);

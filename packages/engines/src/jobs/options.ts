@@ -10,7 +10,7 @@ import type { Missed } from './job-record.ts';
 export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOptions, 'baseMs' | 'capMs'> {
   /** What to do about times at which no instance ran, or the run before was not over: run the `last` of them, the default, `all` one after another, or `none`. */
   readonly missed?: Missed;
-  /** How often a run is tried at most, when it fails or its process vanishes. Who is closed or stopped at work does not count. 1: never begun twice, whatever happens. Default 3. */
+  /** How often a run is tried at most, when it fails or its process vanishes. Who is closed or stopped at work does not count. 1: never begun twice, whatever happens. Default 3, at most 1,000. */
   readonly attemptsMax?: number;
   /**
    * How long a run may take: then its signal aborts, and it has failed unless it still resolves, which says that all is done. One that does not end within another `ttlMs`

@@ -69,7 +69,7 @@ export interface OutboxStore<Tx> {
     why: string,
     under: Fence,
   ): Promise<boolean> | Promise<void>;
-  /** What was set aside, not those that wait behind it; the oldest first. */
+  /** What was set aside, not those that wait behind it; by position. */
   parked(outbox: string, limit: number): Promise<readonly AsideMessage[]>;
   /** Those that are not empty, by their names. */
   list?(): Promise<readonly OutboxStatus[]>;

@@ -145,7 +145,7 @@ export class Outbox<Tx = never, M = unknown> {
     }
   }
 
-  /** What nobody took, the oldest first. A body that was edited into something that is no JSON comes as text. */
+  /** What nobody took, the oldest first; what `retry` or `drop` has let go on counts from then. A body that was edited into something that is no JSON comes as text. */
   async parked(options: ParkedOptions = {}): Promise<readonly ParkedMessage<M>[]> {
     checkKnown('outbox.parked', options, PARKED);
     const { limit = 100, timeoutMs } = options;
