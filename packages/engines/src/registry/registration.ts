@@ -39,6 +39,9 @@ const REFUSED_MS = 1000;
 /** So many signs later the records of who has vanished may be removed by the engine, should nobody have done it. */
 const SIGNS_KEPT = 200;
 
+const TAKEN =
+  'another one has this id, unless the engine is slow and has an earlier attempt of this one. End the other first, or give each an id of its own';
+
 export function checkService(service: string): string {
   checkName(service, 'service');
   if (service.includes('/')) throw invalid(`service must not contain "/", as ${service} does`);
@@ -181,8 +184,7 @@ export class Registration<V> implements AsyncDisposable {
   #warnIfTaken(): Disposable {
     const { env, lines } = this.#place;
     return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
-      if (this.#isIdGiven && (lines.isRefused(this.#name) || lines.hasWaiters(this.#name)))
-        this.#warn('waits', 'another one has this id. End that first, or give each an id of its own');
+      if (this.#isIdGiven && (lines.isRefused(this.#name) || lines.hasWaiters(this.#name))) this.#warn('waits', TAKEN);
     });
   }
 

@@ -126,3 +126,14 @@ test('a note that arrives after the saga was let go on does not make it stuck', 
     await records.put('saga/s/stuck/1', note.value, 0n);
     expect([await sagas.stuck(), await sagas.run('1', 0)]).toEqual([[], await retried]);
   }));
+
+test.each([
+  [{ step: 'shipping' }, "step must be one of ship, not 'shipping'"],
+  [{ direction: 'backward' as never }, "direction must be 'forward' or 'back'"],
+])('a verdict about %j, where no saga can be, is refused', (about, message) =>
+  simulated(async (shared, env) => {
+    const sagas = shared.sagas('s', (await stuck(shared, env)).steps);
+    await expect(sagas.retry('1', { ...about, kind: 'applied', result: undefined })).rejects.toThrow(message);
+    expect((await sagas.retry('1')).kind).toBe('completed');
+  }),
+);

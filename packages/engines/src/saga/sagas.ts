@@ -77,6 +77,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly #places: SagaPlaces<Tx, I, R>;
   /** One instance looks for what was left, of those that have the same steps: another may not be able to go on with it. */
   readonly #election: string;
+  /** Of all versions. */
+  readonly #stepNames: ReadonlySet<string>;
   /** What has been asked for here, so that nobody else in this process begins it too. */
   readonly #going = new Map<string, Promise<Ended<R> | undefined>>();
   /** Verdicts whose call has failed, with where the saga was stuck: said again, they are about the same step. */
@@ -103,6 +105,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       checkSteps(each);
       planOf<Tx, I, R>(each, () => ({}) as never, { engine: '', name });
     }
+    this.#stepNames = new Set([...versions.values()].flat().map((step) => step.name));
     const at = (what: string) => (id: string) => `saga/${name}/${what}/${id}`;
     const keys: SagaKeys = { open: at('open')(''), ended: at('ended'), stuck: at('stuck'), log: at('log') };
     const edition = { version, steps: steps.map((step) => step.name) };
@@ -223,6 +226,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         throw invalid(`there is no saga ${id}`);
       }
       const plan = worker.planFor(id, begun as Begun<I>);
+      checkStuckAt(verdict ?? {}, this.#stepNames);
       // As it is now: a verdict is not about a step at which it gets stuck later.
       const read = async (): Promise<typeof records> => records;
       const resume = (claim: Claim): Promise<boolean> => {
@@ -333,6 +337,13 @@ function mayGoOn(id: string, error: unknown): unknown {
 
 const isAt = ({ step, direction }: StuckAt, meant: StuckAt | undefined): boolean =>
   (meant?.step ?? step) === step && (meant?.direction ?? direction) === direction;
+
+/** A verdict about where no saga can be would never count, and nobody would know. */
+function checkStuckAt({ step, direction }: StuckAt, names: ReadonlySet<string>): void {
+  if (step && !names.has(step)) throw invalid(`step must be one of ${[...names].join(', ')}, not ${shown(step)}`);
+  if (direction && direction !== 'forward' && direction !== 'back')
+    throw invalid(`direction must be 'forward' or 'back', not ${shown(direction)}`);
+}
 
 /** What is no verdict must not count as one: a payment that never was would be taken for done. */
 function checkVerdict(verdict: StepVerdict<unknown>): void {

@@ -181,7 +181,7 @@ export class StrangeEdition extends EngineError {
   readonly edition: string;
 
   constructor(name: string, id: string, { version, steps }: Edition) {
-    const message = `saga ${id} of ${name} was begun with version ${version}, steps ${steps.join(', ')}, which this program does not have: give those steps as before: { ${version}: [ … ] } until such sagas have ended`;
+    const message = `saga ${id} of ${name} was begun with version ${version}, steps ${steps.join(', ')}, which this program does not have: give those steps as before: { ${version}: [ … ] } until such sagas have ended, and the present ones another version than ${version}`;
     super('mismatch', message);
     this.edition = JSON.stringify([version, steps]);
   }
