@@ -25,7 +25,9 @@ test.each([
     await elect();
     take.mockRejectedValue(refusal);
     const since = env.clock.monotonic();
-    await expect(elect()).rejects.toBe(refusal);
+    // Nobody knows what became of the questions that were doubted.
+    const outcome = minutes > 0 ? 'unknown' : 'not-applied';
+    await expect(elect()).rejects.toMatchObject({ code: 'refused', retryable: false, message, cause, outcome });
     expect(Math.floor((env.clock.monotonic() - since) / 60_000)).toBe(minutes);
   }),
 );

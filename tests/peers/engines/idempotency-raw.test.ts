@@ -5,6 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import Fastify, { type FastifyRequest } from 'fastify';
+import { Hono } from 'hono';
+import { streamText } from 'hono/streaming';
 import { expect, onTestFinished, test } from 'vitest';
 
 type Handler = (raw: ServerResponse, request: FastifyRequest, closed: Promise<unknown>) => Promise<unknown>;
@@ -39,17 +41,18 @@ async function served(options: Options, handle: Handler) {
   return { ask, result };
 }
 
-test.each<[string, Options, (request: FastifyRequest) => unknown, number]>([
+test.each<[string, Options, (request: FastifyRequest, raw: ServerResponse) => unknown, number]>([
   ['nothing', {}, () => {}, 200],
   ['aborted, once', {}, ({ raw }) => raw.once('aborted', () => {}), 500],
   ['an error', {}, ({ raw }) => raw.on('error', () => {}), 500],
   ['the signal of a time limit', { handlerTimeout: 60_000 }, ({ signal }) => signal, 500],
+  ['a callback', {}, (_request, raw) => raw.write(' ', () => {}), 500],
   ['nothing, over HTTP/2', { http2: true }, () => {}, 200],
   ['close, once, over HTTP/2', { http2: true }, ({ raw }) => raw.once('close', () => {}), 500],
   ['the signal, over HTTP/2', { http2: true }, ({ signal }) => signal, 500],
 ])('an answer in pieces whose client leaves, and whose handler hears %s', async (_, options, listen, status) => {
   const { ask, result } = await served(options, async (raw, asked, closed) => {
-    listen(asked);
+    listen(asked, raw);
     raw.write('[1');
     await closed;
     raw.end(']');
@@ -94,4 +97,61 @@ test('a 204 is repeated by a server that refuses its body', async () => {
     raw.writeHead(204).end(),
   );
   expect([await ask(), await ask()]).toEqual([204, 204]);
+});
+
+test('an answer in pieces that ends between the loss of its socket and close has broken off', async () => {
+  const { ask } = await served({}, async (raw, { socket }) => {
+    raw.write('[1');
+    await sleep(1);
+    socket.destroy();
+    raw.end(']');
+  });
+  await ask();
+  expect(await ask()).toBe(500);
+});
+
+test('an end calls back whose connection breaks while it is held back', async () => {
+  const { ask, result } = await served({}, (raw, { socket }) => {
+    const ended = new Promise((resolve) => raw.end('all', () => resolve('ended')));
+    socket.destroy(new Error('reset'));
+    return ended;
+  });
+  await expect(ask()).rejects.toThrow();
+  expect([await result, await ask()]).toEqual(['ended', 200]);
+});
+
+test('pieces of a known length are taken to their end after a client of HTTP/2 has left', async () => {
+  const { ask } = await served({ http2: true }, async (raw) => {
+    raw.writeHead(200, { 'content-length': 4_000_000 });
+    for (let i = 0; i < 4; i++) if (!raw.write(Buffer.alloc(1_000_000))) await once(raw, 'drain');
+    raw.end();
+  });
+  expect([await ask(), await ask()]).toEqual([200, 200]);
+});
+
+const POST = { method: 'POST', headers: { 'idempotency-key': 'k' } };
+
+test.each([
+  [4, 200],
+  [3, 500],
+])('with an answerMaxBytes of %i, four bytes are sent, and a repetition gets %i', async (answerMaxBytes, status) => {
+  await using shared = memory();
+  const app = new Hono().use(idempotency(shared, { answerMaxBytes })).post('/', (context) => context.text('four'));
+  expect(await (await app.request('/', POST)).text()).toBe('four');
+  expect((await app.request('/', POST)).status).toBe(status);
+});
+
+test('a stream of Hono that has looked at the response of Node.js may have stopped', async () => {
+  await using shared = memory();
+  const client = new AbortController();
+  const app = new Hono().use(idempotency(shared)).post('/', (context) =>
+    streamText(context, async (stream) => {
+      await stream.write('[1');
+      client.abort();
+      await sleep(5);
+      await stream.write(Object(context.env).outgoing.destroyed ? ']' : ',2]');
+    }),
+  );
+  await (await app.request('/', { ...POST, signal: client.signal }, { outgoing: { destroyed: true } })).text();
+  expect((await app.request('/', POST)).status).toBe(500);
 });

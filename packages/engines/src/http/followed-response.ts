@@ -5,7 +5,7 @@ import { type Answer, BROKEN_OFF, invitesRepeat } from './requests.ts';
 
 export interface Client {
   readonly left: AbortSignal;
-  /** The handler has asked for that signal. */
+  /** The handler has asked for that signal, or for the request or response of Node.js. */
   readonly isWatched: boolean;
 }
 

@@ -54,7 +54,7 @@ export async function answerHono<Tx>(
   };
   const verdict = await judge(shared, asked, options);
   if (verdict !== undefined && 'answer' in verdict) return give(context, verdict.answer);
-  const client = verdict && clientOf(req.raw);
+  const client = verdict && clientOf(context);
   try {
     await next();
   } catch (error) {
@@ -77,11 +77,13 @@ function give(context: HonoContext, answer: Answer): Response {
   return context.res;
 }
 
-function clientOf(request: Request): Client {
-  const client = { left: request.signal, isWatched: false };
-  noteReads(request, 'signal', () => {
+function clientOf({ req: { raw }, env }: HonoContext): Client {
+  const client = { left: raw.signal, isWatched: false };
+  const watch = (): void => {
     client.isWatched = true;
-  });
+  };
+  noteReads(raw, 'signal', watch);
+  for (const name of ['incoming', 'outgoing']) noteReads(Object(env), name, watch);
   return client;
 }
 

@@ -8,7 +8,13 @@ import { type FastifyLike, hookInto } from './fastify.ts';
 import { answerHono, type HonoContext } from './hono.ts';
 import { checkIdempotency, type IdempotencyOptions } from './requests.ts';
 
-const OPTIONS: Names<IdempotencyOptions> = { required: true, sender: true, ttlMs: true, keepMs: true };
+const OPTIONS: Names<IdempotencyOptions> = {
+  required: true,
+  sender: true,
+  ttlMs: true,
+  keepMs: true,
+  answerMaxBytes: true,
+};
 
 /** `app.use(…)` of Express and Hono take it, and `register(…)` of Fastify. */
 // biome-ignore lint/suspicious/noExplicitAny: the types of three frameworks, of which none is imported

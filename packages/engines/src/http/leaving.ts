@@ -7,7 +7,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 
 /** By which request, response and socket tell. */
 const EVENTS = ['close', 'aborted'];
-const PROPERTIES = ['aborted', 'closed', 'destroyed', 'writable'];
+const PROPERTIES = ['aborted', 'closed', 'destroyed', 'readable', 'writable'];
+
+/** Where the package `on-finished` keeps all who share its one listener. */
+const sharersOf = (response: object): readonly unknown[] => Object(response).__onFinished?.queue ?? [];
 
 /** Calls `note` whenever a property is read, if the object has it. */
 export function noteReads(object: object, name: string, note: () => void): void {
@@ -33,6 +36,7 @@ export function noteReads(object: object, name: string, note: () => void): void 
 export class Leaving {
   readonly #parties: readonly EventEmitter[];
   readonly #earlier: readonly unknown[];
+  readonly #sharers: readonly unknown[];
   #isWatched = false;
   #isKnown = false;
   #hasHappened = false;
@@ -51,10 +55,8 @@ export class Leaving {
     request.prependOnceListener('aborted', () => this.#noteListeners(request.listeners('error')));
     if (request.httpVersionMajor > 1)
       for (const event of EVENTS) this.#parties[2]?.prependOnceListener(event, () => this.#noteListeners());
-    const watch = (): void => {
-      this.#isWatched = true;
-    };
-    for (const each of [request, wrapper ?? {}]) noteReads(each, 'signal', watch);
+    for (const each of [request, wrapper ?? {}]) noteReads(each, 'signal', () => this.watch());
+    this.#sharers = sharersOf(response);
     this.#earlier = [...this.#listeners(), ...request.listeners('error')];
   }
 
@@ -68,14 +70,14 @@ export class Leaving {
     for (const party of this.#parties) for (const name of PROPERTIES) noteReads(party, name, note);
   }
 
-  /** It has listened for it, taken the request's signal, or asked since. */
+  /** It has listened for it, taken the request's signal, or asked since. Before `close` has come, asking is not seen. */
   get isKnown(): boolean {
-    return this.#isKnown || (this.#hasHappened && this.#isWatched);
+    return this.#isKnown || (this.#hasHappened ? this.#isWatched : this.#isCutOff);
   }
 
-  /** It has asked in another way. */
-  tell(): void {
-    this.#isKnown = true;
+  /** It has what would tell it. */
+  watch(): void {
+    this.#isWatched = true;
   }
 
   /** For calls of Node.js, which asks for itself. */
@@ -89,11 +91,16 @@ export class Leaving {
     }
   }
 
+  get #isCutOff(): boolean {
+    const { destroyed, writable } = Object(this.#parties[2]);
+    return destroyed === true || writable === false;
+  }
+
   #noteListeners(further: readonly unknown[] = []): void {
     this.#isKnown ||= [...this.#listeners(), ...further].some((listener) => !this.#earlier.includes(listener));
   }
 
   #listeners(): unknown[] {
-    return this.#parties.flatMap((party) => EVENTS.flatMap((event) => party.listeners(event)));
+    return [...this.#parties.flatMap((party) => EVENTS.flatMap((event) => party.listeners(event))), ...this.#sharers];
   }
 }

@@ -23,6 +23,8 @@ export interface IdempotencyOptions {
   readonly ttlMs?: number | undefined;
   /** How long answers are kept at least; a while after that they are removed, and their keys are new again. Default: for ever. */
   readonly keepMs?: number | undefined;
+  /** A larger answer is sent, but not kept: a repetition gets 500. Default 128 MiB, which is about what clients of databases can read again. */
+  readonly answerMaxBytes?: number | undefined;
 }
 
 export interface Asked {
@@ -47,6 +49,7 @@ export interface Asked {
 /** The right to carry a request out. */
 export interface Claimed {
   readonly key: Claim;
+  readonly answerMaxBytes: number;
   readonly preset: Answer['headers'];
   readonly uploadRead: (() => UploadRead | undefined) | undefined;
 }
@@ -58,6 +61,9 @@ interface Kept extends Answer {
 /** Undefined: none of our business. An answer: send that. A claim: carry it out and `keepAnswer`. */
 export type Verdict = undefined | { readonly answer: Answer } | { readonly claim: Claimed };
 
+const ANSWER_MAX_BYTES = 128 * 2 ** 20;
+/** The base64 of more would be longer than a string can be. */
+const ENCODED_MAX_BYTES = 380 * 2 ** 20;
 /** Longer ones are no keys. */
 const KEY_MAX_CHARS = 255;
 /** The others may be repeated anyway. */
@@ -81,10 +87,11 @@ const judged = new WeakSet<object>();
 /** Whether any `idempotency` has seen its key. */
 export const wasJudged = (exchange: object): boolean => judged.has(exchange);
 
-export function checkIdempotency({ sender, ttlMs, keepMs }: IdempotencyOptions): void {
+export function checkIdempotency({ sender, ttlMs, keepMs, answerMaxBytes }: IdempotencyOptions): void {
   if (sender !== undefined) checkFunction('sender', sender);
   if (ttlMs !== undefined) checkAbove('ttlMs', ttlMs, 0);
   if (keepMs !== undefined) checkAbove('keepMs', keepMs, 0);
+  if (answerMaxBytes !== undefined) checkAbove('answerMaxBytes', answerMaxBytes, 0);
 }
 
 export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
@@ -111,11 +118,11 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
       'an idempotency without sender stands before one with it, and gives one sender the answers of another: leave this route out of the first',
     );
   try {
-    const { ttlMs, keepMs } = options;
+    const { ttlMs, keepMs, answerMaxBytes = ANSWER_MAX_BYTES } = options;
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
     claimed.set(exchange, [...before, { shared, name }]);
-    return { claim: { key: claim, preset, uploadRead: upload?.follow() } };
+    return { claim: { key: claim, answerMaxBytes, preset, uploadRead: upload?.follow() } };
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const { code } = error;
@@ -173,11 +180,13 @@ function comeAgain(error: EngineError): EngineError {
 }
 
 /** To be called before the answer is sent, so that whoever has seen it can rely on it. */
-export async function keepAnswer({ key, preset, uploadRead }: Claimed, answer: Answer): Promise<void> {
+export async function keepAnswer({ key, answerMaxBytes, preset, uploadRead }: Claimed, answer: Answer): Promise<void> {
   const upload = uploadRead?.();
   const kept = { ...without(preset, answer), upload };
+  const instead = encode({ ...TOO_LARGE, upload });
+  const fits = answer.body.length <= Math.min(answerMaxBytes, ENCODED_MAX_BYTES);
   // The work is done: its sender gets the answer, also when nobody else will.
-  await (invitesRepeat(kept) ? key.drop() : key.keep(encode(kept), encode({ ...TOO_LARGE, upload }))).catch(() => {});
+  await (invitesRepeat(kept) ? key.drop() : key.keep(fits ? encode(kept) : instead, instead)).catch(() => {});
 }
 
 /** Who comes again with the key, as the answer says, would get the same one for ever. All other errors are answers, as the draft has it: some of the work may have been done. */

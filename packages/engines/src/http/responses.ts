@@ -114,6 +114,11 @@ export function follow(
     const answer = answerOf(Buffer.concat(chunks));
     void keep(answer, answer.body.length === 0 || answer.body.length !== Number(lengthOf(answer)));
   };
+  /** Over HTTP/2 a write for nobody destroys the response, and Fastify writes large values in pieces. */
+  const takesRest = (): boolean =>
+    request.httpVersionMajor > 1 &&
+    leaving.overlooking(() => hasLeft(response)) &&
+    lengthOf(answerOf(new Uint8Array(0))) !== undefined;
   lost.register(response, claim, claim);
   // A client that has gone is no reason by itself: the work may go on.
   response.prependOnceListener('close', () => {
@@ -125,6 +130,7 @@ export function follow(
     // But a stream that is piped into it stops here, and nobody ends it.
     response.once('unpipe', abandon);
     noteLeaving();
+    queueMicrotask(() => !isSettled && takesRest() && response.emit('drain'));
   });
   // So does one that is piped into it later, as by `sendFile`.
   response.on('pipe', (source) => {
@@ -155,16 +161,13 @@ export function follow(
     if (ending !== undefined) return refuseWrite(parameters.at(-1));
     if (isSettled) return write.apply(response, parameters);
     chunks.push(...bytesOf(parameters));
-    // Its callback gets an error.
-    if (chunksSeen !== undefined && typeof parameters.at(-1) === 'function') leaving.tell();
+    // Its callback would get an error.
+    if (parameters.some(isFunction)) leaving.watch();
+    else if (takesRest()) return true;
     return leaving.overlooking(() => write.apply(response, parameters));
   };
   own.end = (...parameters) => {
-    if (ending !== undefined) {
-      const callback = parameters.at(-1);
-      if (typeof callback === 'function') ending.then(() => end.call(response, callback)).catch(callback as Method);
-      return response;
-    }
+    if (ending !== undefined) return callingBack(response, ending, parameters);
     // What is refused is refused now, to the handler, which may still answer otherwise.
     if (isSettled || !isBody(parameters[0])) return end.apply(response, parameters);
     const isStreamed = chunks.length > 0 || hadBegun;
@@ -185,16 +188,30 @@ export function follow(
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;
         own.write = write;
-        end.apply(response, parameters);
+        end.apply(
+          response,
+          parameters.filter((each) => !isFunction(each)),
+        );
       })
       .catch((error: unknown) => {
         if (Object(error).code === 'ERR_HTTP_HEADERS_SENT') warnOnce(follow, HEADER_AT_END);
         destroy.call(response, error);
       })
       .finally(letGo);
-    return response;
+    return callingBack(response, ending, parameters);
   };
   return () => (hasLeft(response) || chunksSeen !== undefined ? abandon() : void response.once('close', abandon));
+}
+
+const isFunction = (value: unknown): value is Method => typeof value === 'function';
+
+/** Node.js would never call that of `end`, should the connection break while it is held back. */
+function callingBack(response: ServerResponse, ending: Promise<void>, parameters: readonly unknown[]): ServerResponse {
+  const callback = parameters.find(isFunction);
+  if (callback === undefined) return response;
+  const over = new Promise((resolve) => response.once('finish', resolve).once('close', resolve));
+  void ending.then(() => hasLeft(response) || over).then(() => queueMicrotask(() => callback.call(response)));
+  return response;
 }
 
 function refuseWrite(callback: unknown): false {

@@ -1,7 +1,7 @@
 import { WallTime } from '@quorate/patterns/base';
 import type { WorkerIdRegistry } from '@quorate/patterns/ids';
 import { ANSWER_MS, inTime } from '../in-time.ts';
-import { owe, releaseOwed } from '../lock/owed.ts';
+import { owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
 import type { Leases, Records } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 
@@ -11,7 +11,11 @@ interface Own {
   token: bigint;
   /** The kernel counts its leases by numbers, and tokens may be larger than those can be. */
   ordinal: number;
+  inVainSince?: number | undefined;
 }
+
+/** Others ask twice in that time. */
+const ASIDE_MS = 2500;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -25,6 +29,7 @@ export class Numbers implements WorkerIdRegistry {
   readonly #ttlMs: number;
   readonly #own = new Map<number, Own>();
   #ordinal = 0;
+  #aside: { readonly until: number; readonly error: unknown } | undefined;
 
   constructor(
     env: EngineEnv,
@@ -46,13 +51,31 @@ export class Numbers implements WorkerIdRegistry {
     ttlMs: number,
     reservedUntil: WallTime,
   ): Promise<{ readonly fencingToken: number; readonly notBefore: WallTime | undefined } | undefined> {
-    const key = this.#key(worker);
-    // Only if answers come in time by now: each claim prolongs what the one before may have won, and keeps it from others.
-    if (this.#own.has(worker)) await this.#records.get(key);
+    const sentAt = this.#env.clock.monotonic();
+    if (this.#aside !== undefined && sentAt < this.#aside.until) throw this.#aside.error;
     // Asked again, it is the same attempt: the answer before may have been lost.
     const own = this.#own.get(worker) ?? { attempt: drawId(this.#env), token: 0n, ordinal: 0 };
     this.#own.set(worker, own);
-    const taken = await this.#leases.take({ name: key, attempt: own.attempt, ttlMs, waits: false });
+    own.inVainSince ??= sentAt;
+    try {
+      return await this.#take(worker, own, ttlMs, reservedUntil);
+    } catch (error) {
+      if (sentAt - (own.inVainSince ?? sentAt) >= ttlMs) this.#standAside(worker, own, error);
+      throw error;
+    }
+  }
+
+  /** Each claim prolongs what the one before may have won: who hears no answer in time would keep it from others for ever. */
+  #standAside(worker: number, own: Own, error: unknown): void {
+    if (this.#own.get(worker) !== own) return;
+    const now = this.#env.clock.monotonic();
+    this.#own.delete(worker);
+    this.#aside = { until: now + Math.min(ASIDE_MS, this.#ttlMs / 4), error };
+    void releaseOrOwe(this.#leases, { name: this.#key(worker), attempt: own.attempt, until: now + 2 * this.#ttlMs });
+  }
+
+  async #take(worker: number, own: Own, ttlMs: number, reservedUntil: WallTime): ReturnType<Numbers['claim']> {
+    const taken = await this.#leases.take({ name: this.#key(worker), attempt: own.attempt, ttlMs, waits: false });
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') {
       this.#own.delete(worker);
@@ -64,6 +87,7 @@ export class Numbers implements WorkerIdRegistry {
       own.ordinal = this.#ordinal;
     }
     const notBefore = await this.#reserve(worker, own, reservedUntil);
+    own.inVainSince = undefined;
     return { fencingToken: own.ordinal, notBefore };
   }
 

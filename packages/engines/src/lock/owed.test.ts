@@ -57,7 +57,9 @@ test.each(['unknown', 'not-applied'] as const)('a take whose first question was 
   simulated(async (shared, _env, { leases }) => {
     let asked = 0;
     leases.take = () =>
-      Promise.reject(new EngineError('unavailable', 'away', { outcome: asked++ === 0 ? first : 'not-applied' }));
-    await expect(shared.lock('x').tryTake()).rejects.toMatchObject({ message: 'away', outcome: first });
+      Promise.reject(
+        asked++ === 0 ? new EngineError('unavailable', 'away', { outcome: first }) : new EngineError('refused', 'no'),
+      );
+    await expect(shared.lock('x').tryTake()).rejects.toMatchObject({ message: 'no', outcome: first });
   }),
 );

@@ -80,21 +80,20 @@ test('a waiter that wakes with two questions under way does not give back what t
 test('who hears no answer in time leaves the last number of ids to another', () =>
   simulated(async (shared, env, engine) => {
     let lateMs = 6000;
-    const late = (port: object): PropertyDescriptor => ({
-      value: new Proxy(port, {
-        get(_, name) {
-          const part = Reflect.get(port, name);
-          if (typeof part !== 'function') return part;
-          return (...given: unknown[]) => part.apply(port, given).finally(() => pause(env, lateMs));
-        },
-      }),
+    const leases = new Proxy(engine.leases, {
+      get(port, name) {
+        const part = Reflect.get(port, name);
+        if (typeof part !== 'function') return part;
+        return (...given: unknown[]) => part.apply(port, given).finally(() => pause(env, lateMs));
+      },
     });
-    const ports = { leases: late(engine.leases), records: late(engine.records) };
     const options = { processesMax: 1, ttlMs: 10_000 };
-    const waiting = new Coordinator(Object.create(engine, ports), env).ids('x', options);
-    await pause(env, 12_000);
-    expect(await shared.locks('ids/')).toEqual([]);
+    const waiting = new Coordinator(Object.create(engine, { leases: { value: leases } }), env).ids('x', options);
+    await pause(env, 1000);
+    const others = await Promise.race([shared.ids('x', options), pause(env, 20_000)]);
+    expect(others?.worker).toBe(0);
     lateMs = 1;
+    await others?.end();
     await using ids = await waiting;
     expect(ids.worker).toBe(0);
   }));

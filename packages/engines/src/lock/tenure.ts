@@ -87,6 +87,8 @@ export class Tenure {
   #owes = false;
   /** Some request has reached the engine, or may have. */
   #mayHaveArrived = false;
+  /** One since the last answer may have won it. */
+  #isInDoubt = false;
   #taking: Promise<unknown> = Promise.resolve();
 
   constructor(leases: Leases, env: EngineEnv, options: TenureOptions, events: TenureEvents) {
@@ -320,6 +322,7 @@ export class Tenure {
   #busy(id: number, { retryAfterMs, holder, isTold }: Taken & { readonly kind: 'busy' }): void {
     this.#hasAnswered = true;
     this.#hasWaited = true;
+    this.#isInDoubt = false;
     this.#inVainMs = 0;
     this.#failures = 0;
     if (this.#isOver) return;
@@ -372,13 +375,14 @@ export class Tenure {
     // One that has timed out is given back when it ends.
     const isUnknown = error instanceof EngineError && error.code === 'unavailable' && error.outcome === 'unknown';
     this.#mayHaveArrived ||= this.#hasAnswered || isUnknown;
+    this.#isInDoubt ||= error instanceof EngineError && error.outcome === 'unknown';
     const isFinal = !(error instanceof EngineError) || !error.retryable;
     const isSilent = !this.#hasAnswered && this.#env.clock.monotonic() - this.#startedAt >= timeoutMs;
     if (isFinal || isSilent) {
       this.#finish();
       // The lease may be ours all the same, and would keep others out until its end.
       if (this.#mayHaveArrived) void releaseOrOwe(this.#leases, this.#owed);
-      return this.#events.failed(this.#mayHaveArrived && !isFinal ? asUnknown(error) : error);
+      return this.#events.failed(this.#isInDoubt && error instanceof EngineError ? asUnknown(error) : error);
     }
     this.#events.hindered(error);
     const [tookMs, pauseMs] = [this.#env.clock.monotonic() - sentAt, this.#pauseAfterFailure()];

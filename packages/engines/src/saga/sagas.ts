@@ -340,7 +340,8 @@ const isAt = ({ step, direction }: StuckAt, meant: StuckAt | undefined): boolean
 
 /** A verdict about where no saga can be would never count, and nobody would know. */
 function checkStuckAt({ step, direction }: StuckAt, names: ReadonlySet<string>): void {
-  if (step && !names.has(step)) throw invalid(`step must be one of ${[...names].join(', ')}, not ${shown(step)}`);
+  if (typeof step === 'string' && !names.has(step))
+    throw invalid(`step must be one of ${[...names].join(', ')}, not ${shown(step)}`);
   if (direction && direction !== 'forward' && direction !== 'back')
     throw invalid(`direction must be 'forward' or 'back', not ${shown(direction)}`);
 }
