@@ -10,6 +10,7 @@ import { drawId, type EngineEnv } from '../world.ts';
 import { type RedisClient, type Run, runOf, scriptOf, stretchOf } from './client.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
+import { checkOneServer } from './one-server.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { makingRoom, RedisLogs, RedisRecords } from './redis-store.ts';
@@ -56,6 +57,7 @@ export class RedisEngine implements Engine {
   readonly logs: Logs;
   readonly meters: Meters;
   readonly #check: () => Promise<void>;
+  readonly #asksInfo: boolean;
   readonly #run: Run;
   readonly #keys: Keys;
   /** What processes share here besides. */
@@ -74,6 +76,7 @@ export class RedisEngine implements Engine {
       await this.#check();
       return ask(...question);
     };
+    this.#asksInfo = eviction !== 'accept';
     this.#run = run;
     this.#keys = keys;
     const draw = (): string => drawId(env);
@@ -89,9 +92,10 @@ export class RedisEngine implements Engine {
     return Number(await this.#run(NOW, [this.#keys.last]));
   }
 
-  /** Creates nothing. Rejects when the server cannot keep what it is given, which otherwise the first call does. */
+  /** Creates nothing. Rejects when the server cannot keep what it is given, which otherwise the first call does, and when a proxy spreads its keys. */
   async prepare(): Promise<void> {
     await this.#check();
+    if (this.#asksInfo) await checkOneServer(this.#run, this.#keys);
   }
 }
 
