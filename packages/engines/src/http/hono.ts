@@ -63,7 +63,12 @@ export async function answerHono<Tx>(
   }
   if (verdict === undefined || client === undefined) return undefined;
   if (!context.finalized) return void (await keepAnswer(verdict.claim, BROKEN_OFF));
-  const following = new FollowedResponse(context.res, client, ALONE_TTLS * (options.ttlMs ?? TTL_MS));
+  const following = new FollowedResponse(
+    context.res,
+    client,
+    ALONE_TTLS * (options.ttlMs ?? TTL_MS),
+    verdict.claim.answerMaxBytes,
+  );
   const kept = following.answer.then((answer) => keepAnswer(verdict.claim, answer));
   if (following.isStreamed) context.res = following.endingAfter(kept);
   else await kept;
@@ -83,7 +88,8 @@ function clientOf({ req: { raw }, env }: HonoContext): Client {
     client.isWatched = true;
   };
   noteReads(raw, 'signal', watch);
-  for (const name of ['incoming', 'outgoing']) noteReads(Object(env), name, watch);
+  // Not `incoming`, at which `getConnInfo` looks.
+  noteReads(Object(env), 'outgoing', watch);
   return client;
 }
 

@@ -8,6 +8,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 /** By which request, response and socket tell. */
 const EVENTS = ['close', 'aborted'];
 const PROPERTIES = ['aborted', 'closed', 'destroyed', 'readable', 'writable'];
+/** Methods of the response in which Node.js asks for itself. */
+const LOOKING = ['flushHeaders', 'setTimeout', 'writeEarlyHints'];
 
 /** Where the package `on-finished` keeps all who share its one listener. */
 const sharersOf = (response: object): readonly unknown[] => Object(response).__onFinished?.queue ?? [];
@@ -53,8 +55,13 @@ export class Leaving {
     this.#parties = [request, response, ...(typeof connection?.listeners === 'function' ? [connection] : [])];
     // These come before the response's `close`, by when those who listen once are gone.
     request.prependOnceListener('aborted', () => this.#noteListeners(request.listeners('error')));
-    if (request.httpVersionMajor > 1)
-      for (const event of EVENTS) this.#parties[2]?.prependOnceListener(event, () => this.#noteListeners());
+    const note = (): void => this.#noteListeners();
+    // Of requests that are pipelined only the first has the socket.
+    const early = request.httpVersionMajor > 1 ? EVENTS : response.socket ? ['error'] : [];
+    for (const event of early) {
+      this.#parties[2]?.prependOnceListener(event, note);
+      response.once('finish', () => this.#parties[2]?.off(event, note));
+    }
     for (const each of [request, wrapper ?? {}]) noteReads(each, 'signal', () => this.watch());
     this.#sharers = sharersOf(response);
     this.#earlier = [...this.#listeners(), ...request.listeners('error')];
@@ -68,6 +75,12 @@ export class Leaving {
       this.#isKnown ||= !this.#isOverlooking;
     };
     for (const party of this.#parties) for (const name of PROPERTIES) noteReads(party, name, note);
+    const response = this.#parties[1]!;
+    for (const name of LOOKING) {
+      const method: unknown = Reflect.get(response, name);
+      if (typeof method === 'function')
+        Reflect.set(response, name, (...given: unknown[]) => this.overlooking(() => method.apply(response, given)));
+    }
   }
 
   /** It has listened for it, taken the request's signal, or asked since. Before `close` has come, asking is not seen. */

@@ -23,7 +23,7 @@ export interface IdempotencyOptions {
   readonly ttlMs?: number | undefined;
   /** How long answers are kept at least; a while after that they are removed, and their keys are new again. Default: for ever. */
   readonly keepMs?: number | undefined;
-  /** A larger answer is sent, but not kept: a repetition gets 500. Default 128 MiB, which is about what clients of databases can read again. */
+  /** A larger answer is sent, but not kept: a repetition gets 500. Default 128 MiB, which is about what clients of databases can read again; 380 MiB is the most. */
   readonly answerMaxBytes?: number | undefined;
 }
 
@@ -91,7 +91,8 @@ export function checkIdempotency({ sender, ttlMs, keepMs, answerMaxBytes }: Idem
   if (sender !== undefined) checkFunction('sender', sender);
   if (ttlMs !== undefined) checkAbove('ttlMs', ttlMs, 0);
   if (keepMs !== undefined) checkAbove('keepMs', keepMs, 0);
-  if (answerMaxBytes !== undefined) checkAbove('answerMaxBytes', answerMaxBytes, 0);
+  if (answerMaxBytes !== undefined && answerMaxBytes !== Number.POSITIVE_INFINITY)
+    checkAbove('answerMaxBytes', answerMaxBytes, 0);
 }
 
 export async function judge<Tx>(shared: Coordinator<Tx>, asked: Asked, options: IdempotencyOptions): Promise<Verdict> {
@@ -118,7 +119,8 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
       'an idempotency without sender stands before one with it, and gives one sender the answers of another: leave this route out of the first',
     );
   try {
-    const { ttlMs, keepMs, answerMaxBytes = ANSWER_MAX_BYTES } = options;
+    const { ttlMs, keepMs } = options;
+    const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ENCODED_MAX_BYTES);
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
     claimed.set(exchange, [...before, { shared, name }]);
@@ -184,7 +186,7 @@ export async function keepAnswer({ key, answerMaxBytes, preset, uploadRead }: Cl
   const upload = uploadRead?.();
   const kept = { ...without(preset, answer), upload };
   const instead = encode({ ...TOO_LARGE, upload });
-  const fits = answer.body.length <= Math.min(answerMaxBytes, ENCODED_MAX_BYTES);
+  const fits = answer === BROKEN_OFF || answer.body.length <= answerMaxBytes;
   // The work is done: its sender gets the answer, also when nobody else will.
   await (invitesRepeat(kept) ? key.drop() : key.keep(fits ? encode(kept) : instead, instead)).catch(() => {});
 }
@@ -219,7 +221,7 @@ export function headerLists({ headers }: Answer): Map<string, string | string[]>
 export const BROKEN_OFF: Answer = problem(500, 'The first request broke off', 'Some of it may have been done.');
 
 /** For who asks again after one that the engine has refused to keep. */
-const TOO_LARGE: Answer = problem(
+export const TOO_LARGE: Answer = problem(
   500,
   'The first answer was not kept',
   'The request was carried out, but its answer was too large.',

@@ -82,7 +82,9 @@ export function follow(
   claim: Claimed,
   wrapper?: object,
 ): () => void {
+  /** Until they are too much to be kept. */
   const chunks: Uint8Array[] = [];
+  let collected = 0;
   /** How many there were when the client left. */
   let chunksSeen: number | undefined;
   let isAnswered = response.headersSent;
@@ -118,7 +120,8 @@ export function follow(
   const takesRest = (): boolean =>
     request.httpVersionMajor > 1 &&
     leaving.overlooking(() => hasLeft(response)) &&
-    lengthOf(answerOf(new Uint8Array(0))) !== undefined;
+    head !== undefined &&
+    lengthOf(head) !== undefined;
   lost.register(response, claim, claim);
   // A client that has gone is no reason by itself: the work may go on.
   response.prependOnceListener('close', () => {
@@ -160,7 +163,10 @@ export function follow(
   own.write = (...parameters) => {
     if (ending !== undefined) return refuseWrite(parameters.at(-1));
     if (isSettled) return write.apply(response, parameters);
-    chunks.push(...bytesOf(parameters));
+    for (const chunk of collected > claim.answerMaxBytes ? [] : bytesOf(parameters)) {
+      chunks.push(chunk);
+      collected += chunk.length;
+    }
     // Its callback would get an error.
     if (parameters.some(isFunction)) leaving.watch();
     else if (takesRest()) return true;
@@ -182,7 +188,10 @@ export function follow(
     // Who adds nothing after its client has left in the middle has most likely been told by other middleware.
     const hasStopped = all.length > 0 && all.length === chunksSeen;
     const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
-    const isCut = lengthOf(answer) === undefined ? mayHaveStopped || hasStopped : isShort(answer);
+    const length = lengthOf(answer);
+    // Where no head has left, the answer to an error may have been added.
+    const misfits = takesRest() && isStreamed ? body.length !== Number(length) : isShort(answer);
+    const isCut = length === undefined ? mayHaveStopped || hasStopped : misfits && collected <= claim.answerMaxBytes;
     const letGo = holdOpen(request, response);
     ending = keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))
       .then(() => {

@@ -1,7 +1,7 @@
 import { WallTime } from '@quorate/patterns/base';
 import type { WorkerIdRegistry } from '@quorate/patterns/ids';
 import { ANSWER_MS, inTime } from '../in-time.ts';
-import { owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
+import { type Owed, owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
 import type { Leases, Records } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 
@@ -16,6 +16,7 @@ interface Own {
 
 /** Others ask twice in that time. */
 const ASIDE_MS = 2500;
+const GIVEN_UP_MAX = 16;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -28,6 +29,7 @@ export class Numbers implements WorkerIdRegistry {
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #own = new Map<number, Own>();
+  readonly #givenUp: Owed[] = [];
   #ordinal = 0;
   #aside: { readonly until: number; readonly error: unknown } | undefined;
 
@@ -68,10 +70,16 @@ export class Numbers implements WorkerIdRegistry {
   /** Each claim prolongs what the one before may have won: who hears no answer in time would keep it from others for ever. */
   #standAside(worker: number, own: Own, error: unknown): void {
     if (this.#own.get(worker) !== own) return;
-    const now = this.#env.clock.monotonic();
+    this.#aside = { until: this.#env.clock.monotonic() + Math.min(ASIDE_MS, this.#ttlMs / 4), error };
+    void releaseOrOwe(this.#leases, this.#giveUp(worker, own));
+  }
+
+  #giveUp(worker: number, { attempt }: Own): Owed {
+    const owed = { name: this.#key(worker), attempt, until: this.#env.clock.monotonic() + 2 * this.#ttlMs };
     this.#own.delete(worker);
-    this.#aside = { until: now + Math.min(ASIDE_MS, this.#ttlMs / 4), error };
-    void releaseOrOwe(this.#leases, { name: this.#key(worker), attempt: own.attempt, until: now + 2 * this.#ttlMs });
+    // The first ones of an outage are those that wait at the engine.
+    if (this.#givenUp.push(owed) > GIVEN_UP_MAX) this.#givenUp.splice(GIVEN_UP_MAX / 2, 1);
+    return owed;
   }
 
   async #take(worker: number, own: Own, ttlMs: number, reservedUntil: WallTime): ReturnType<Numbers['claim']> {
@@ -79,6 +87,8 @@ export class Numbers implements WorkerIdRegistry {
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') {
       this.#own.delete(worker);
+      // A question of its own may have arrived late.
+      for (const each of this.#givenUp.splice(0)) void releaseOrOwe(this.#leases, each);
       return undefined;
     }
     if (taken.token !== own.token) {
@@ -88,6 +98,7 @@ export class Numbers implements WorkerIdRegistry {
     }
     const notBefore = await this.#reserve(worker, own, reservedUntil);
     own.inVainSince = undefined;
+    this.#givenUp.length = 0;
     return { fencingToken: own.ordinal, notBefore };
   }
 
@@ -116,10 +127,8 @@ export class Numbers implements WorkerIdRegistry {
   /** To be told when the time is up: the next claim is another attempt. An engine that keeps leases by its own time may have this one for long still. */
   forget(worker: number): void {
     const own = this.#own.get(worker);
-    this.#own.delete(worker);
-    if (own === undefined || this.#leases.isTimeFixed !== true) return;
-    const until = this.#env.clock.monotonic() + 2 * this.#ttlMs;
-    owe(this.#leases, { name: this.#key(worker), attempt: own.attempt, until });
+    const owed = own && this.#giveUp(worker, own);
+    if (owed !== undefined && this.#leases.isTimeFixed === true) owe(this.#leases, owed);
   }
 
   /** Never less than was reserved before, by whoever: that is what it gives. */

@@ -97,3 +97,13 @@ test('who hears no answer in time leaves the last number of ids to another', () 
     await using ids = await waiting;
     expect(ids.worker).toBe(0);
   }));
+
+test('ids do not wait for a lease that their own renewal has prolonged too late', () =>
+  simulated(async (shared, env, { leases }) => {
+    using _quiet = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await using ids = await shared.ids('x', { processesMax: 1, ttlMs: 10_000 });
+    const renew = leases.renew.bind(leases);
+    leases.renew = (...given) => renew(...given).finally(() => pause(env, 9000));
+    await pause(env, 11_000);
+    expect(ids.worker).toBe(0);
+  }));

@@ -137,3 +137,11 @@ test.each([
     expect((await sagas.retry('1')).kind).toBe('completed');
   }),
 );
+
+test('the list of steps counts as it was given', () =>
+  simulated(async (shared, env) => {
+    const { steps } = await stuck(shared, env);
+    const sagas = shared.sagas('s', steps);
+    steps.push({ ...steps[0]!, name: 'later' });
+    expect((await sagas.retry('1')).kind).toBe('completed');
+  }));

@@ -103,6 +103,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     for (const [key, each] of versions) {
       checkAbove('a version of before', key, 0);
       checkSteps(each);
+      versions.set(key, [...each]);
       planOf<Tx, I, R>(each, () => ({}) as never, { engine: '', name });
     }
     this.#stepNames = new Set([...versions.values()].flat().map((step) => step.name));
@@ -226,7 +227,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         throw invalid(`there is no saga ${id}`);
       }
       const plan = worker.planFor(id, begun as Begun<I>);
-      checkStuckAt(verdict ?? {}, this.#stepNames);
+      checkStuckAt(verdict ?? {}, this.#stepNames, begun as Begun<I>);
       // As it is now: a verdict is not about a step at which it gets stuck later.
       const read = async (): Promise<typeof records> => records;
       const resume = (claim: Claim): Promise<boolean> => {
@@ -339,9 +340,9 @@ const isAt = ({ step, direction }: StuckAt, meant: StuckAt | undefined): boolean
   (meant?.step ?? step) === step && (meant?.direction ?? direction) === direction;
 
 /** A verdict about where no saga can be would never count, and nobody would know. */
-function checkStuckAt({ step, direction }: StuckAt, names: ReadonlySet<string>): void {
+function checkStuckAt({ step, direction }: StuckAt, names: ReadonlySet<string>, { steps }: Begun<unknown>): void {
   if (typeof step === 'string' && !names.has(step))
-    throw invalid(`step must be one of ${[...names].join(', ')}, not ${shown(step)}`);
+    throw invalid(`step must be one of ${steps.join(', ')}, not ${shown(step)}`);
   if (direction && direction !== 'forward' && direction !== 'back')
     throw invalid(`direction must be 'forward' or 'back', not ${shown(direction)}`);
 }

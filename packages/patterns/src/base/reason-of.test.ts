@@ -18,6 +18,7 @@ test.each<[string, unknown, string]>([
   ['an object that contains itself', answer, '{"status":402}'],
   ['an object with a BigInt', { token: 7n }, '{"token":"7"}'],
   ['a response', new Response(null, { status: 402 }), 'status 402'],
+  ['two within a using', { name: 'SuppressedError', suppressed: 'no paper', error: 'jam' }, 'no paper, then jam'],
   ['text', 'no paper', 'no paper'],
   ['nothing', undefined, 'undefined'],
   ['null', null, 'null'],

@@ -16,6 +16,10 @@ export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
     let text = typeof message === 'string' ? message : '';
     if (text === '' && Array.isArray(errors) && depth > 0)
       text = errors.map((each) => reasonOf(each, depth - 1)).join(', ');
+    // Work has failed, and then the end of its `using` too.
+    const { name, suppressed, error: later } = Object(error);
+    if (name === 'SuppressedError' && depth > 0)
+      text = `${reasonOf(suppressed, depth - 1)}, then ${reasonOf(later, depth - 1)}`;
     if (text === '') text = String(code ?? (error instanceof Error ? error.name : error));
     if (text === '[object Object]') text = jsonOf(error as object);
     if (text === '[object Response]') text = `status ${Object(error).status}`;
