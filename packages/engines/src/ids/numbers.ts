@@ -87,8 +87,9 @@ export class Numbers implements WorkerIdRegistry {
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') {
       this.#own.delete(worker);
-      // A question of its own may have arrived late.
-      for (const each of this.#givenUp.splice(0)) void releaseOrOwe(this.#leases, each);
+      // A question of its own may have arrived late, and another may follow.
+      for (const { name, attempt } of this.#givenUp)
+        if (name === this.#key(worker)) this.#leases.release(name, attempt).catch(() => {});
       return undefined;
     }
     if (taken.token !== own.token) {
