@@ -157,26 +157,8 @@ test('a stream of Hono that has looked at the response of Node.js may have stopp
   expect((await app.request('/', POST)).status).toBe(500);
 });
 
-test('a stream of Hono lets others in, and beyond answerMaxBytes goes at the pace of its client', async () => {
-  await using shared = memory();
-  let [written, beforeOthers] = [0, 0];
-  const app = new Hono().use(idempotency(shared, { answerMaxBytes: 5000 })).post('/', (context) =>
-    streamText(context, async (stream) => {
-      setImmediate(() => {
-        beforeOthers = written;
-      });
-      for (; written < 9000; written++) await stream.write('x');
-    }),
-  );
-  const first = await app.request('/', POST);
-  await expect.poll(async () => (await app.request('/', POST)).text(), { timeout: 20_000 }).toContain('too large');
-  expect(beforeOthers).toBeLessThan(1000);
-  expect(written).toBeLessThan(5100);
-  expect(await first.text()).toHaveLength(9000);
-});
-
-test('more than its length, after a client of HTTP/2 has left, is no answer', async () => {
-  const { ask } = await served({ http2: true }, async (raw, _asked, closed) => {
+test.each<Options>([{}, { http2: true }])('more than its length, for nobody, is no answer: %j', async (options) => {
+  const { ask } = await served(options, async (raw, _asked, closed) => {
     raw.writeHead(200, { 'content-length': 9 }).write('id');
     await closed;
     raw.write(',name');

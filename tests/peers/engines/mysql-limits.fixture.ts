@@ -28,6 +28,17 @@ export function testLimitRows(settings: () => PoolOptions): void {
     expect(await quota.tryTake({ amount: 2 })).toMatchObject({ taken: true });
   });
 
+  test('of several who want most of a quota at once, one has it', async () => {
+    const { open } = await prepared('large');
+    const quotas = Array.from({ length: 6 }, () =>
+      open().limit('x', { max: 5000, windowMs: HOUR_MS, timeoutMs: 60_000 }),
+    );
+    await quotas[0]!.tryTake({ amount: 5000 });
+    await quotas[0]!.reset();
+    const answers = await Promise.all(quotas.map((quota) => quota.tryTake({ amount: 3000 })));
+    expect([answers.filter(({ taken }) => taken).length, await quotas[0]!.left()]).toEqual([1, 2000]);
+  });
+
   test('a quota whose rows are just being removed as unused refuses nobody', async () => {
     const { pool, open } = await prepared('swept');
     const sweeper = await pool.getConnection();

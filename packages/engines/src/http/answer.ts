@@ -30,7 +30,7 @@ export function after(preset: HeaderList, answer: Answer): Answer {
 
 export const HAVE_NO_BODY: readonly number[] = [204, 205, 304];
 
-export const lengthOf = ({ headers }: Pick<Answer, 'headers'>): string | undefined =>
+export const lengthOf = ({ headers }: Answer): string | undefined =>
   headers.find(([name]) => name.toLowerCase() === 'content-length')?.[1];
 
 /** Less than it says, which its client has noticed. Who gets it again would be told the length that it has, and notice nothing. */

@@ -1,11 +1,7 @@
-import { soon } from '../soon.ts';
 import { HAVE_NO_BODY, isShort, lengthOf } from './answer.ts';
 import { trulyLabelled } from './codings.ts';
 import { lastingClone } from './lasting-clone.ts';
-import { type Answer, BROKEN_OFF, invitesRepeat, TOO_LARGE } from './requests.ts';
-
-/** A handler whose writes never wait would keep all else from running. */
-const CHUNKS_A_TURN = 64;
+import { type Answer, BROKEN_OFF, invitesRepeat } from './requests.ts';
 
 export interface Client {
   readonly left: AbortSignal;
@@ -23,9 +19,9 @@ export class FollowedResponse {
   #passing: ReadableStreamDefaultReader<Uint8Array> | undefined;
 
   /** `aloneMs` after the client has left, a stream is told so, lest it be written for ever. */
-  constructor(response: Response, client: Client, aloneMs: number, maxBytes: number = Number.POSITIVE_INFINITY) {
+  constructor(response: Response, client: Client, aloneMs: number) {
     this.#response = response;
-    this.answer = this.#read(client, aloneMs, maxBytes).catch(() => BROKEN_OFF);
+    this.answer = this.#read(client, aloneMs).catch(() => BROKEN_OFF);
   }
 
   /** As `streamSSE` and `streamText` say. Other bodies cannot be told from those that are there at once. */
@@ -52,18 +48,17 @@ export class FollowedResponse {
     return new Response(passing, { status, headers });
   }
 
-  async #read(client: Client, aloneMs: number, maxBytes: number): Promise<Answer> {
+  async #read(client: Client, aloneMs: number): Promise<Answer> {
     const { left } = client;
     const response = this.#response;
     if (response.headers.has('x-hono-already-sent')) return BROKEN_OFF;
     const head = { status: response.status, headers: [...response.headers] };
-    const bare = { ...head, body: new Uint8Array(0) };
     // Hono's server lets these have one, and throws when it is looked at.
-    if (HAVE_NO_BODY.includes(head.status)) return bare;
+    if (HAVE_NO_BODY.includes(head.status)) return { ...head, body: new Uint8Array(0) };
     const copy = lastingClone(response);
     this.isUsedUp = copy === response;
     const reader = copy.body?.getReader();
-    if (reader === undefined) return bare;
+    if (reader === undefined) return { ...head, body: new Uint8Array(0) };
     const chunks: Uint8Array[] = [];
     /** How many there were when the client left. */
     let chunksSeen: number | undefined;
@@ -84,12 +79,8 @@ export class FollowedResponse {
     if (left.aborted) noteLeaving();
     else left.addEventListener('abort', noteLeaving);
     try {
-      // Of one that is used up, its client gets what is read here.
-      if (!(await collect(reader, chunks, this.isUsedUp ? Number.POSITIVE_INFINITY : maxBytes))) {
-        if (left.aborted) giveUp();
-        else reader.cancel().catch(() => {});
-        return invitesRepeat(bare) ? bare : TOO_LARGE;
-      }
+      // Copies, for a handler may fill its buffer anew; and servers also send texts.
+      for (let read = await reader.read(); !read.done; read = await reader.read()) chunks.push(Buffer.from(read.value));
     } finally {
       clearTimeout(turn);
       left.removeEventListener('abort', noteLeaving);
@@ -105,20 +96,4 @@ export class FollowedResponse {
     const mayHaveStopped = left.aborted && !isOnePiece && (client.isWatched || chunks.length === chunksSeen);
     return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : trulyLabelled(answer, coding);
   }
-}
-
-/** False when it is more than `maxBytes`. */
-async function collect(
-  reader: ReadableStreamDefaultReader<Uint8Array>,
-  chunks: Uint8Array[],
-  maxBytes: number,
-): Promise<boolean> {
-  for (let bytes = 0; bytes <= maxBytes; bytes += chunks.at(-1)!.length) {
-    const { done, value } = await reader.read();
-    if (done) return true;
-    // A copy, for a handler may fill its buffer anew; and servers also send texts.
-    chunks.push(Buffer.from(value));
-    if (chunks.length % CHUNKS_A_TURN === 0 && typeof MessageChannel === 'function') await new Promise<void>(soon);
-  }
-  return false;
 }

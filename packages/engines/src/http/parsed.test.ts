@@ -9,3 +9,15 @@ test.each(['toString', 'valueOf'])('objects that tell what they hold only by %s 
 test('empty objects of any kind are alike', async () => {
   expect(await comparable([new (class {})(), Object.create(Object.create(null))])).toBe('[{},{}]');
 });
+
+test('large bytes within a body are compared without being spelled out', async () => {
+  const texts = await Promise.all([1, 1, 2].map((fill) => comparable({ files: [Buffer.alloc(2 ** 20 + 1, fill)] })));
+  expect(String(texts[0]).length).toBeLessThan(200);
+  expect(texts.map((text) => text === texts[0])).toEqual([true, true, false]);
+});
+
+test('an iterator is left for the handler', async () => {
+  const rows = [1, 2].values();
+  await comparable(rows);
+  expect([...rows]).toEqual([1, 2]);
+});

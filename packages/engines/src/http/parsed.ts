@@ -26,7 +26,7 @@ export async function comparable(body: unknown): Promise<unknown> {
   const blobs: Blob[] = [];
   const text = JSON.stringify(partsOf(body) ?? body, (_name, value: unknown) => {
     if (value instanceof Blob) blobs.push(value);
-    return asJson(value);
+    return withDigests(asJson(value));
   });
   if (blobs.length === 0) return text;
   return fingerprintOf([
@@ -35,12 +35,23 @@ export async function comparable(body: unknown): Promise<unknown> {
   ]);
 }
 
+/** Smaller ones are spelled out in the fingerprints that are stored. */
+const isLarge = (value: unknown): boolean => isBytes(value) && value.length > 2 ** 20;
+
+/** JSON spells bytes out one by one, and those of a `Buffer` before it asks what to make of them. */
+function withDigests(holder: unknown): unknown {
+  if (!isObject(holder) || ArrayBuffer.isView(holder) || !Object.values(holder).some(isLarge)) return holder;
+  return Object.entries(holder).map(([name, value]) => [name, isLarge(value) ? fingerprintOf([value]) : value]);
+}
+
 /** Of a Map, a Set, URLSearchParams, FormData and a class with private fields JSON keeps only `{}`. */
 function asJson(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
   if (!isObject(value) || Array.isArray(value) || ArrayBuffer.isView(value)) return value;
   if (value instanceof ArrayBuffer) return fingerprintOf([new Uint8Array(value)]);
   if (value instanceof Blob) return [value['name'], value.type];
+  // The handler would find it empty.
+  if (Symbol.iterator in value && typeof value['next'] === 'function') return {};
   if (Symbol.iterator in value) return [...(value as Iterable<unknown>)];
   const prototype: unknown = Object.getPrototypeOf(value);
   if (!isObject(prototype) || prototype === Object.prototype || Object.keys(value).length > 0) return value;

@@ -221,7 +221,7 @@ export function headerLists({ headers }: Answer): Map<string, string | string[]>
 export const BROKEN_OFF: Answer = problem(500, 'The first request broke off', 'Some of it may have been done.');
 
 /** For who asks again after one that the engine has refused to keep. */
-export const TOO_LARGE: Answer = problem(
+const TOO_LARGE: Answer = problem(
   500,
   'The first answer was not kept',
   'The request was carried out, but its answer was too large.',

@@ -120,8 +120,7 @@ export function follow(
   const takesRest = (): boolean =>
     request.httpVersionMajor > 1 &&
     leaving.overlooking(() => hasLeft(response)) &&
-    head !== undefined &&
-    lengthOf(head) !== undefined;
+    lengthOf(answerOf(new Uint8Array(0))) !== undefined;
   lost.register(response, claim, claim);
   // A client that has gone is no reason by itself: the work may go on.
   response.prependOnceListener('close', () => {
@@ -190,7 +189,7 @@ export function follow(
     const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
     const length = lengthOf(answer);
     // Where no head has left, the answer to an error may have been added.
-    const misfits = takesRest() && isStreamed ? body.length !== Number(length) : isShort(answer);
+    const misfits = hasLeft(response) && isStreamed ? body.length !== Number(length) : isShort(answer);
     const isCut = length === undefined ? mayHaveStopped || hasStopped : misfits && collected <= claim.answerMaxBytes;
     const letGo = holdOpen(request, response);
     ending = keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))

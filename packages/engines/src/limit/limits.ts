@@ -1,6 +1,9 @@
 import { onAbort } from '@quorate/patterns/base';
+import { LruMap } from '@quorate/patterns/resilience';
 import type { Lines } from '../lock/line.ts';
 import type { Questions } from './questions.ts';
+
+const LOST_COUNTS_MAX = 1000;
 
 export type Closing = Pick<Lines, 'closing' | 'refuse'>;
 
@@ -15,6 +18,8 @@ export class Limits<Line extends { close(reason: unknown): void }> {
    * nothing pass.
    */
   isSlow = false;
+  /** By the key of their meter: counting anew was refused. The next grant holds however late: a large amount may always be slow, while other limits are quick. */
+  readonly lostCounts: LruMap<true> = new LruMap(LOST_COUNTS_MAX);
   /** How many lines are waiting for so long that they look for a reset meanwhile. */
   looking = 0;
   /** Until when, by name; the oldest first. */

@@ -41,3 +41,15 @@ test('a late grant is counted anew each time, when smaller ones were quick in be
       await pause(env, 3000);
     }
   }));
+
+test('a slow limit that is made for each call lets its second pass, beside a quick one', () =>
+  simulated(async (shared, env, { meters }) => {
+    const spend = meters.spendWithin!.bind(meters);
+    meters.spendWithin = (name, amount, quota) =>
+      spend(name, amount, quota).finally(() => pause(env, name === 'slow' ? 1200 : 0));
+    for (const taken of [false, true]) {
+      await shared.limit('quick', { max: 1, windowMs: 2000 }).take();
+      expect(await shared.limit('slow', { max: 1, windowMs: 2000 }).tryTake()).toMatchObject({ taken });
+      await pause(env, 3000);
+    }
+  }));

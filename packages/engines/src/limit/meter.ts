@@ -12,7 +12,7 @@ export interface Answer extends Spent {
   readonly askedAt: number;
 }
 
-type Common = Pick<Limits<never>, 'isSlow' | 'looking' | 'questions'>;
+type Common = Pick<Limits<never>, 'isSlow' | 'looking' | 'lostCounts' | 'questions'>;
 
 /** As many times have to be kept for a quota. */
 const MAX = 10_000;
@@ -36,8 +36,6 @@ export class Meter {
   readonly #meters: Meters;
   readonly #rule: MeterLimit | Quota;
   readonly #pace: Common;
-  /** Counting anew was refused. The next grant holds however late: a large amount may always be slow, while other limits are quick. */
-  #hasLostCount = false;
 
   constructor(engine: Engine<never>, env: EngineEnv, pace: Common, name: string, options: MeterOptions) {
     const rule = ruleOf(engine, options);
@@ -126,8 +124,9 @@ export class Meter {
       // A refusal writes nothing, and may be quick where counting is not.
       if (isAgain && (isLate || waitMs > 0)) pace.isSlow = true;
       else if (waitMs === 0 && tookMs <= LATE_MS) pace.isSlow = false;
-      if (isLate && waitMs === 0 && !pace.isSlow && !this.#hasLostCount) continue;
-      this.#hasLostCount = waitMs > 0 && (isAgain || this.#hasLostCount);
+      if (isLate && waitMs === 0 && !pace.isSlow && !pace.lostCounts.get(this.key)) continue;
+      if (waitMs === 0) pace.lostCounts.delete(this.key);
+      else if (isAgain) pace.lostCounts.set(this.key, true);
       return { askedAt, waitMs };
     }
   }

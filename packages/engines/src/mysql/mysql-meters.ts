@@ -20,6 +20,9 @@ export const meterStatements = ({ meter, quota }: MeterTables): string[] => [
 /** Of new rows: free, and not yet taken for unused. */
 const A_WHILE_AGO = `${NOW} - ${microseconds(UNUSED_MS / 2)}`;
 
+/** Who want so many, and a tenth of all, wait for each other once they have met: else each locks a part of the places, and none finds enough. */
+const IN_TURN_FROM = 100;
+
 /** Each statement waits its turn in a busy pool, while as many names may be added as there are callers. */
 const REMOVED_AT_ONCE = 25;
 
@@ -93,7 +96,7 @@ export class MysqlMeters implements Meters {
   }
 
   /**
-   * Each place counts one call at a time, for the length of the window: so it does not matter where a window begins. Takes as many as are wanted or none, and waits for nobody: what
+   * Each place counts one call at a time, for the length of the window: so it does not matter where a window begins. Takes as many as are wanted or none, and at first waits for nobody: what
    * others are just taking is not there.
    */
   async spendWithin(
@@ -104,17 +107,25 @@ export class MysqlMeters implements Meters {
   ): Promise<{ waitMs: number }> {
     const { quota } = this.#tables;
     const [key, window] = [bytes(name), microseconds(windowMs)];
-    const take = `update (
+    const isMuch = amount >= Math.max(IN_TURN_FROM, max / 10);
+    const take = (waits: boolean): string => `update (
   select place, count(*) over () as found from (
     select place from ${quota} force index (free) where name = ? and place < ? and free_at <= ${NOW}
-    order by free_at limit ? for update skip locked) f
+    order by free_at limit ? for update${waits ? '' : ' skip locked'}) f
 ) s join ${quota} q on q.name = ? and q.place = s.place set q.free_at = ${NOW} + ? where s.found = ?`;
     const wait = `select (select count(*) from ${quota} where name = ? and place < ?) as places, max(free_at) - ${NOW} as wait,
   (select max(free_at) from ${quota} where name = ?) - ${NOW} as longest
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let made: Rows | undefined, races = 0; ; ) {
       again?.();
-      const { count } = await this.#query(unchecked(take), [key, max, amount, key, window, amount]);
+      const { count } = await this.#query(unchecked(take(isMuch && races > 0)), [
+        key,
+        max,
+        amount,
+        key,
+        window,
+        amount,
+      ]);
       if (count > 0) return { waitMs: 0 };
       const [row] = (await this.#query(wait, [key, max, key, key, max, amount])).rows;
       const rows = Number(row?.['places'] ?? 0);

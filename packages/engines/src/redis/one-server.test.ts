@@ -8,7 +8,7 @@ function prepared(serverOf: (key: string) => string): Promise<void> {
 }
 
 test('a proxy that spreads the keys of one tag is refused', async () => {
-  await expect(prepared((key) => (key.includes('1') ? 'a' : 'b'))).rejects.toThrow('hash_tag');
+  await expect(prepared((key) => (/\d$/.test(key) ? 'a' : 'b'))).rejects.toThrow('hash_tag');
 });
 
 test('a server that takes over meanwhile is not', async () => {

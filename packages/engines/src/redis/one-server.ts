@@ -1,5 +1,6 @@
 /** A proxy sends a script where its first key leads. One that does not go by the braces lets a record be written on one server, and sought on another. */
 import { EngineError } from '../engine-error.ts';
+import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
@@ -10,14 +11,16 @@ const WHO = scriptOf(`return string.match(redis.call('info', 'server'), 'run_id:
 const PROBES = 16;
 
 const SPREAD =
-  'Redis: keys with the same {…} lead to different servers, so that what was done is not found again: let the proxy go by the braces (twemproxy: hash_tag: "{}")';
+  'Redis: keys with the same {…} lead to different servers, so that what was done is not found again: let the proxy go by the braces (twemproxy: hash_tag: "{}", and no distribution: random)';
 
 /** Resolves also when the servers do not say who they are. */
 export async function checkOneServer(run: Run, keys: Keys): Promise<void> {
-  // Some hashes hardly tell keys apart by their ends.
-  const probes = Array.from({ length: PROBES }, (_, i) => keys.lease(`${i} is asked for nothing`));
-  const ask = (): Promise<string[]> => Promise.all(probes.map((key) => run(WHO, [key]).then(String))).catch(() => []);
-  const servers = await ask();
-  // Not when one has just taken the place of another.
-  if (new Set(servers).size > 1 && (await ask()).join() === servers.join()) throw new EngineError('refused', SPREAD);
+  // Some hashes hardly tell keys apart that are alike.
+  const probes = Array.from({ length: PROBES }, (_, i) => keys.lease(fingerprintOf([i])));
+  const areSeveral = async (): Promise<boolean> => {
+    const servers = await Promise.all(probes.map((key) => run(WHO, [key]).catch(() => undefined)));
+    return new Set(servers.filter(Boolean).map(String)).size > 1;
+  };
+  // Twice: one may just have taken the place of another.
+  if ((await areSeveral()) && (await areSeveral())) throw new EngineError('refused', SPREAD);
 }
