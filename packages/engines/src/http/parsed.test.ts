@@ -10,10 +10,11 @@ test('empty objects of any kind are alike', async () => {
   expect(await comparable([new (class {})(), Object.create(Object.create(null))])).toBe('[{},{}]');
 });
 
-test('large bytes within a body are compared without being spelled out', async () => {
-  const texts = await Promise.all([1, 1, 2].map((fill) => comparable({ files: [Buffer.alloc(2 ** 20 + 1, fill)] })));
-  expect(String(texts[0]).length).toBeLessThan(200);
-  expect(texts.map((text) => text === texts[0])).toEqual([true, true, false]);
+test('large bytes within a body are compared by the text that stored fingerprints have', async () => {
+  const bytes = (fill: number): Buffer => Buffer.alloc(2 ** 20 + 1, fill);
+  const bodies = [1, 1, 2].map((fill) => ({ files: [bytes(fill), 'x'], cover: bytes(3), name: 'a' }));
+  const texts = await Promise.all(bodies.map(comparable));
+  expect(texts.map((text) => text === JSON.stringify(bodies[0]))).toEqual([true, true, false]);
 });
 
 test('an iterator is left for the handler', async () => {

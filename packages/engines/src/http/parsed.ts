@@ -24,10 +24,12 @@ const isObject = (value: unknown): value is Members => typeof value === 'object'
 export async function comparable(body: unknown): Promise<unknown> {
   if (!isObject(body) || isBytes(body)) return typeof body === 'bigint' ? String(body) : body;
   const blobs: Blob[] = [];
-  const text = JSON.stringify(partsOf(body) ?? body, (_name, value: unknown) => {
+  const large: unknown[] = [];
+  let text = JSON.stringify(partsOf(body) ?? body, (_name, value: unknown) => {
     if (value instanceof Blob) blobs.push(value);
-    return withDigests(asJson(value));
+    return withMarks(asJson(value), large);
   });
+  for (const [i, bytes] of large.entries()) text = text.replace(JSON.stringify(markOf(i)), () => JSON.stringify(bytes));
   if (blobs.length === 0) return text;
   return fingerprintOf([
     text,
@@ -35,13 +37,15 @@ export async function comparable(body: unknown): Promise<unknown> {
   ]);
 }
 
-/** Smaller ones are spelled out in the fingerprints that are stored. */
 const isLarge = (value: unknown): boolean => isBytes(value) && value.length > 2 ** 20;
+const markOf = (index: number): string => `\0bytes ${index}`;
 
-/** JSON spells bytes out one by one, and those of a `Buffer` before it asks what to make of them. */
-function withDigests(holder: unknown): unknown {
+/** Moves large bytes to `large`, for a replacer would be called for each byte. They are still spelled out, as in the fingerprints that are stored. */
+function withMarks(holder: unknown, large: unknown[]): unknown {
   if (!isObject(holder) || ArrayBuffer.isView(holder) || !Object.values(holder).some(isLarge)) return holder;
-  return Object.entries(holder).map(([name, value]) => [name, isLarge(value) ? fingerprintOf([value]) : value]);
+  const marked = (value: unknown): unknown => (isLarge(value) ? markOf(large.push(value) - 1) : value);
+  if (Array.isArray(holder)) return holder.map(marked);
+  return Object.fromEntries(Object.entries(holder).map(([name, value]) => [name, marked(value)]));
 }
 
 /** Of a Map, a Set, URLSearchParams, FormData and a class with private fields JSON keeps only `{}`. */

@@ -23,7 +23,7 @@ export interface IdempotencyOptions {
   readonly ttlMs?: number | undefined;
   /** How long answers are kept at least; a while after that they are removed, and their keys are new again. Default: for ever. */
   readonly keepMs?: number | undefined;
-  /** A larger answer is sent, but not kept: a repetition gets 500. Default 128 MiB, which is about what clients of databases can read again; 380 MiB is the most. */
+  /** A larger answer is sent, but not kept: a repetition gets 500. Default 380 MiB, which is also the most. */
   readonly answerMaxBytes?: number | undefined;
 }
 
@@ -61,9 +61,8 @@ interface Kept extends Answer {
 /** Undefined: none of our business. An answer: send that. A claim: carry it out and `keepAnswer`. */
 export type Verdict = undefined | { readonly answer: Answer } | { readonly claim: Claimed };
 
-const ANSWER_MAX_BYTES = 128 * 2 ** 20;
 /** The base64 of more would be longer than a string can be. */
-const ENCODED_MAX_BYTES = 380 * 2 ** 20;
+const ANSWER_MAX_BYTES = 380 * 2 ** 20;
 /** Longer ones are no keys. */
 const KEY_MAX_CHARS = 255;
 /** The others may be repeated anyway. */
@@ -120,7 +119,7 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     );
   try {
     const { ttlMs, keepMs } = options;
-    const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ENCODED_MAX_BYTES);
+    const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ANSWER_MAX_BYTES);
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
     claimed.set(exchange, [...before, { shared, name }]);

@@ -1,6 +1,6 @@
 /** One limit in its engine: a smooth rate or a strict quota, and the questions about it. */
 import { checkAbove, withinReach } from '../arguments.ts';
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { asUnknown, EngineError, invalid, shown } from '../engine-error.ts';
 import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
 import type { Limits } from './limits.ts';
@@ -113,11 +113,7 @@ export class Meter {
       }).catch((error: unknown) => {
         if (!isAgain || !(error instanceof EngineError)) throw error;
         // The first count stands.
-        throw new EngineError(error.code, error.message, {
-          cause: error.cause,
-          retryable: error.retryable,
-          outcome: 'unknown',
-        });
+        throw asUnknown(error);
       });
       const tookMs = clock.monotonic() - askedAt;
       const isLate = tookMs > Math.max(LATE_MS, LATE_PART * quota.windowMs);
