@@ -1,13 +1,18 @@
 import { once } from 'node:events';
 import { request, type ServerResponse } from 'node:http';
 import { connect } from 'node:http2';
+import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
+import express from 'express';
 import Fastify, { type FastifyRequest } from 'fastify';
 import { Hono } from 'hono';
 import { streamText } from 'hono/streaming';
 import { expect, onTestFinished, test } from 'vitest';
+
+/** That of Express. */
+const onFinished = createRequire(createRequire(import.meta.url).resolve('express'))('on-finished');
 
 type Handler = (raw: ServerResponse, request: FastifyRequest, closed: Promise<unknown>) => Promise<unknown>;
 type Options = { readonly http2?: true; readonly handlerTimeout?: number; readonly http?: object };
@@ -18,6 +23,8 @@ async function served(options: Options, handle: Handler) {
   const app = Fastify(options as object);
   let closed: Promise<unknown>;
   app.addHook('onRequest', async (_request, { raw }) => {
+    // As a logger does.
+    if (!options.http2) onFinished(raw, () => {});
     closed ??= once(raw, 'close').then(() => sleep(1));
   });
   await app.register(idempotency(shared));
@@ -46,6 +53,7 @@ test.each<[string, Options, (request: FastifyRequest, raw: ServerResponse) => un
   ['aborted, once', {}, ({ raw }) => raw.once('aborted', () => {}), 500],
   ['an error', {}, ({ raw }) => raw.on('error', () => {}), 500],
   ['the signal of a time limit', { handlerTimeout: 60_000 }, ({ signal }) => signal, 500],
+  ['on-finished', {}, (_request, raw) => onFinished(raw, () => {}), 500],
   ['a callback', {}, (_request, raw) => raw.write(' ', () => {}), 500],
   ['nothing, over HTTP/2', { http2: true }, () => {}, 200],
   ['close, once, over HTTP/2', { http2: true }, ({ raw }) => raw.once('close', () => {}), 500],
@@ -165,4 +173,24 @@ test.each<Options>([{}, { http2: true }])('more than its length, for nobody, is 
     raw.end('it has failed');
   });
   expect([await ask(), await ask()]).toEqual([200, 500]);
+});
+
+test.each([
+  [false, 2],
+  [true, 1],
+])('with keepsAll %s, a 429 of another service after the charge makes %i of them', async (keepsAll, expected) => {
+  await using shared = memory();
+  let charges = 0;
+  const app = express()
+    .use(idempotency(shared, { keepsAll }))
+    .post('/', () => {
+      charges += 1;
+      throw Object.assign(new Error('too much mail'), { status: 429, headers: { 'retry-after': '5' } });
+    });
+  await using server = app.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const ask = async (): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${Object(server.address()).port}`, POST)).status;
+  expect([await ask(), await ask(), charges]).toEqual([429, 429, expected]);
+  server.closeAllConnections();
 });

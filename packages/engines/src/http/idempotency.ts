@@ -14,6 +14,7 @@ const OPTIONS: Names<IdempotencyOptions> = {
   ttlMs: true,
   keepMs: true,
   answerMaxBytes: true,
+  keepsAll: true,
 };
 
 /** `app.use(…)` of Express and Hono take it, and `register(…)` of Fastify. */
@@ -25,7 +26,7 @@ const ELSEWHERE = 'idempotency(shared) is for use() of Express and Hono, and for
 /**
  * A POST or PATCH that comes again with its `Idempotency-Key` gets the first answer, from any instance of the application, and is not carried out again. 409 while
  * the first is in progress, 422 when the key came with another request. All answers are kept but those that ask to come again:
- * 408, 425, 429, 503, and errors with `Retry-After`.
+ * 408, 425, 429, 503, and errors with `Retry-After`; with `keepsAll` these too.
  */
 export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions = {}): IdempotencyMiddleware {
   checkKnown('idempotency', options, OPTIONS);

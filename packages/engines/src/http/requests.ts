@@ -25,6 +25,11 @@ export interface IdempotencyOptions {
   readonly keepMs?: number | undefined;
   /** A larger answer is sent, but not kept: a repetition gets 500. Default 380 MiB, which is also the most. */
   readonly answerMaxBytes?: number | undefined;
+  /**
+   * Keeps also the answers that ask to come again (408, 425, 429, 503, errors with `Retry-After`), which an error of another service may bring about after some work
+   * was done. The sender then needs a new key. Default: these give the key back.
+   */
+  readonly keepsAll?: boolean | undefined;
 }
 
 export interface Asked {
@@ -50,6 +55,7 @@ export interface Asked {
 export interface Claimed {
   readonly key: Claim;
   readonly answerMaxBytes: number;
+  readonly keepsAll: boolean;
   readonly preset: Answer['headers'];
   readonly uploadRead: (() => UploadRead | undefined) | undefined;
 }
@@ -86,7 +92,9 @@ const judged = new WeakSet<object>();
 /** Whether any `idempotency` has seen its key. */
 export const wasJudged = (exchange: object): boolean => judged.has(exchange);
 
-export function checkIdempotency({ sender, ttlMs, keepMs, answerMaxBytes }: IdempotencyOptions): void {
+export function checkIdempotency({ sender, ttlMs, keepMs, answerMaxBytes, keepsAll }: IdempotencyOptions): void {
+  if (keepsAll !== undefined && typeof keepsAll !== 'boolean')
+    throw invalid(`keepsAll must be true or false, not ${shown(keepsAll)}`);
   if (sender !== undefined) checkFunction('sender', sender);
   if (ttlMs !== undefined) checkAbove('ttlMs', ttlMs, 0);
   if (keepMs !== undefined) checkAbove('keepMs', keepMs, 0);
@@ -118,12 +126,12 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
       'an idempotency without sender stands before one with it, and gives one sender the answers of another: leave this route out of the first',
     );
   try {
-    const { ttlMs, keepMs } = options;
+    const { ttlMs, keepMs, keepsAll = false } = options;
     const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ANSWER_MAX_BYTES);
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
     claimed.set(exchange, [...before, { shared, name }]);
-    return { claim: { key: claim, answerMaxBytes, preset, uploadRead: upload?.follow() } };
+    return { claim: { key: claim, answerMaxBytes, keepsAll, preset, uploadRead: upload?.follow() } };
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const { code } = error;
@@ -181,13 +189,15 @@ function comeAgain(error: EngineError): EngineError {
 }
 
 /** To be called before the answer is sent, so that whoever has seen it can rely on it. */
-export async function keepAnswer({ key, answerMaxBytes, preset, uploadRead }: Claimed, answer: Answer): Promise<void> {
+export async function keepAnswer(claim: Claimed, answer: Answer): Promise<void> {
+  const { key, answerMaxBytes, keepsAll, preset, uploadRead } = claim;
   const upload = uploadRead?.();
   const kept = { ...without(preset, answer), upload };
   const instead = encode({ ...TOO_LARGE, upload });
   const fits = answer === BROKEN_OFF || answer.body.length <= answerMaxBytes;
+  const isUndone = !keepsAll && invitesRepeat(kept);
   // The work is done: its sender gets the answer, also when nobody else will.
-  await (invitesRepeat(kept) ? key.drop() : key.keep(fits ? encode(kept) : instead, instead)).catch(() => {});
+  await (isUndone ? key.drop() : key.keep(fits ? encode(kept) : instead, instead)).catch(() => {});
 }
 
 /** Who comes again with the key, as the answer says, would get the same one for ever. All other errors are answers, as the draft has it: some of the work may have been done. */

@@ -20,3 +20,17 @@ test('a moment after a silent cut, however long, ids are made again', async () =
       expect(() => ids.next(), `after ${cutMs} ms`).not.toThrow();
     });
 });
+
+test('end() gives back what was won while no answer came', async () => {
+  for (let cutMs = 10_000; cutMs < 40_000; cutMs += 1700)
+    await simulated(async (shared, env, { leases }) => {
+      const ids = await shared.ids('orders', { ttlMs: 10_000, processesMax: 1 });
+      const take = leases.take.bind(leases);
+      const silence = (): Promise<never> => new Promise(() => {});
+      leases.take = (asked) => take(asked).then(silence);
+      leases.renew = silence;
+      await pause(env, cutMs);
+      await ids.end();
+      expect(await shared.locks(), `after ${cutMs} ms`).toEqual([]);
+    });
+});

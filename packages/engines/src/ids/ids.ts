@@ -152,6 +152,8 @@ export class Ids implements AsyncDisposable {
       offAbort(this.#lines.closing, this.#stopAsking);
       this.#timer?.[Symbol.dispose]();
       this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
+      // A start that fails is not to wait for its engine once more.
+      if (this.#generator !== undefined) this.#giveBack(this.#numbers.withdraw());
     }
     await Promise.all(this.#releases);
   }
@@ -242,11 +244,7 @@ export class Ids implements AsyncDisposable {
       }
       case 'release': {
         const { worker, fencingToken, reservedUntil } = effect;
-        // Should it fail, the number is free when its lease ends.
-        const release = this.#lines.leaves(this.#numbers.release(worker, fencingToken, reservedUntil)).catch(() => {});
-        this.#releases.add(release);
-        void release.then(() => this.#releases.delete(release));
-        return;
+        return this.#giveBack(this.#numbers.release(worker, fencingToken, reservedUntil));
       }
       case 'lose':
         return this.#numbers.forget(effect.worker);
@@ -258,6 +256,13 @@ export class Ids implements AsyncDisposable {
           });
         this.#hasWarned = true;
     }
+  }
+
+  /** Should it fail, the number is free when its lease ends. */
+  #giveBack(releasing: Promise<void>): void {
+    const release = this.#lines.leaves(releasing).catch(() => {});
+    this.#releases.add(release);
+    void release.then(() => this.#releases.delete(release));
   }
 
   #answered(input: WorkerIdLeaseInput): void {

@@ -74,8 +74,12 @@ export class Numbers implements WorkerIdRegistry {
     void releaseOrOwe(this.#leases, this.#giveUp(worker, own));
   }
 
-  #giveUp(worker: number, { attempt }: Own): Owed {
-    const owed = { name: this.#key(worker), attempt, until: this.#env.clock.monotonic() + 2 * this.#ttlMs };
+  #owed(worker: number, { attempt }: Own): Owed {
+    return { name: this.#key(worker), attempt, until: this.#env.clock.monotonic() + 2 * this.#ttlMs };
+  }
+
+  #giveUp(worker: number, own: Own): Owed {
+    const owed = this.#owed(worker, own);
     this.#own.delete(worker);
     // The first ones of an outage are those that wait at the engine.
     if (this.#givenUp.push(owed) > GIVEN_UP_MAX) this.#givenUp.splice(GIVEN_UP_MAX / 2, 1);
@@ -123,6 +127,12 @@ export class Numbers implements WorkerIdRegistry {
       token: own.token,
     });
     await this.#leases.release(key, own.attempt);
+  }
+
+  /** At the end: gives back what questions without an answer may have won. Never rejects. */
+  async withdraw(): Promise<void> {
+    const open = [...this.#own].map(([worker, own]) => this.#owed(worker, own));
+    await Promise.all([...this.#givenUp, ...open].map((owed) => releaseOrOwe(this.#leases, owed)));
   }
 
   /** To be told when the time is up: the next claim is another attempt. An engine that keeps leases by its own time may have this one for long still. */

@@ -7,7 +7,7 @@ import { bindMethods } from './bound.ts';
 import type { Held } from './held.ts';
 import { inTurn } from './in-turn.ts';
 import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
-import { checkLosses, type LockTakeOptions, patiently, promptly } from './patience.ts';
+import { afterGivingBack, checkLosses, type LockTakeOptions, patiently, promptly } from './patience.ts';
 import { runWithin } from './scopes.ts';
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
@@ -92,8 +92,7 @@ export class JointLock<Tx = never> {
       try {
         for (const lock of this.#locks) taken.push(await lock.take({ signal }));
       } catch (error) {
-        await Promise.all(taken.map((held) => held[Symbol.asyncDispose]()));
-        throw error;
+        throw await afterGivingBack(new JointHeld(taken), error, signal);
       }
       const joint = new JointHeld(taken);
       // One may have been lost while another was waited for.

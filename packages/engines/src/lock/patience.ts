@@ -1,7 +1,7 @@
 /** How long a caller waits for what it wants to have. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { checkAbove } from '../arguments.ts';
-import { EngineError, invalid } from '../engine-error.ts';
+import { asUnknown, EngineError, invalid } from '../engine-error.ts';
 import type { Place } from './place.ts';
 
 const GIVING_BACK_MS = 250;
@@ -90,6 +90,20 @@ export function checkLosses(name: string, losses: number): void {
   if (losses < LOSSES_MAX) return;
   const message = `${name}: a part of it was lost ${losses} times in a row before it could be renewed: the engine is too slow, or away most of the time: give a longer ttlMs`;
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
+}
+
+/** For locks of several parts, of which one has failed with `error`: gives the others back, and what to reject with. One that stays taken is an effect. */
+export async function afterGivingBack(
+  parts: { release(): Promise<void> },
+  error: unknown,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  try {
+    await parts.release();
+    return error;
+  } catch {
+    return error instanceof EngineError && error !== signal?.reason ? asUnknown(error) : error;
+  }
 }
 
 /** For locks of several parts: who gives up waits for a moment until those are given back, and not for a silent engine. */

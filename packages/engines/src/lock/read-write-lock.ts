@@ -5,7 +5,14 @@ import { checkSize, Semaphore } from '../limit/semaphore.ts';
 import type { Held } from './held.ts';
 import { inTurn } from './in-turn.ts';
 import { Lock, type LockOptions, type Place } from './lock.ts';
-import { checkLosses, type LockTakeOptions, patiently, promptly, type TakeOptions } from './patience.ts';
+import {
+  afterGivingBack,
+  checkLosses,
+  type LockTakeOptions,
+  patiently,
+  promptly,
+  type TakeOptions,
+} from './patience.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
@@ -116,7 +123,7 @@ export class ReadWriteLock<Tx = never> {
         gate.readClock();
         isIn = !gate.signal.aborted;
       } catch (error) {
-        if (Object(error).code !== 'lease-lost') throw error;
+        if (Object(error).code !== 'lease-lost') throw await afterGivingBack(gate, error, options.signal);
       } finally {
         for (const each of signals) offAbort(each, abort);
         if (!isIn || entered !== gate) await gate[Symbol.asyncDispose]();
