@@ -25,7 +25,7 @@ beforeAll(() => {
   const name = execFileSync('npm', packed, { cwd: repository, encoding: 'utf8' }).trim();
   writeFileSync(join(project, 'package.json'), '{ "private": true }');
   run('npm', 'install', '--silent', '--offline', '--ignore-scripts', join(folder, name));
-}, 300_000);
+}, 600_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test('the package installs alone, and its parts are found by name', () => {

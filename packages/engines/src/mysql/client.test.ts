@@ -6,7 +6,6 @@ test.each([
   ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'hand it to postgres()'],
   ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'take mysql2'],
   ['a cluster of pools with callbacks', { query: () => {}, _cluster: {} }, 'take that of mysql2/promise'],
-  ['what serverless-mysql gives', { query() {}, quit() {}, getErrorCount() {} }, 'is one of serverless-mysql'],
   ['a pool of mariadb', { query: () => {}, importFile: () => {} }, 'take mysql2'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => mysql(client as never)).toThrow(message);

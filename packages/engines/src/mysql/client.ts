@@ -61,8 +61,6 @@ export function queryOf(client: MysqlClient, what: string): Query {
   // It has a `query` too, which answers in another shape.
   if ('importFile' in client)
     throw invalid(`${what} is one of the package mariadb: take mysql2, which works with MariaDB too`);
-  if ('getErrorCount' in client && 'quit' in client)
-    throw invalid(`${what} is one of serverless-mysql, whose query() gives only rows: take mysql2`);
   if (asking === client && ('_allConnections' in client || '_protocol' in client))
     throw invalid(`${what} is one of the package mysql, which answers by callbacks only: take mysql2`);
   if (asking === client && '_cluster' in client)

@@ -7,8 +7,6 @@ test.each([
   ['a class', class Pool {}, 'not the function Pool'],
   ['a client of MySQL', { query: () => {}, escapeId: () => {} }, 'hand it to mysql()'],
   ['a pool of Slonik', { query() {}, oneFirst() {}, maybeOneFirst() {} }, 'is one of Slonik'],
-  ['a pool of @databases', { query() {}, queryStream() {}, addPostCommitStep() {} }, 'is one of @databases'],
-  ['a database of pg-promise', { query() {}, manyOrNone() {}, txIf() {} }, 'hand over its $pool'],
   ['what neon() gives', Object.assign(() => {}, { query() {}, unsafe() {}, transaction() {} }), 'hand over the Pool'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => postgres(client as never)).toThrow(message);

@@ -45,12 +45,6 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     throw invalid(`${what} is one of MySQL: hand it to mysql() of quorate/engines/mysql`);
   if (typeof query === 'function' && 'oneFirst' in client && 'maybeOneFirst' in client)
     throw invalid(`${what} is one of Slonik, which takes no statement as text: hand over one of pg or postgres.js`);
-  if (typeof query === 'function' && 'addPostCommitStep' in client && 'queryStream' in client)
-    throw invalid(`${what} is one of @databases, which takes no statement as text: hand over one of pg or postgres.js`);
-  if (typeof query === 'function' && 'manyOrNone' in client && 'txIf' in client) {
-    const instead = what === 'tx' ? '{ query: (text, values) => t.result({ text, values }) }' : 'its $pool';
-    throw invalid(`${what} is one of pg-promise, whose query() gives only rows: hand over ${instead}`);
-  }
   // Neon's: its `unsafe` sends nothing.
   if (typeof client === 'function' && typeof query === 'function' && 'transaction' in client && !('begin' in client))
     throw invalid(`${what} asks over HTTP, where no transaction stays open: hand over the Pool of its package`);
