@@ -3,6 +3,7 @@ import { request, type ServerResponse } from 'node:http';
 import { connect } from 'node:http2';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { gzipSync } from 'node:zlib';
 import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import express from 'express';
@@ -193,4 +194,16 @@ test.each([
     (await fetch(`http://127.0.0.1:${Object(server.address()).port}`, POST)).status;
   expect([await ask(), await ask(), charges]).toEqual([429, 429, expected]);
   server.closeAllConnections();
+});
+
+test.each([
+  [200, { 'content-encoding': 'gzip' }],
+  [503, {}],
+])('an answer %i of Hono with %j that is shorter than it says has broken off', async (status, coding) => {
+  await using shared = memory();
+  const headers = { ...coding, 'content-length': '900' };
+  const app = new Hono().use(idempotency(shared, { keepsAll: true }));
+  app.post('/', () => new Response(gzipSync('rows'), { status, headers }));
+  await app.request('/', POST);
+  expect((await app.request('/', POST)).status).toBe(500);
 });

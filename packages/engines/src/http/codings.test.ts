@@ -17,6 +17,6 @@ test.each([
 ])('a Response keeps its label %s unless fetch has decoded it: %s', async (coding, isKept, body) => {
   const response = new Response(body, { headers: { 'content-encoding': coding } });
   const client = { left: new AbortController().signal, isWatched: false };
-  const { answer } = new FollowedResponse(response, client, 1000);
+  const { answer } = new FollowedResponse(response, client, 1000, false);
   expect(await answer).toMatchObject({ body, headers: isKept ? [['content-encoding', coding]] : [] });
 });

@@ -70,7 +70,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       if (whole === undefined) mayBeCancelled();
       done(null, whole ?? '');
     };
-    unwrapped(payload, reply).then(goOn, done);
+    unwrapped(payload, reply, options.keepsAll === true).then(goOn, done);
   });
   instance.addHook('onError', async (request, reply, error) => {
     const { code } = Object(error) as { code?: unknown };
@@ -162,10 +162,11 @@ async function bodyOf(request: Request): Promise<{ readonly body: unknown; reado
 }
 
 /** For a client that has left: the body, if all of it is there at once. Status and headers are the reply's then. */
-async function unwrapped(payload: unknown, reply: Reply): Promise<Buffer | undefined> {
+async function unwrapped(payload: unknown, reply: Reply, keepsAll: boolean): Promise<Buffer | undefined> {
   const headers = { 'content-length': String(reply.getHeaders()['content-length']) };
   const response = isResponse(payload) ? payload : new Response(payload as ReadableStream, { headers });
-  const answer = await new FollowedResponse(response, { left: AbortSignal.abort(), isWatched: true }, 1).answer;
+  const client = { left: AbortSignal.abort(), isWatched: true };
+  const answer = await new FollowedResponse(response, client, 1, keepsAll).answer;
   if (answer === BROKEN_OFF) return undefined;
   if (response === payload) reply.raw.statusCode = answer.status;
   for (const [name, value] of answer.headers) reply.header(name, value);

@@ -15,11 +15,13 @@ export class FollowedResponse {
   /** Some packages have a `Response` of their own, whose clone is itself. */
   isUsedUp = false;
   readonly #response: Response;
+  readonly #keepsAll: boolean;
   /** For the client, once it is streamed. */
   #passing: ReadableStreamDefaultReader<Uint8Array> | undefined;
 
   /** `aloneMs` after the client has left, a stream is told so, lest it be written for ever. */
-  constructor(response: Response, client: Client, aloneMs: number) {
+  constructor(response: Response, client: Client, aloneMs: number, keepsAll: boolean) {
+    this.#keepsAll = keepsAll;
     this.#response = response;
     this.answer = this.#read(client, aloneMs).catch(() => BROKEN_OFF);
   }
@@ -88,12 +90,14 @@ export class FollowedResponse {
     }
     const answer = { ...head, body: Buffer.concat(chunks) };
     const coding = response.headers.get('content-encoding');
-    if (answer.body.length === Number(lengthOf(answer))) return trulyLabelled(answer, coding);
-    // `fetch` decodes a body, and leaves its headers.
-    if (isShort(answer) && coding === null && !invitesRepeat(answer)) return BROKEN_OFF;
+    const labelled = trulyLabelled(answer, coding);
+    if (answer.body.length === Number(lengthOf(answer))) return labelled;
+    // `fetch` decodes a body, and leaves its headers. Only gzip shows for certain that it has not.
+    const isAsCounted = coding === null || (/^(?:gzip|x-gzip|identity)$/i.test(coding) && labelled === answer);
+    if (isShort(answer) && isAsCounted && (this.#keepsAll || !invitesRepeat(answer))) return BROKEN_OFF;
     const isOnePiece = !hasWaited && chunks.length <= 1;
     // Who adds nothing after its client has left has most likely been told by other middleware.
     const mayHaveStopped = left.aborted && !isOnePiece && (client.isWatched || chunks.length === chunksSeen);
-    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : trulyLabelled(answer, coding);
+    return patience?.aborted === true || mayHaveStopped ? BROKEN_OFF : labelled;
   }
 }

@@ -63,7 +63,8 @@ export async function answerHono<Tx>(
   }
   if (verdict === undefined || client === undefined) return undefined;
   if (!context.finalized) return void (await keepAnswer(verdict.claim, BROKEN_OFF));
-  const following = new FollowedResponse(context.res, client, ALONE_TTLS * (options.ttlMs ?? TTL_MS));
+  const aloneMs = ALONE_TTLS * (options.ttlMs ?? TTL_MS);
+  const following = new FollowedResponse(context.res, client, aloneMs, verdict.claim.keepsAll);
   const kept = following.answer.then((answer) => keepAnswer(verdict.claim, answer));
   if (following.isStreamed) context.res = following.endingAfter(kept);
   else await kept;

@@ -5,7 +5,7 @@ import { memory } from '../memory/index.ts';
 import { observe } from '../operations/observe.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
-import { type Answer, headerLists, judge, keepAnswer } from './requests.ts';
+import { type Answer, headerLists, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
 
 const payment = () => ({ method: 'POST', url: '/payments', key: 'a', body: '', exchange: {}, request: undefined });
 
@@ -132,4 +132,28 @@ test('a Retry-After that earlier middleware gives to all answers does not say th
   if (first === undefined || 'answer' in first) return expect.fail('nobody has answered yet');
   await keepAnswer(first.claim, { status: 500, headers: preset, body: new Uint8Array() });
   expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status: 500 } });
+});
+
+test.each<[IdempotencyOptions, IdempotencyOptions, string[]]>([
+  [{ sender: () => 'ann' }, { required: true }, []],
+  [{ keepMs: 500 }, { keepMs: 9000, keepsAll: true }, ['keepMs, keepsAll: not used']],
+  [{ keepMs: 500 }, { keepMs: 500, required: true }, []],
+])('%o before %o warns of %j', async (outer, inner, expected) => {
+  await using shared = memory();
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const asked = payment();
+  for (const verdict of [await judge(shared, asked, outer), await judge(shared, asked, inner)])
+    if (verdict !== undefined && 'claim' in verdict) await verdict.claim.key.drop();
+  expect(warn.mock.calls.map(([text]) => text)).toEqual(expected.map((text) => expect.stringContaining(text)));
+});
+
+test('one without sender keeps those apart whom an earlier one does', async () => {
+  await using shared = memory();
+  for (const who of ['ann', 'bob']) {
+    const asked = payment();
+    for (const verdict of [await judge(shared, asked, { sender: () => who }), await judge(shared, asked, {})]) {
+      if (verdict === undefined || 'answer' in verdict) return expect.fail(`${who} has not paid yet`);
+      await keepAnswer(verdict.claim, { status: 200, headers: [], body: Buffer.from(who) });
+    }
+  }
 });

@@ -85,7 +85,15 @@ const IN_ONE_LINE = /^content-(?:language|encoding)$/i;
 const isKept = ([name]: readonly [string, string]): boolean => !OWN_HEADERS.includes(name.toLowerCase());
 
 /** What has been claimed for a request: the middleware may stand before all of an application, and again before a part of it. */
-const claimed = new WeakMap<object, { readonly shared: object; readonly name: string }[]>();
+const claimed = new WeakMap<object, Layer[]>();
+
+interface Layer {
+  readonly shared: object;
+  readonly name: string;
+  readonly options: IdempotencyOptions;
+}
+
+const OF_A_CLAIM = ['ttlMs', 'keepMs', 'answerMaxBytes', 'keepsAll'] as const;
 
 const judged = new WeakSet<object>();
 
@@ -117,20 +125,21 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     const detail = `Send an Idempotency-Key of 1 to ${KEY_MAX_CHARS} characters, new for each request and the same when it is repeated.`;
     return { answer: problem(400, 'Idempotency-Key is missing or cannot be used', detail) };
   }
-  const name = nameOf(await senderOf(asked, options), key);
   const before = claimed.get(exchange) ?? [];
-  if (before.some((each) => each.shared === shared && each.name === name)) return undefined;
-  if (options.sender !== undefined && name !== nameOf('', key) && before.some((each) => each.name === nameOf('', key)))
-    warnOnce(
-      options.sender,
-      'an idempotency without sender stands before one with it, and gives one sender the answers of another: leave this route out of the first',
-    );
+  // Senders that an earlier one has told apart stay apart.
+  const name = nameOf(
+    (await senderOf(asked, options)) ?? before.find((outer) => hasSender(outer, key))?.name ?? '',
+    key,
+  );
+  const layer = { shared, name, options };
+  for (const outer of before) warnOfNesting(outer, layer, key);
+  if (before.some((outer) => isSame(outer, layer))) return undefined;
   try {
     const { ttlMs, keepMs, keepsAll = false } = options;
     const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ANSWER_MAX_BYTES);
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
-    claimed.set(exchange, [...before, { shared, name }]);
+    claimed.set(exchange, [...before, layer]);
     return { claim: { key: claim, answerMaxBytes, keepsAll, preset, uploadRead: upload?.follow() } };
   } catch (error) {
     if (!isEngineError(error)) throw error;
@@ -140,6 +149,22 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     if (code === 'mismatch') return { answer: ANOTHER };
     throw error.retryable || code === 'closed' ? comeAgain(error) : error;
   }
+}
+
+const hasSender = ({ name }: Layer, key: string): boolean => name !== nameOf('', key);
+const isSame = (outer: Layer, inner: Layer): boolean => outer.shared === inner.shared && outer.name === inner.name;
+
+function warnOfNesting(outer: Layer, inner: Layer, key: string): void {
+  const { options } = inner;
+  const advice = 'leave this route out of the first';
+  if (isSame(outer, inner)) {
+    const unused = OF_A_CLAIM.filter((name) => options[name] && options[name] !== outer.options[name]).join(', ');
+    if (unused !== '') warnOnce(options, `${unused}: not used, since another idempotency stands before: ${advice}`);
+  } else if (options.sender !== undefined && hasSender(inner, key) && !hasSender(outer, key))
+    warnOnce(
+      options.sender,
+      `an idempotency without sender stands before one with it, and gives one sender the answers of another: ${advice}`,
+    );
 }
 
 /** As it is, where it fits. */
@@ -156,7 +181,7 @@ async function again({ upload: first, ...answer }: Kept, { upload, accepted }: A
 
 /** What is no name would be the same for all, and they would get each other's answers. */
 async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Promise<unknown> {
-  if (sender === undefined) return '';
+  if (sender === undefined) return undefined;
   const name: unknown = await sender(request);
   if (typeof name === 'bigint') return String(name);
   if ([undefined, 'null', '{}', '[]'].includes(JSON.stringify(name)))

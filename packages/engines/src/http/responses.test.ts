@@ -66,3 +66,24 @@ test("a client is seen to have left with its upload, though the response has a `
   expect(stored).toEqual(['photo']);
   server.closeAllConnections();
 });
+
+test('a 503 after rows that were written for nobody does not give the key back', async () => {
+  await using shared = memory();
+  const client = new AbortController();
+  await using server = createServer((request, response) => {
+    const left = once(response, 'close');
+    idempotency(shared)(request, response, async () => {
+      if (client.signal.aborted) return response.end('done again');
+      client.abort();
+      await left;
+      response.write('paid');
+      return Object.assign(response, { statusCode: 503 }).end('later');
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const asked = { method: 'POST', headers: { 'idempotency-key': 'k' } };
+  await fetch(url, { ...asked, signal: client.signal }).catch(() => {});
+  await expect.poll(async () => (await fetch(url, asked)).status, { timeout: 10_000 }).toBe(500);
+  server.closeAllConnections();
+});

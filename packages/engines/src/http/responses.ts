@@ -93,6 +93,8 @@ export function follow(
   /** Over HTTP/2 the handler takes what has come of an upload for all of it, and answers to that. */
   let mayBeCut = request.httpVersionMajor > 1 && hasLeft(response);
   let head: Head | undefined;
+  /** At its first write, which sends no head to a client that has left. */
+  let statusBegun: number | undefined;
   let isSettled = false;
   /** From the handler's end on; resolves when that has been handed on. */
   let ending: Promise<void> | undefined;
@@ -162,6 +164,7 @@ export function follow(
   own.write = (...parameters) => {
     if (ending !== undefined) return refuseWrite(parameters.at(-1));
     if (isSettled) return write.apply(response, parameters);
+    statusBegun ??= head?.status ?? Number(response.statusCode);
     for (const chunk of collected > claim.answerMaxBytes ? [] : bytesOf(parameters)) {
       chunks.push(chunk);
       collected += chunk.length;
@@ -189,10 +192,11 @@ export function follow(
     const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
     const length = lengthOf(answer);
     // Where no head has left, the answer to an error may have been added.
+    const isMixed = hasLeft(response) && (statusBegun ?? answer.status) !== answer.status;
     const misfits = hasLeft(response) && isStreamed ? body.length !== Number(length) : isShort(answer);
     const isCut = length === undefined ? mayHaveStopped || hasStopped : misfits && collected <= claim.answerMaxBytes;
     const letGo = holdOpen(request, response);
-    ending = keep(answer, isCut && !HAVE_NO_BODY.includes(answer.status))
+    ending = keep(answer, (isCut || isMixed) && !HAVE_NO_BODY.includes(answer.status))
       .then(() => {
         delete (response as { writableEnded?: boolean }).writableEnded;
         own.write = write;

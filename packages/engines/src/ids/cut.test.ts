@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -34,3 +35,21 @@ test('end() gives back what was won while no answer came', async () => {
       expect(await shared.locks(), `after ${cutMs} ms`).toEqual([]);
     });
 });
+
+test('close() gives back the number of a start that it ends', () =>
+  simulated(async (shared, env, { leases }) => {
+    const take = leases.take.bind(leases);
+    leases.take = (asked) => take(asked).finally(() => pause(env, 100));
+    const starting = shared.ids('orders').catch((error: unknown) => error);
+    await pause(env, 50);
+    await shared.close();
+    expect(await shared.locks()).toEqual([]);
+    expect(await starting).toMatchObject({ code: 'closed', message: 'everything that is shared is being closed' });
+  }));
+
+test('a start that is refused half way keeps no number', () =>
+  simulated(async (shared, _env, { records }) => {
+    records.get = () => Promise.reject(new EngineError('refused', 'no right'));
+    await expect(shared.ids('orders')).rejects.toThrow('no right');
+    expect(await shared.locks()).toEqual([]);
+  }));

@@ -47,11 +47,14 @@ export class Ids implements AsyncDisposable {
   /** Why there is no number, as far as that is known. */
   #problem: unknown;
   readonly #releases = new Set<Promise<void>>();
-  /** While everything is being closed, the number is kept to its end by those who finish their work, and not asked for again. */
-  readonly #stopAsking = { handleEvent: (): void => this.#timer?.[Symbol.dispose]() };
+  /** While everything is being closed, the number is kept to its end by those who finish their work, and not asked for again. One that is still starting has no work. */
+  readonly #stopAsking = {
+    handleEvent: (): void => (this.#generator === undefined ? void this.end() : this.#timer?.[Symbol.dispose]()),
+  };
   /** Aborts for whoever waits for a number. */
   #change = new AbortController();
   #claimedAt = Number.NEGATIVE_INFINITY;
+  #claiming: Promise<void> | undefined;
   #hasWarned = false;
 
   /** Resolves when there is a number. Goes on trying while the engine is away, or all numbers are taken. */
@@ -62,6 +65,7 @@ export class Ids implements AsyncDisposable {
       return ids;
     } catch (error) {
       await ids.end();
+      place.lines.closing.throwIfAborted();
       throw error;
     }
   }
@@ -152,8 +156,10 @@ export class Ids implements AsyncDisposable {
       offAbort(this.#lines.closing, this.#stopAsking);
       this.#timer?.[Symbol.dispose]();
       this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
-      // A start that fails is not to wait for its engine once more.
-      if (this.#generator !== undefined) this.#giveBack(this.#numbers.withdraw());
+      // A start that `close` ends does not wait for its engine: `close` does, for a moment.
+      if (this.#generator === undefined && this.#lines.closing.aborted)
+        void this.#lines.leaves(this.#numbers.withdraw(this.#claiming));
+      else this.#giveBack(this.#numbers.withdraw());
     }
     await Promise.all(this.#releases);
   }
@@ -218,7 +224,7 @@ export class Ids implements AsyncDisposable {
       case 'claim': {
         const { worker, ttlMs, reservedUntil } = effect;
         this.#claimedAt = sentAt;
-        this.#numbers.claim(worker, '', ttlMs, reservedUntil).then(
+        this.#claiming = this.#numbers.claim(worker, '', ttlMs, reservedUntil).then(
           (claimed) =>
             this.#answered(
               claimed === undefined

@@ -129,9 +129,10 @@ export class Numbers implements WorkerIdRegistry {
     await this.#leases.release(key, own.attempt);
   }
 
-  /** At the end: gives back what questions without an answer may have won. Never rejects. */
-  async withdraw(): Promise<void> {
+  /** At the end: gives back what questions without an answer may have won, if need be only `after` one of them. */
+  async withdraw(after?: Promise<void>): Promise<void> {
     const open = [...this.#own].map(([worker, own]) => this.#owed(worker, own));
+    await after;
     await Promise.all([...this.#givenUp, ...open].map((owed) => releaseOrOwe(this.#leases, owed)));
   }
 

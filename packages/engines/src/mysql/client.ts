@@ -1,6 +1,7 @@
 /** The application's own client as one function. Recognised by its shape: nothing of `mysql2` is imported. */
 import { certificateFault } from '../certificates.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { OF_AN_ORM, refusalOf } from '../foreign-clients.ts';
 import { has } from '../pool.ts';
 
 /** Pools and connections of `mysql2/promise`. */
@@ -65,6 +66,8 @@ export function queryOf(client: MysqlClient, what: string): Query {
     throw invalid(`${what} is one of the package mysql, which answers by callbacks only: take mysql2`);
   if (asking === client && '_cluster' in client)
     throw invalid(`${what} is a cluster of pools that answers by callbacks only: take that of mysql2/promise`);
+  const refusal = refusalOf(client, what, 'mysql2');
+  if (refusal !== undefined) return refusal;
   const ask = (sql: string, values?: readonly unknown[]): Promise<[unknown, unknown]> =>
     (asking as MysqlPromiseClient).query({ sql, values, ...ROWS } as unknown as string);
   // On a pool each statement is a transaction of its own, and can be repeated; a connection may have lost a whole one.
@@ -72,16 +75,23 @@ export function queryOf(client: MysqlClient, what: string): Query {
   return async (sql, values) => {
     const onPool = () => untilDone(() => ask(sql, values)).catch((error) => blameSize(error, values ?? [], ask));
     const answer = await asked(isPool ? onPool : () => ask(sql, values), values);
-    if (!Array.isArray(answer))
-      throw new EngineError('invalid-argument', `${what} must be of mysql2, whose query() gives [rows, fields]`, {
-        outcome: 'unknown',
-      });
+    if (!Array.isArray(answer) || (sql.startsWith('select') && !isResult(answer[0])))
+      throw new EngineError(
+        'invalid-argument',
+        `${what} must be of mysql2, whose query() gives [rows, fields]${OF_AN_ORM}`,
+        {
+          outcome: 'unknown',
+        },
+      );
     const [result] = answer;
     if (Array.isArray(result)) return { rows: result as Row[], count: result.length, id: 0n };
     const { affectedRows = 0, insertId = 0 } = result as { affectedRows?: number; insertId?: number | string };
     return { rows: [], count: affectedRows, id: BigInt(insertId), serverStatus: Object(result).serverStatus };
   };
 }
+
+/** Other clients give a row in its place. */
+const isResult = (first: unknown): boolean => Array.isArray(first) || 'affectedRows' in Object(first);
 
 /** What a change gave to `last_insert_id(…)`, which was not 0: but so the server says after a trigger. */
 export function broughtBack(id: bigint, table: string): bigint {

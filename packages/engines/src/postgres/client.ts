@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { certificateFault } from '../certificates.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { OF_AN_ORM, refusalOf } from '../foreign-clients.ts';
 import { has } from '../pool.ts';
 import { warnOfVersion3 } from './unsafe-clients.ts';
 
@@ -35,8 +36,6 @@ export type PostgresClient = PgClient | PostgresJsClient;
 export type Row = Readonly<Record<string, unknown>>;
 export type Query = (text: string, params?: unknown[]) => Promise<readonly Row[]>;
 
-const OF_AN_ORM = ' (of an ORM, hand over the connection beneath: see "With an ORM" in the manual)';
-
 /** `prepares`: each connection keeps the plans of statements with parameters. Otherwise none has a name: poolers give each one to another connection. */
 export function queryOf(client: PostgresClient, what: string, prepares: boolean = false): Query {
   const { unsafe, query } = (client ?? {}) as Partial<PostgresJsClient & PgClient>;
@@ -61,7 +60,7 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
       const isNamed = prepares && params !== undefined;
       return rowsOf(await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)));
     };
-    return asking(client, ask);
+    return refusalOf(client, what, 'pg or postgres.js') ?? asking(client, ask);
   }
   const wanted =
     what === 'tx'

@@ -18,18 +18,28 @@ const sleep = new SleepWatch(() => platformNow.call(platform));
 /** Looked whether the machine slept, in this turn of the event loop: it is between two turns that a process sleeps. */
 let hasLooked = false;
 /** Nothing else keeps the process alive, and looking must not either. */
-let isEnding = false;
+const ending = endingOfProcess();
 const nextTurn = (): void => {
   hasLooked = false;
 };
-process.on('beforeExit', () => {
-  isEnding = true;
-});
+
+/** One for all copies of this module, which test runners and hot reloading make. */
+function endingOfProcess(): { isNear: boolean } {
+  const key = Symbol.for('quorate.ending');
+  const found: { isNear: boolean } | undefined = Reflect.get(process, key);
+  if (found !== undefined) return found;
+  const made = { isNear: false };
+  Reflect.defineProperty(process, key, { value: made });
+  process.on('beforeExit', () => {
+    made.isNear = true;
+  });
+  return made;
+}
 
 /** Before the first reading of a turn, so that nobody takes a deadline for one that is to come which the machine has slept over. */
 function glance(): void {
   aheadMs += sleep.glance();
-  if (isEnding) return;
+  if (ending.isNear) return;
   hasLooked = true;
   native.setImmediate(nextTurn);
 }
