@@ -36,6 +36,11 @@ describe('a target in Kafka', () => {
     expect(seen[0]!.partitioner()).toBe(-973932308 & 0x7fffffff);
   });
 
+  test('takes nothing for delivered that no partition has confirmed', async () => {
+    const deliver = kafkaTarget({ send: async () => [], sendBatch() {} }, { topic: 'orders' });
+    await expect(deliver(delivery)).rejects.toMatchObject({ code: 'unavailable', retryable: true });
+  });
+
   test('lets no client number its messages', async () => {
     const seen: unknown[] = [];
     const send = async (options: unknown) => seen.push(options);

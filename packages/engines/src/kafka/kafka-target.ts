@@ -63,7 +63,7 @@ export function kafkaTarget<M = unknown>(
   return async ({ id, key, body, position }) => {
     const message = { key, value: JSON.stringify(body), headers: { id, position: String(position) } };
     try {
-      if ('sendBatch' in producer) await producer.send({ topic, messages: [message], acks: ACKS_ALL });
+      if ('sendBatch' in producer) expectWritten(await producer.send({ topic, messages: [message], acks: ACKS_ALL }));
       else {
         const partitioner = (): number => kafkaHash(key);
         await producer.send({ messages: [{ ...message, topic }], acks: ACKS_ALL, partitioner, idempotent: false });
@@ -72,6 +72,14 @@ export function kafkaTarget<M = unknown>(
       throw refusal(topic, error);
     }
   };
+}
+
+/** KafkaJS can take one broker for another. It then sends that one no records, which is no error, and resolves with no partition. */
+function expectWritten(partitions: unknown): void {
+  if (Array.isArray(partitions) && partitions.length === 0)
+    throw new Error(
+      'no partition has confirmed it: KafkaJS has mixed up its brokers, so disconnect() and connect() the producer, and let each broker have an address of its own',
+    );
 }
 
 /** Clients wrap what a broker has said, several times over. */
