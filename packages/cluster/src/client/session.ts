@@ -14,8 +14,8 @@ export class Session {
   /** 0 while none is open. */
   #id = 0;
   #next = 1;
-  /** Calls in the order of their numbers; before `#head` all are settled. */
-  #issued: Call<unknown>[] = [];
+  /** Calls in the order of their numbers; before `#head` all are settled, and let go with their bytes. */
+  #issued: (Call<unknown> | undefined)[] = [];
   #head = 0;
   /** One for all: it is read before the next call. */
   readonly #header: { -readonly [K in keyof SessionHeader]: SessionHeader[K] } = {
@@ -59,7 +59,7 @@ export class Session {
   }
 
   #lowest(): number {
-    while (this.#issued[this.#head]?.settled === true) this.#head += 1;
+    while (this.#issued[this.#head]?.settled === true) this.#issued[this.#head++] = undefined;
     const lowest = this.#issued[this.#head]?.sequence ?? this.#next;
     if (this.#head >= CUT_AT) {
       this.#issued = this.#issued.slice(this.#head);
