@@ -63,3 +63,8 @@ test.each(['postgres', 'mysql', 'redis'])('a client that takes one host says so:
   const url = parseEngineUrl(`${scheme}://a:1,b:2`);
   await expect(openEngine({ url, prefix: undefined, timeoutMs: 1 })).rejects.toThrow('--engine takes one address');
 });
+
+test.each(['ssl-mode=REQUIRED', 'sslMode=VERIFY_CA', 'sslaccept=strict'])('%s is not passed over', async (asked) => {
+  const url = parseEngineUrl(`mysql://127.0.0.1:1/shop?${asked}`);
+  await expect(openEngine({ url, prefix: undefined, timeoutMs: 1 })).rejects.toThrow('for TLS say');
+});

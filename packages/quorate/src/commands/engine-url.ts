@@ -68,8 +68,18 @@ async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   return { shared: redis(client, options), close };
 }
 
+/** mysql2 passes over the words of other clients, and would connect without. */
+function expectOwnTls({ search, searchParams }: URL): void {
+  const [, name] = /[?&](ssl[-_]?mode(?==(?:require|verify))|sslaccept)/i.exec(search) ?? [];
+  if (name !== undefined && !searchParams.has('ssl'))
+    throw new SettingsError(
+      `--engine: mysql2 does not know ${name}: for TLS say ssl={"rejectUnauthorized":true} instead`,
+    );
+}
+
 async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
   expectOneHost(url, 'of MySQL');
+  expectOwnTls(url);
   const { mysql } = await import('@quorate/engines/mysql');
   const [, client] = await installed(['mysql2/promise']);
   const uri = url.href.replace(/^mariadb:/, 'mysql:');
