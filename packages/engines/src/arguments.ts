@@ -62,6 +62,21 @@ export function checkKnown(call: string, options: object | undefined, known: Rea
   }
 }
 
+/** In place of `{ ...options }`, which lacks the getters and methods of a class. Without what is undefined. */
+export function copyOf<O extends object>(options: O, known: Names<O>): O {
+  const all = Object.keys(known).map((name) => [name, Reflect.get(options, name)]);
+  return Object.fromEntries(all.filter(([, value]) => value !== undefined));
+}
+
+/** For an option that says where data is, and that a copy leaves out: to heed it now would hide what has been stored without. */
+export function warnIfInherited<O extends object>(options: O, name: keyof O & string): void {
+  if (options[name] !== undefined && !(name in { ...options }))
+    warnOfSurplus(
+      { [name]: true },
+      'it is inherited: say it in a plain object (what is stored does not move with a prefix or schema)',
+    );
+}
+
 /** Of options where a call takes none, though others do. */
 export function warnOfSurplus(given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;

@@ -190,7 +190,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Makes ids of 64 bits that no other process makes under this name: each has a number of its own in them, for as long as it lives. */
   ids(name: string, options?: IdsOptions): Promise<Ids> {
-    return this.#begin('ids', options, () => Ids.open(this.#place, name, options));
+    return this.#begin(
+      'ids',
+      options,
+      () => Ids.open(this.#place, name, options),
+      (ids) => void ids.end(),
+    );
   }
 
   /** Lets others know of this instance, and what it says of itself, for as long as it lives. */
@@ -296,15 +301,23 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     for (const held of this.#holdings) held.interrupt(reason);
   }
 
-  /** What lasts until `close` cannot begin after it. */
-  #begin<T>(call: Parameters<typeof checkOptions>[0], options: object | undefined, open: () => Promise<T>): Promise<T> {
+  /** What lasts until `close` cannot begin after it. `end`: for what `close` would leave, and its caller does not get. */
+  #begin<T>(
+    call: Parameters<typeof checkOptions>[0],
+    options: object | undefined,
+    open: () => Promise<T>,
+    end?: (begun: T) => void,
+  ): Promise<T> {
     const { closing } = this.#lines;
     const begin = async (): Promise<T> => {
       checkOptions(call, options);
       if (closing.aborted) await this.#lines.refuse();
+      let begun: T | undefined;
       try {
-        return await open();
+        begun = await open();
+        return begun;
       } finally {
+        if (closing.aborted && begun !== undefined) end?.(begun);
         // Whatever else went wrong meanwhile.
         closing.throwIfAborted();
       }

@@ -5,7 +5,7 @@ import type { JobOptions } from './jobs/job.ts';
 import type { LimitOptions } from './limit/limit.ts';
 import type { SemaphoreOptions } from './limit/semaphore.ts';
 import type { LockOptions } from './lock/lock.ts';
-import type { ReadWriteLockOptions } from './lock/read-write-lock.ts';
+import { READ_WRITE_LOCK, type ReadWriteLockOptions } from './lock/read-write-lock.ts';
 import type { OnceOptions } from './once/once.ts';
 import type { InstancesOptions } from './registry/instances.ts';
 import type { RegisterOptions } from './registry/registration.ts';
@@ -35,7 +35,7 @@ const FOLLOW = { onChange: true, pollMs: true } as const;
 const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
   lock: LOCK,
   lockAll: LOCK,
-  readWriteLock: { ...LOCK, readersMax: true },
+  readWriteLock: READ_WRITE_LOCK,
   semaphore: { ...LOCK, size: true },
   limit: { perSecond: true, burst: true, max: true, windowMs: true, timeoutMs: true, onFailure: true },
   job: {

@@ -207,3 +207,13 @@ test.each([
   await app.request('/', POST);
   expect((await app.request('/', POST)).status).toBe(500);
 });
+
+test('Fastify heeds a sender that its options inherit', async () => {
+  await using shared = memory();
+  const sender = ({ headers }: FastifyRequest): unknown => headers['user'];
+  await using app = Fastify();
+  await app.register(idempotency(shared, Object.create({ sender })));
+  app.post('/', sender);
+  for (const user of ['ann', 'bob'])
+    expect((await app.inject({ method: 'POST', url: '/', headers: { ...POST.headers, user } })).body).toBe(user);
+});

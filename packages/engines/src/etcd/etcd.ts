@@ -1,5 +1,5 @@
 import type { ConnectionOptions } from 'node:tls';
-import { checkKnown, type Names } from '../arguments.ts';
+import { checkKnown, type Names, warnIfInherited } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
@@ -33,6 +33,7 @@ export class EtcdEngine extends KeyspaceEngine {
 
   constructor(options: EtcdOptions) {
     checkKnown('etcd', options, OPTIONS);
+    warnIfInherited(options, 'prefix');
     const { endpoints, username, password, tls, env = ownEnv(), ...keyspace } = options;
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password: give both or none');

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { checkKnown, type Names } from '../arguments.ts';
+import { checkKnown, copyOf, type Names } from '../arguments.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { invalid, shown } from '../engine-error.ts';
 import { checkKeep } from '../once/claims.ts';
@@ -72,8 +72,10 @@ function withRegistered<Tx>(
   options: IdempotencyOptions,
   registered: unknown,
 ): IdempotencyOptions {
-  const ours = Object.entries(registered ?? {}).filter(([name]) => Object.hasOwn(OPTIONS, name));
-  const all: IdempotencyOptions = { ...Object.fromEntries(ours), ...options };
+  const all: IdempotencyOptions = {
+    ...copyOf<IdempotencyOptions>(Object(registered), OPTIONS),
+    ...copyOf(options, OPTIONS),
+  };
   checkIdempotency(all);
   checkKeep(shared.engine, all.keepMs);
   return all;

@@ -1,5 +1,6 @@
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { memory } from '../memory/index.ts';
 import { observe } from '../operations/observe.ts';
@@ -137,6 +138,7 @@ test('a Retry-After that earlier middleware gives to all answers does not say th
 test.each<[IdempotencyOptions, IdempotencyOptions, string[]]>([
   [{ sender: () => 'ann' }, { required: true }, []],
   [{ keepMs: 500 }, { keepMs: 9000, keepsAll: true }, ['keepMs, keepsAll: not used']],
+  [{ keepsAll: true }, { keepsAll: false }, ['keepsAll: not used']],
   [{ keepMs: 500 }, { keepMs: 500, required: true }, []],
 ])('%o before %o warns of %j', async (outer, inner, expected) => {
   await using shared = memory();
@@ -157,3 +159,11 @@ test('one without sender keeps those apart whom an earlier one does', async () =
     }
   }
 });
+
+test('a request that meets its own claim, by another object of one engine, is a warning', () =>
+  simulated(async (shared, env, engine) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const asked = payment();
+    for (const each of [shared, new Coordinator(engine, env)]) await judge(each, asked, {});
+    expect(warn.mock.lastCall?.[0]).toContain('one object of the engine');
+  }));

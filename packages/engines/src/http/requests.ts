@@ -95,6 +95,9 @@ interface Layer {
 
 const OF_A_CLAIM = ['ttlMs', 'keepMs', 'answerMaxBytes', 'keepsAll'] as const;
 
+const OWN_CLAIM =
+  'the second idempotency of a request finds its key in progress: where both use one server, give them one object of the engine, or each request gets 409';
+
 const judged = new WeakSet<object>();
 
 /** Whether any `idempotency` has seen its key. */
@@ -144,6 +147,7 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const { code } = error;
+    if (code === 'in-progress' && before.some((outer) => outer.name === name)) warnOnce(shared, OWN_CLAIM);
     if (code === 'in-progress')
       return { answer: problem(409, 'The first request is in progress', 'Ask again in a moment for its answer.') };
     if (code === 'mismatch') return { answer: ANOTHER };
@@ -158,7 +162,9 @@ function warnOfNesting(outer: Layer, inner: Layer, key: string): void {
   const { options } = inner;
   const advice = 'leave this route out of the first';
   if (isSame(outer, inner)) {
-    const unused = OF_A_CLAIM.filter((name) => options[name] && options[name] !== outer.options[name]).join(', ');
+    const unused = OF_A_CLAIM.filter(
+      (name) => options[name] !== undefined && options[name] !== (outer.options[name] ?? false),
+    ).join(', ');
     if (unused !== '') warnOnce(options, `${unused}: not used, since another idempotency stands before: ${advice}`);
   } else if (options.sender !== undefined && hasSender(inner, key) && !hasSender(outer, key))
     warnOnce(

@@ -192,7 +192,7 @@ export function follow(
     const mayHaveStopped = isKnown && (isStreamed || lacksBody(answer));
     const length = lengthOf(answer);
     // Where no head has left, the answer to an error may have been added.
-    const isMixed = hasLeft(response) && (statusBegun ?? answer.status) !== answer.status;
+    const isMixed = hasLeft(response) && answer.status >= 400 && (statusBegun ?? answer.status) !== answer.status;
     const misfits = hasLeft(response) && isStreamed ? body.length !== Number(length) : isShort(answer);
     const isCut = length === undefined ? mayHaveStopped || hasStopped : misfits && collected <= claim.answerMaxBytes;
     const letGo = holdOpen(request, response);

@@ -53,3 +53,25 @@ test('a start that is refused half way keeps no number', () =>
     await expect(shared.ids('orders')).rejects.toThrow('no right');
     expect(await shared.locks()).toEqual([]);
   }));
+
+test('whenever close() comes, a number is handed out or given back', async () => {
+  for (let turns = 0; turns < 100; turns++)
+    await simulated(async (shared, env) => {
+      shared.ids('orders').then(
+        (ids) => ids.end(),
+        () => {},
+      );
+      for (let turn = 0; turn < turns; turn++) await Promise.resolve();
+      await shared.close();
+      await pause(env, 100);
+      expect(await shared.locks(), `after ${turns} turns`).toEqual([]);
+    });
+});
+
+test('end() gives the number back though its last write is refused', () =>
+  simulated(async (shared, _env, { records }) => {
+    const ids = await shared.ids('orders');
+    records.put = () => Promise.reject(new EngineError('refused', 'no right'));
+    await ids.end();
+    expect(await shared.locks()).toEqual([]);
+  }));

@@ -65,7 +65,6 @@ export class Ids implements AsyncDisposable {
       return ids;
     } catch (error) {
       await ids.end();
-      place.lines.closing.throwIfAborted();
       throw error;
     }
   }

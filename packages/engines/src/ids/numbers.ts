@@ -121,11 +121,14 @@ export class Numbers implements WorkerIdRegistry {
     if (own?.ordinal !== fencingToken) return;
     this.#own.delete(worker);
     const key = this.#key(worker);
-    const present = await this.#records.get(key);
-    await this.#records.put(key, encoder.encode(String(reservedUntil)), present?.revision ?? 0n, {
-      name: key,
-      token: own.token,
-    });
+    try {
+      const present = await this.#records.get(key);
+      const under = { name: key, token: own.token };
+      await this.#records.put(key, encoder.encode(String(reservedUntil)), present?.revision ?? 0n, under);
+    } catch (error) {
+      // More time stays set aside than was used, which does no harm. But a silent engine is not waited for twice.
+      if (Object(error).code === 'timed-out') throw error;
+    }
     await this.#leases.release(key, own.attempt);
   }
 

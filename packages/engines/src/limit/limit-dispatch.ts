@@ -1,4 +1,4 @@
-import { checkKnown, type Names } from '../arguments.ts';
+import { checkKnown, copyOf, type Names } from '../arguments.ts';
 import { asGiven, watchBody } from './as-given.ts';
 import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
 import { signalOf } from './limit-fetch.ts';
@@ -26,7 +26,7 @@ export function limitDispatch(
     const send = async (): Promise<void> => {
       const given = asGiven(request);
       const expectBody = watchBody(request);
-      await limit.take({ ...options, signal: signalOf(request) });
+      await limit.take({ ...copyOf(options, OPTIONS), signal: signalOf(request) });
       expectBody();
       dispatch(given, handler);
     };

@@ -1,4 +1,4 @@
-import { checkFunction, checkKnown, type Names } from '../arguments.ts';
+import { checkFunction, checkKnown, copyOf, type Names } from '../arguments.ts';
 import { asGiven, headersNow, watchBody } from './as-given.ts';
 import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
 
@@ -28,7 +28,7 @@ export function limitFetch<Input, Init extends object, Answer>(
       (init as { signal?: unknown } | undefined)?.signal === null ? undefined : (signalOf(init) ?? signalOf(input));
     const [address, given] = [asGiven(input), asGiven(init)];
     const [formerHeaders, expectBody] = [headersNow(input), watchBody(init)];
-    await limit.take({ ...options, signal });
+    await limit.take({ ...copyOf(options, OPTIONS), signal });
     expectBody();
     const headers = (given as { headers?: unknown } | undefined)?.headers === undefined ? formerHeaders() : undefined;
     return fetch(address, headers === undefined ? given : ({ ...given, headers } as Init));

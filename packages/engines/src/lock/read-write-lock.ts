@@ -1,5 +1,5 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { checkFrom, checkFunction, checkKnown, type Names } from '../arguments.ts';
+import { checkFrom, checkFunction, checkKnown, copyOf, type Names } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
 import type { Held } from './held.ts';
@@ -15,6 +15,7 @@ import {
 } from './patience.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 
+export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
 const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
 
 export interface ReadWriteLockOptions extends LockOptions {
@@ -43,7 +44,8 @@ export class ReadWriteLock<Tx = never> {
   readonly #gate: Lock<Tx>;
   readonly #readers: Semaphore<Tx>;
 
-  constructor(place: Place<Tx>, name: string, { readersMax = 10, ...options }: ReadWriteLockOptions = {}) {
+  constructor(place: Place<Tx>, name: string, given: ReadWriteLockOptions = {}) {
+    const { readersMax = 10, ...options } = copyOf(given, READ_WRITE_LOCK);
     this.name = name;
     this.#place = place;
     this.#gate = new Lock(place, `read-write/${name}`, options);

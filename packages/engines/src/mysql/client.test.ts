@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../simulated.fixture.ts';
 import { type MysqlClient, mysql } from './index.ts';
 
 test.each([
@@ -155,3 +156,13 @@ test('a reset outlasts a deadlock for each row that another one moves', async ()
     .reset();
   expect(deadlocks).toBe(200);
 });
+
+test('a connection that does not answer its rollback is ended, and once rejects', () =>
+  simulated(async (_shared, env) => {
+    const query = async ({ sql }: { sql: string }) =>
+      sql.startsWith('rollback') ? new Promise(() => {}) : [{ affectedRows: 1 }];
+    const destroy = vi.fn();
+    const shared = mysql({ query, getConnection: async () => ({ query, destroy }) } as never, { env });
+    await expect(shared.once('k', () => Promise.reject(new Error('too slow')))).rejects.toThrow('too slow');
+    expect(destroy).toHaveBeenCalledOnce();
+  }));

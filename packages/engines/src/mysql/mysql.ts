@@ -352,7 +352,7 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     this.logs = new MysqlLogs(query, tables);
     const limits = metered(client, query);
     this.meters = new MysqlMeters(limits.query, tables, limits.pool);
-    this.transactions = new MysqlTransactions(client, tables);
+    this.transactions = new MysqlTransactions(options.env ?? ownEnv(), client, tables);
     this.outboxes = new MysqlOutboxes({
       tables,
       ask: query,

@@ -4,8 +4,9 @@
  */
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import { anotherTransaction, type Claimed, type Pinned, type Transactions } from '../once/transactions.ts';
+import { anotherTransaction, type Claimed, type Pinned, ROLLBACK_MS, type Transactions } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
+import { type EngineEnv, limited } from '../world.ts';
 import {
   asked,
   type MysqlCallbackClient,
@@ -53,6 +54,7 @@ export function poolOf(client: MysqlClient): Pool {
 
 export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly client: MysqlClient;
+  readonly #env: EngineEnv;
   readonly #record: string;
   /** By which a call knows its own row: a repetition may have got the same connection. */
   readonly #marks = new WeakMap<Claimed, unknown>();
@@ -61,8 +63,9 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
   readonly #anyClaim: string;
 
-  constructor(client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
+  constructor(env: EngineEnv, client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
     this.client = client;
+    this.#env = env;
     this.#record = record;
     this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
     this.#anyClaim = `select place from ${claim} limit 1 for update skip locked`;
@@ -91,8 +94,10 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
       throw error;
     } finally {
       try {
-        if (!isEnded) await query(`rollback ${PLAINLY}`);
-        await query('set autocommit = 1');
+        await limited(this.#env, ROLLBACK_MS, 'ending a transaction', async () => {
+          if (!isEnded) await query(`rollback ${PLAINLY}`);
+          await query('set autocommit = 1');
+        });
         // As the pool does after a statement of its own: the next connection may be to the new primary.
         if (onlyReads) connection.destroy();
         else connection.release();

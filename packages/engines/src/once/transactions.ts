@@ -46,3 +46,6 @@ export interface Transactions<Tx> {
 export interface TransactionalEngine<Tx> extends Engine<Tx> {
   readonly transactions?: Transactions<Tx>;
 }
+
+/** It waits behind whatever the work has left open, as a cursor. To end the connection rolls back too. */
+export const ROLLBACK_MS = 5000;

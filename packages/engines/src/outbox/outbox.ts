@@ -5,6 +5,7 @@ import {
   checkJson,
   checkKnown,
   checkName,
+  copyOf,
   type Names,
   warnOfSurplus,
 } from '../arguments.ts';
@@ -123,7 +124,7 @@ export class Outbox<Tx = never, M = unknown> {
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
     checkKnown('outbox.relay', options, RELAY);
-    const { signal, ttlMs, pollMs = 500, ...rest } = options;
+    const { signal, ttlMs, pollMs = 500, ...rest } = copyOf(options, RELAY);
     checkAbove('pollMs', pollMs, 0);
     checkAbove('sendMs', rest.sendMs ?? 1, 0);
     for (const name of ['sendingMax', 'attemptsMax'] as const) checkFrom(name, rest[name] ?? 1, 1);

@@ -122,7 +122,8 @@ select max(name) as last from looked having count(*) = $2::int`;
       return { kind: 'busy', retryAfterMs, holder: BigInt((holder as string | undefined) ?? 0), isTold };
     }
     if (row?.['is_new'] === true) this.#unused.added(name);
-    this.#known.set(name, true);
+    // A copy, for a name that was cut out of a large text would keep all of that.
+    if (this.#known.get(name) === undefined) this.#known.set(Buffer.from(name).toString(), true);
     this.#warnWithinTransaction(name);
     return { kind: 'taken', token: BigInt(token) };
   }

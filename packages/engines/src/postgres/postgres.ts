@@ -1,4 +1,4 @@
-import { checkKnown, type Names } from '../arguments.ts';
+import { checkKnown, type Names, warnIfInherited } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
@@ -151,6 +151,7 @@ export function postgres(client: PostgresClient, options?: PostgresOptions): Coo
 export function postgres(given: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
   const client = unwrapped(given);
   const own = owning(options?.subscriber);
+  if (own !== undefined) for (const name of ['schema', 'prepares'] as const) warnIfInherited(options, name);
   const engine = new PostgresEngine(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
   const pool = has(client, 'totalCount') ? client : undefined;

@@ -2,7 +2,7 @@
 import { reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import { anotherTransaction, type Pinned, type Transactions } from '../once/transactions.ts';
+import { anotherTransaction, type Pinned, ROLLBACK_MS, type Transactions } from '../once/transactions.ts';
 import { has } from '../pool.ts';
 import { type EngineEnv, limited } from '../world.ts';
 import {
@@ -37,9 +37,6 @@ interface Known {
   /** It may lock a row, and its commit then waits for a standby. */
   readonly isSynchronous: boolean;
 }
-
-/** It waits behind whatever the work has left open, as a cursor. To end the connection rolls back too. */
-const ROLLBACK_MS = 5000;
 
 const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)).schema`;
 /** Locks are of the whole database: so that of a name is called after the schema in which the table is, whether that was said or is found by `search_path`. Earlier builds spelled it so. */

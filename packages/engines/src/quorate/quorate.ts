@@ -1,4 +1,4 @@
-import { checkKnown, type Names } from '../arguments.ts';
+import { checkKnown, type Names, warnIfInherited } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { ownEnv } from '../own-env.ts';
@@ -12,6 +12,7 @@ const TTL_MIN_MS = 1000;
 export class QuorateEngine extends KeyspaceEngine {
   constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
+    warnIfInherited(options, 'prefix');
     super('quorate', new ClientKeyspace(client), { ...options, env: options.env ?? ownEnv() }, TTL_MIN_MS);
   }
 }

@@ -114,7 +114,7 @@ export class Registration<V> implements AsyncDisposable {
     const warning = registration.#warnIfTaken();
     await new Promise<void>((resolve, reject) => {
       // `close` waits for what is held; this goes on under a lease that counts as lost, too.
-      registration.#running = place.lines.leaves(registration.#run(resolve).then(() => registration.#tidy()));
+      registration.#running = place.lines.leaves(registration.#run(resolve).finally(() => registration.#tidy()));
       registration.#running.then(resolve, reject);
     }).finally(() => warning[Symbol.dispose]());
     return registration;
@@ -236,10 +236,10 @@ export class Registration<V> implements AsyncDisposable {
         if (written !== present) written = await this.#say(write, present, written);
         // Others remove what they count as gone; then all of it is written again.
         if (!(await sign!.write(records, term, {}))) written = undefined;
+        this.#left = [sign!, value!];
         if (count % (SIGNS_KEPT / 2) === 0)
           for (const each of [value!, sign!]) await records.expire?.(each.key, SIGNS_KEPT * signMs);
         count += 1;
-        this.#left = [sign!, value!];
         seen();
         await rest(env, written === undefined ? 0 : signMs, ...ends(), this.#change.signal);
       } catch (error) {
@@ -254,7 +254,12 @@ export class Registration<V> implements AsyncDisposable {
     const isEnding = this.#ending.signal.aborted || lines.closing.aborted;
     const under = isEnding && !this.#isIdGiven ? undefined : term;
     let isRefused = false;
-    for (const each of [value!, sign!]) isRefused = (await each.remove(records, under).catch(isLost)) === true;
+    for (const each of [value!, sign!]) {
+      const error = await each.remove(records, under).catch((thrown: unknown) => thrown);
+      isRefused = isLost(error);
+      // Each question to a silent engine keeps the process for seconds more.
+      if (lines.closing.aborted && Object(error).code === 'timed-out') break;
+    }
     if (isEnding && !isRefused) this.#left = [];
   }
 }
