@@ -64,7 +64,8 @@ export function checkKnown(call: string, options: object | undefined, known: Rea
 
 /** In place of `{ ...options }`, which lacks the getters and methods of a class. Without what is undefined. */
 export function copyOf<O extends object>(options: O, known: Names<O>): O {
-  const all = Object.keys(known).map((name) => [name, Reflect.get(options, name)]);
+  const bound = (value: unknown): unknown => (typeof value === 'function' ? value.bind(options) : value);
+  const all = Object.keys(known).map((name) => [name, bound(Reflect.get(options, name))]);
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }
 

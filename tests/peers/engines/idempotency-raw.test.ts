@@ -210,10 +210,15 @@ test.each([
 
 test('Fastify heeds a sender that its options inherit', async () => {
   await using shared = memory();
-  const sender = ({ headers }: FastifyRequest): unknown => headers['user'];
+  class Settings {
+    readonly #header = 'user';
+    sender({ headers }: FastifyRequest): string {
+      return String(headers[this.#header]);
+    }
+  }
   await using app = Fastify();
-  await app.register(idempotency(shared, Object.create({ sender })));
-  app.post('/', sender);
+  await app.register(idempotency(shared, new Settings()));
+  app.post('/', ({ headers }) => headers['user']);
   for (const user of ['ann', 'bob'])
     expect((await app.inject({ method: 'POST', url: '/', headers: { ...POST.headers, user } })).body).toBe(user);
 });

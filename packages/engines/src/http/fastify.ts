@@ -4,9 +4,10 @@ import type { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { FollowedResponse } from './followed-response.ts';
 import { withFiles } from './parsed.ts';
-import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge, warnOnce, wasJudged } from './requests.ts';
+import { BROKEN_OFF, headersOf, type IdempotencyOptions, isConcerned, judge, wasJudged } from './requests.ts';
 import { follow, hasLeft, isTooLate, send, timedOut } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
+import { warnOnce } from './warn-once.ts';
 
 interface Request {
   readonly raw: IncomingMessage;

@@ -6,7 +6,9 @@ import type { Claim } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Answer, after, without } from './answer.ts';
 import { acceptable } from './codings.ts';
+import { addLayer, isSame, layersOf, warnOfNesting, warnOfOwnClaim } from './layers.ts';
 import type { Upload, UploadRead } from './uploads.ts';
+import { warnOnce } from './warn-once.ts';
 
 export type { Answer } from './answer.ts';
 
@@ -84,20 +86,6 @@ const OWN_HEADERS = [
 const IN_ONE_LINE = /^content-(?:language|encoding)$/i;
 const isKept = ([name]: readonly [string, string]): boolean => !OWN_HEADERS.includes(name.toLowerCase());
 
-/** What has been claimed for a request: the middleware may stand before all of an application, and again before a part of it. */
-const claimed = new WeakMap<object, Layer[]>();
-
-interface Layer {
-  readonly shared: object;
-  readonly name: string;
-  readonly options: IdempotencyOptions;
-}
-
-const OF_A_CLAIM = ['ttlMs', 'keepMs', 'answerMaxBytes', 'keepsAll'] as const;
-
-const OWN_CLAIM =
-  'the second idempotency of a request finds its key in progress: where both use one server, give them one object of the engine, or each request gets 409';
-
 const judged = new WeakSet<object>();
 
 /** Whether any `idempotency` has seen its key. */
@@ -128,49 +116,29 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     const detail = `Send an Idempotency-Key of 1 to ${KEY_MAX_CHARS} characters, new for each request and the same when it is repeated.`;
     return { answer: problem(400, 'Idempotency-Key is missing or cannot be used', detail) };
   }
-  const before = claimed.get(exchange) ?? [];
+  const before = layersOf(exchange);
   // Senders that an earlier one has told apart stay apart.
-  const name = nameOf(
-    (await senderOf(asked, options)) ?? before.find((outer) => hasSender(outer, key))?.name ?? '',
-    key,
-  );
-  const layer = { shared, name, options };
-  for (const outer of before) warnOfNesting(outer, layer, key);
+  const sender = (await senderOf(asked, options)) ?? before.find(({ hasSender }) => hasSender)?.name ?? '';
+  const name = nameOf(sender, key);
+  const layer = { shared, name, options, hasSender: sender !== '' };
+  for (const outer of before) warnOfNesting(outer, layer);
   if (before.some((outer) => isSame(outer, layer))) return undefined;
   try {
     const { ttlMs, keepMs, keepsAll = false } = options;
     const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ANSWER_MAX_BYTES);
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
     if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
-    claimed.set(exchange, [...before, layer]);
+    addLayer(exchange, layer);
     return { claim: { key: claim, answerMaxBytes, keepsAll, preset, uploadRead: upload?.follow() } };
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const { code } = error;
-    if (code === 'in-progress' && before.some((outer) => outer.name === name)) warnOnce(shared, OWN_CLAIM);
+    if (code === 'in-progress' && before.some((outer) => outer.name === name)) warnOfOwnClaim(layer);
     if (code === 'in-progress')
       return { answer: problem(409, 'The first request is in progress', 'Ask again in a moment for its answer.') };
     if (code === 'mismatch') return { answer: ANOTHER };
     throw error.retryable || code === 'closed' ? comeAgain(error) : error;
   }
-}
-
-const hasSender = ({ name }: Layer, key: string): boolean => name !== nameOf('', key);
-const isSame = (outer: Layer, inner: Layer): boolean => outer.shared === inner.shared && outer.name === inner.name;
-
-function warnOfNesting(outer: Layer, inner: Layer, key: string): void {
-  const { options } = inner;
-  const advice = 'leave this route out of the first';
-  if (isSame(outer, inner)) {
-    const unused = OF_A_CLAIM.filter(
-      (name) => options[name] !== undefined && options[name] !== (outer.options[name] ?? false),
-    ).join(', ');
-    if (unused !== '') warnOnce(options, `${unused}: not used, since another idempotency stands before: ${advice}`);
-  } else if (options.sender !== undefined && hasSender(inner, key) && !hasSender(outer, key))
-    warnOnce(
-      options.sender,
-      `an idempotency without sender stands before one with it, and gives one sender the answers of another: ${advice}`,
-    );
 }
 
 /** As it is, where it fits. */
@@ -200,13 +168,6 @@ async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Pro
       'sender gives an object, and a request is carried out again when a field of that has changed: give its id',
     );
   return name;
-}
-
-const warnedOf = new WeakSet<object>();
-
-export function warnOnce(about: object, warning: string): void {
-  if (!warnedOf.has(about)) globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_IDEMPOTENCY' });
-  warnedOf.add(about);
 }
 
 /** Nothing was done. By these properties Express, Fastify and Hono answer with 503 and not with 500, unless the application has an answer of its own. */

@@ -15,9 +15,9 @@ import {
   invitesRepeat,
   keepAnswer,
   type Verdict,
-  warnOnce,
 } from './requests.ts';
 import { announcesBody, cutShort } from './uploads.ts';
+import { warnOnce } from './warn-once.ts';
 
 export function send(response: ServerResponse, answer: Answer): void {
   for (const [name, value] of headerLists(answer)) response.setHeader(name, value);

@@ -79,9 +79,7 @@ export function queryOf(client: MysqlClient, what: string): Query {
       throw new EngineError(
         'invalid-argument',
         `${what} must be of mysql2, whose query() gives [rows, fields]${OF_AN_ORM}`,
-        {
-          outcome: 'unknown',
-        },
+        { outcome: 'unknown' },
       );
     const [result] = answer;
     if (Array.isArray(result)) return { rows: result as Row[], count: result.length, id: 0n };

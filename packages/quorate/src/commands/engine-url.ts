@@ -68,21 +68,27 @@ async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   return { shared: redis(client, options), close };
 }
 
-/** mysql2 passes over the words of other clients, and would connect without. */
-function expectOwnTls({ search, searchParams }: URL): void {
-  const [, name] = /[?&](ssl[-_]?mode(?==(?:require|verify))|sslaccept)/i.exec(search) ?? [];
-  if (name !== undefined && !searchParams.has('ssl'))
-    throw new SettingsError(
-      `--engine: mysql2 does not know ${name}: for TLS say ssl={"rejectUnauthorized":true} instead`,
-    );
+/** What the modes of MySQL's own clients are to mysql2, which would pass over them, and connect without TLS. */
+const SSL_MODES = new Map<string, object>([
+  ['required', { rejectUnauthorized: false }],
+  ['verify_ca', { rejectUnauthorized: true }],
+  ['verify_identity', { rejectUnauthorized: true, verifyIdentity: true }],
+]);
+
+export function uriForMysql2({ href, searchParams }: URL): string {
+  const uri = href.replace(/^mariadb:/, 'mysql:');
+  if (searchParams.has('ssl')) return uri;
+  return uri.replace(/(?<=[?&])ssl[-_]?mode=(\w+)/i, (asked, mode: string) => {
+    const ssl = SSL_MODES.get(mode.toLowerCase());
+    return ssl === undefined ? asked : `ssl=${encodeURIComponent(JSON.stringify(ssl))}`;
+  });
 }
 
 async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
   expectOneHost(url, 'of MySQL');
-  expectOwnTls(url);
   const { mysql } = await import('@quorate/engines/mysql');
   const [, client] = await installed(['mysql2/promise']);
-  const uri = url.href.replace(/^mariadb:/, 'mysql:');
+  const uri = uriForMysql2(url);
   const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
   // A session that waits for a locked table does not notice that its client is gone.
   pool.on('connection', (connection: { query(text: string, done: () => void): void }) =>
