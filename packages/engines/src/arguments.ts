@@ -78,6 +78,13 @@ export function warnIfInherited<O extends object>(options: O, name: keyof O & st
     );
 }
 
+/** For a switch that comes as text, as from the environment, and does the opposite of what that says. */
+export function warnIfMisread(name: string, given: unknown, isOn: boolean): void {
+  if (given === undefined || !(isOn ? /^(false|no|off|0)$/i : /^(true|yes|on|1)$/i).test(String(given))) return;
+  const warning = `${name} must be true or false: ${shown(given)} is taken for ${isOn}`;
+  globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_OPTIONS' });
+}
+
 /** Of options where a call takes none, though others do. */
 export function warnOfSurplus(given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
 import { SESSION_WINDOW_MAX } from '../core/machine/index.ts';
@@ -51,4 +53,18 @@ test('the window is full when the first unanswered call is as far behind as the 
   expect(session.full).toBe(false);
   session.number(waiting[SESSION_WINDOW]!);
   expect(session.full).toBe(true);
+});
+
+test('a call that has ended is let go, and so are its bytes', async () => {
+  const session = new Session();
+  session.opened(1);
+  const [first] = calls(3).map((call) => {
+    session.number(call);
+    call.resolve(undefined);
+    return new WeakRef(call);
+  });
+  await new Promise((resolve) => setImmediate(resolve));
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  expect([first!.deref(), session.id]).toEqual([undefined, 1]);
 });

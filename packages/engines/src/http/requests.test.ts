@@ -167,3 +167,10 @@ test('a request that meets its own claim, by another object of one engine, is a 
     for (const each of [shared, new Coordinator(engine, env)]) await judge(each, asked, {});
     expect(warn.mock.lastCall?.[0]).toContain('one object of the engine');
   }));
+
+test('a sender that is a method has its object', async () => {
+  const sender = vi.fn(() => 'ann');
+  const options = { sender };
+  await judge(memory(), payment(), options);
+  expect(sender.mock.contexts).toEqual([options]);
+});

@@ -1,5 +1,5 @@
 /** What an idempotent request gets, whatever the framework: draft-ietf-httpapi-idempotency-key-header-07, section 2. */
-import { checkAbove, checkFunction, NAME_MAX_BYTES } from '../arguments.ts';
+import { checkAbove, checkFunction, NAME_MAX_BYTES, warnIfMisread } from '../arguments.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { EngineError, invalid, isEngineError, shown } from '../engine-error.ts';
 import type { Claim } from '../once/claims.ts';
@@ -91,7 +91,9 @@ const judged = new WeakSet<object>();
 /** Whether any `idempotency` has seen its key. */
 export const wasJudged = (exchange: object): boolean => judged.has(exchange);
 
-export function checkIdempotency({ sender, ttlMs, keepMs, answerMaxBytes, keepsAll }: IdempotencyOptions): void {
+export function checkIdempotency(options: IdempotencyOptions): void {
+  const { required, sender, ttlMs, keepMs, answerMaxBytes, keepsAll } = options;
+  warnIfMisread('required', required, required === true);
   if (keepsAll !== undefined && typeof keepsAll !== 'boolean')
     throw invalid(`keepsAll must be true or false, not ${shown(keepsAll)}`);
   if (sender !== undefined) checkFunction('sender', sender);
@@ -154,9 +156,10 @@ async function again({ upload: first, ...answer }: Kept, { upload, accepted }: A
 }
 
 /** What is no name would be the same for all, and they would get each other's answers. */
-async function senderOf({ request }: Asked, { sender }: IdempotencyOptions): Promise<unknown> {
+async function senderOf({ request }: Asked, options: IdempotencyOptions): Promise<unknown> {
+  const { sender } = options;
   if (sender === undefined) return undefined;
-  const name: unknown = await sender(request);
+  const name: unknown = await sender.call(options, request);
   if (typeof name === 'bigint') return String(name);
   if ([undefined, 'null', '{}', '[]'].includes(JSON.stringify(name)))
     throw invalid(

@@ -6,6 +6,8 @@ import { type RecordChange, RecordChanges } from './record-changes.ts';
 
 /** Below this nothing is looked for that may go. */
 const SWEEP_MIN = 16;
+/** Or after so long: a burst may be followed by few. */
+const SWEEP_MS = 60_000;
 
 export class MemoryRecords implements Records {
   readonly #changes = new RecordChanges();
@@ -15,6 +17,7 @@ export class MemoryRecords implements Records {
   /** When each may go. */
   readonly #ends = new Map<string, number>();
   #sweepAt = SWEEP_MIN;
+  #sweptMs = 0;
   #revision = 0n;
 
   constructor(clock: Clock, leases: MemoryLeases) {
@@ -29,7 +32,8 @@ export class MemoryRecords implements Records {
   #setEnd(key: string, afterMs: number): void {
     const now = this.#clock.monotonic();
     this.#ends.set(key, now + afterMs);
-    if (this.#ends.size < this.#sweepAt) return;
+    if (this.#ends.size < this.#sweepAt && now - this.#sweptMs < SWEEP_MS) return;
+    this.#sweptMs = now;
     for (const [each, end] of this.#ends) if (end <= now) this.#delete(each);
     this.#sweepAt = Math.max(SWEEP_MIN, 2 * this.#ends.size);
   }

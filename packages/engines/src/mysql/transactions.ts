@@ -53,7 +53,7 @@ export function poolOf(client: MysqlClient): Pool {
 }
 
 export class MysqlTransactions implements Transactions<MysqlClient> {
-  readonly client: MysqlClient;
+  readonly #client: MysqlClient;
   readonly #env: EngineEnv;
   readonly #record: string;
   /** By which a call knows its own row: a repetition may have got the same connection. */
@@ -64,11 +64,16 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly #anyClaim: string;
 
   constructor(env: EngineEnv, client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
-    this.client = client;
+    this.#client = client;
     this.#env = env;
     this.#record = record;
     this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
     this.#anyClaim = `select place from ${claim} limit 1 for update skip locked`;
+  }
+
+  /** No field: who logs an engine would print its password. */
+  get client(): MysqlClient {
+    return this.#client;
   }
 
   async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-import { checkKnown, type Names, warnIfInherited } from '../arguments.ts';
+import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import type { TransactionalEngine, Transactions } from '../once/transactions.ts';
@@ -75,6 +75,7 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
     const { schema, prepares = false, subscriber, env = ownEnv() } = options;
+    warnIfMisread('prepares', prepares, Boolean(prepares));
     const query = queryOf(client, 'client', prepares);
     warnOfOpenTransactions(client);
     const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client));

@@ -43,7 +43,7 @@ const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)
 const CLAIMED = `concat('"' || nullif(btrim(${SCHEMA}, '"'), 'public') || '".', 'quorate_record ', $1::text)`;
 
 export class PostgresTransactions implements Transactions<PostgresClient> {
-  readonly client: PostgresClient;
+  readonly #client: PostgresClient;
   readonly #env: EngineEnv;
   readonly #record: string;
   /** As of their last claim. */
@@ -59,8 +59,13 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   ) {
     this.#env = env;
     this.#recordsIn = recordsIn;
-    this.client = client;
+    this.#client = client;
     this.#record = record;
+  }
+
+  /** No field: who logs an engine would print its password. */
+  get client(): PostgresClient {
+    return this.#client;
   }
 
   run<T>(work: (tx: PostgresClient) => Promise<T>): Promise<T> {

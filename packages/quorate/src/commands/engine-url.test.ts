@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { installed, openEngine, parseEngineUrl, uriForMysql2, withoutSecrets } from './engine-url.ts';
+import { installed, openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
 
 test('the address of an engine may name several hosts', () => {
   const { host, password } = parseEngineUrl('etcd://root:pw@a:2379,b:2379');
@@ -62,14 +62,4 @@ test('of Redis one address is asked for', () =>
 test.each(['postgres', 'mysql', 'redis'])('a client that takes one host says so: %s', async (scheme) => {
   const url = parseEngineUrl(`${scheme}://a:1,b:2`);
   await expect(openEngine({ url, prefix: undefined, timeoutMs: 1 })).rejects.toThrow('--engine takes one address');
-});
-
-test.each([
-  ['ssl-mode=REQUIRED', '{"rejectUnauthorized":false}'],
-  ['a=1&sslMode=VERIFY_CA', '{"rejectUnauthorized":true}'],
-  ['ssl-mode=REQUIRED&ssl={}', '{}'],
-  ['ssl-mode=DISABLED', null],
-])('to mysql2, %s is the ssl %s', (asked, ssl) => {
-  const uri = uriForMysql2(parseEngineUrl(`mysql://db/shop?${asked}`));
-  expect(new URL(uri).searchParams.get('ssl')).toBe(ssl);
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Coordinator } from '@quorate/engines';
 import { SettingsError } from '../settings-error.ts';
+import { uriForMysql2 } from './mysql-uri.ts';
 import { withPg, withPostgresJs } from './postgres-clients.ts';
 import { type Module, withIoredis, withNodeRedis } from './redis-clients.ts';
 
@@ -66,22 +67,6 @@ async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   const [name, library] = await installed(['ioredis', 'redis']);
   const { client, close } = await (name === 'ioredis' ? withIoredis : withNodeRedis)(library, url, timeoutMs);
   return { shared: redis(client, options), close };
-}
-
-/** What the modes of MySQL's own clients are to mysql2, which would pass over them, and connect without TLS. */
-const SSL_MODES = new Map<string, object>([
-  ['required', { rejectUnauthorized: false }],
-  ['verify_ca', { rejectUnauthorized: true }],
-  ['verify_identity', { rejectUnauthorized: true, verifyIdentity: true }],
-]);
-
-export function uriForMysql2({ href, searchParams }: URL): string {
-  const uri = href.replace(/^mariadb:/, 'mysql:');
-  if (searchParams.has('ssl')) return uri;
-  return uri.replace(/(?<=[?&])ssl[-_]?mode=(\w+)/i, (asked, mode: string) => {
-    const ssl = SSL_MODES.get(mode.toLowerCase());
-    return ssl === undefined ? asked : `ssl=${encodeURIComponent(JSON.stringify(ssl))}`;
-  });
 }
 
 async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { parseEngineUrl } from './engine-url.ts';
+import { uriForMysql2 } from './mysql-uri.ts';
+
+test.each([
+  ['ssl-mode=REQUIRED', '{"rejectUnauthorized":false}'],
+  ['a=1&sslMode=VERIFY_CA', '{"rejectUnauthorized":true}'],
+  ['ssl-mode=REQUIRED&ssl={}', '{}'],
+  ['sslmode=require', '{"rejectUnauthorized":false}'],
+  ['sslaccept=accept_invalid_certs', '{"rejectUnauthorized":false}'],
+  ['sslmode=require&sslaccept=strict', '{"rejectUnauthorized":true,"verifyIdentity":true}'],
+  ['tls=false', null],
+  ['ssl-mode=DISABLED', null],
+])('to mysql2, %s is the ssl %s', (asked, ssl) => {
+  const uri = uriForMysql2(parseEngineUrl(`mysql://db/shop?${asked}`));
+  expect(new URL(uri).searchParams.get('ssl')).toBe(ssl);
+});
