@@ -62,10 +62,15 @@ export function checkKnown(call: string, options: object | undefined, known: Rea
   }
 }
 
+/** An option that may be a method, to be called later. */
+export function boundIn<O extends object, Name extends keyof O>(options: O, name: Name): O[Name] {
+  const value = options[name];
+  return typeof value === 'function' ? value.bind(options) : value;
+}
+
 /** In place of `{ ...options }`, which lacks the getters and methods of a class. Without what is undefined. */
 export function copyOf<O extends object>(options: O, known: Names<O>): O {
-  const bound = (value: unknown): unknown => (typeof value === 'function' ? value.bind(options) : value);
-  const all = Object.keys(known).map((name) => [name, bound(Reflect.get(options, name))]);
+  const all = Object.keys(known).map((name) => [name, boundIn(options, name as keyof O)]);
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }
 

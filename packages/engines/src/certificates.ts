@@ -50,7 +50,11 @@ export function certificateFault(
   if (code === 'CERT_NOT_YET_VALID') return fault('unavailable', `${its} is not valid yet: is a clock wrong?`);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID' || /does not match certificate's altnames/.test(message)) {
     const names = cert?.subjectaltname ?? cert?.subject?.CN ?? 'nobody';
-    return fault('refused', `${its} is for ${names}: use such an address, or give the name as ${option}.servername`);
+    const advice =
+      service === 'MySQL'
+        ? 'use such a name, for mysql2 verifies no IP address'
+        : `use such an address, or give the name as ${option}.servername`;
+    return fault('refused', `${its} is for ${names}: ${advice}`);
   }
   if (code === 'ERR_OSSL_BAD_DECRYPT' || message === 'mac verify failure')
     return fault('refused', `${option}.passphrase is missing or wrong: ${message}`);

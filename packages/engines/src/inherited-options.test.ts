@@ -23,3 +23,18 @@ test('a prefix that has never counted is a warning', async () => {
   await etcd(Object.create({ endpoints: ['http://127.0.0.1:1'], prefix: 'shop' })).close();
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('prefix: not used'), { code: 'QUORATE_OPTIONS' });
 });
+
+test('listeners among options are called as their methods', () =>
+  simulated(async (shared, env) => {
+    const [ofSettings, ofInstances] = [{ onChange: vi.fn() }, { onChange: vi.fn() }];
+    const ofJob = { everyMs: 1000, onError: vi.fn() };
+    const ofCache = { freshMs: 10, staleMs: 60_000, onError: vi.fn() };
+    await (await shared.settings('s', { a: 1 }, ofSettings)).set({ a: 2 });
+    await shared.register('web', 1);
+    await shared.instances('web', ofInstances);
+    await shared.job('j', ofJob, () => Promise.reject(new Error('no')));
+    const cache = shared.cache('c', vi.fn().mockResolvedValueOnce(1).mockRejectedValue(new Error('no')), ofCache);
+    for (let i = 0; i < 2; i++) await cache.get('a').then(() => pause(env, 2000));
+    for (const each of [ofSettings, ofInstances]) expect(each.onChange.mock.contexts[0]).toBe(each);
+    for (const each of [ofJob, ofCache]) expect(each.onError.mock.contexts[0]).toBe(each);
+  }));

@@ -23,6 +23,8 @@ export class Loan {
   #isOver = false;
   /** Why the transaction can only be rolled back, if a query has shown that. */
   undone: EngineError | undefined;
+  /** Or a stream, of `pg`. One that was left open waits for this process, and so for ever. */
+  hadCursor = false;
 
   /** Why that statement must not be sent. */
   refusal(text: unknown): EngineError | undefined {
@@ -69,9 +71,10 @@ export function lend<C extends object>(
   const lent =
     (owner: unknown, ask: Ask): Ask =>
     (...parameters) => {
-      const { text, sql } = Object(parameters[0]) as { text?: unknown; sql?: unknown };
+      const { text, sql, submit } = Object(parameters[0]) as Readonly<Record<string, unknown>>;
       const refusal = loan.refusal(text ?? sql ?? parameters[0]);
       if (refusal !== undefined) return refuse(refusal, parameters.at(-1));
+      loan.hadCursor ||= submit !== undefined;
       if (undoneBy === undefined) return ask.apply(owner, parameters);
       const callback = parameters.at(-1);
       if (typeof callback !== 'function') return watched(ask.apply(owner, parameters));

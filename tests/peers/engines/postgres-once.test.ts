@@ -90,14 +90,15 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await expect(done).rejects.toThrow('idle-in-transaction timeout');
   });
 
+  const standbys = async (names: string): Promise<void> => {
+    await pool.query(`alter system set synchronous_standby_names = '${names}'`);
+    await pool.query('select pg_reload_conf()');
+  };
+
   test('is called done, also to who asks again, only when a synchronous standby has it', async () => {
     const own = new pg.Pool(settings());
     onTestFinished(() => own.end());
     const pay = () => postgres(own).once('pay', () => 'receipt');
-    const standbys = async (names: string): Promise<void> => {
-      await pool.query(`alter system set synchronous_standby_names = '${names}'`);
-      await pool.query('select pg_reload_conf()');
-    };
     await pay();
     await standbys('*');
     const calls: Promise<string>[] = [];
@@ -111,6 +112,36 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await standbys('');
     }
     expect(new Set(await Promise.all(calls))).toEqual(new Set(['receipt']));
+  });
+
+  test('is in doubt, as a lock is, when postgres.js cancels the wait for that standby', async () => {
+    const sql = postgresJs({ ...settings(), query_timeout: 1, onnotice() {} });
+    onTestFinished(() => standbys('').then(() => sql.end()));
+    const shared = postgres(sql);
+    await standbys('*');
+    const doubt = { outcome: 'unknown', message: expect.stringContaining('synchronous standby') };
+    const { leases } = shared.engine;
+    let n = 0;
+    for (const ask of [
+      () => shared.once(`pay ${n++}`, () => 'receipt'),
+      () => leases.take({ name: `doubt ${n++}`, attempt: 'a', ttlMs: 1000 } as never),
+    ])
+      await expect.poll(() => ask().catch((error) => error), { timeout: 30_000 }).toMatchObject(doubt);
+  });
+
+  test('rejects while a query of it waits, and no second session takes the place of that', async () => {
+    const own = new pg.Pool(settings());
+    onTestFinished(() => own.end());
+    const session = async (): Promise<unknown> => (await own.query('select pg_backend_pid()')).rows;
+    const before = await session();
+    await pool.query('select pg_advisory_lock(1)');
+    const failed = postgres(own).once('late', (tx) => {
+      void tx.query('insert into t select 1 from pg_advisory_xact_lock(1)');
+      throw new Error('too slow');
+    });
+    await expect(failed).rejects.toThrow('too slow');
+    await pool.query('select pg_advisory_unlock_all()');
+    expect([await session(), await kept()]).toEqual([before, []]);
   });
 
   test('rejects with its error though it has left something open', async () => {

@@ -4,7 +4,7 @@
  */
 
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
-import { checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
+import { boundIn, checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { Calls } from '../calls.ts';
 import { EngineClock } from '../engine-clock.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
@@ -87,7 +87,7 @@ export class Cache<V> {
     this.name = checkName(name);
     if (name.includes('/')) throw invalid(`name must not contain "/", as ${name} does`);
     checkFunction('load', load);
-    const { freshMs, staleMs = 0, staleIfErrorMs = 0, loadMs = 10_000, entriesMax = 1000, onError } = options ?? {};
+    const { freshMs, staleMs = 0, staleIfErrorMs = 0, loadMs = 10_000, entriesMax = 1000 } = options ?? {};
     checkAbove('freshMs', freshMs, 0);
     checkAbove('loadMs', loadMs, 0);
     checkFrom('staleMs', staleMs, 0);
@@ -102,7 +102,7 @@ export class Cache<V> {
     this.#time = new EngineClock(place.env, place.engine);
     this.#source = new Source(this.#place, name, load, loadMs);
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
-    this.#onError = tellingErrors(name, onError, place.lines.closing);
+    this.#onError = tellingErrors(name, boundIn(options, 'onError'), place.lines.closing);
     this.#writer = new Writer(this.#place, this.#fetchers, this.#time, this.#options, this.#onError);
     const { env } = place;
     this.#copies = new StaleWhileRevalidate(env, {

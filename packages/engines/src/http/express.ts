@@ -6,6 +6,7 @@ import { withFiles } from './parsed.ts';
 import { headersOf, type IdempotencyOptions, isConcerned, judge } from './requests.ts';
 import { follow, isTooLate, send } from './responses.ts';
 import { Upload, withoutBoundary } from './uploads.ts';
+import { warnOnce } from './warn-once.ts';
 
 export type ExpressRequest = IncomingMessage & {
   readonly body?: unknown;
@@ -40,6 +41,7 @@ export async function answerExpress<Tx>(
     const asked = { method, url: originalUrl ?? url, key, accepted, body: parsed, preset, exchange: response, request };
     // Express 4 makes `{}` of what no parser has read: the route may do that.
     const isUnread = parsed === '{}' && hasBody(request) && !request.readableDidRead;
+    if (parsed === '{}' && wasReadAside(request)) warnOnce(options, READ_ASIDE);
     const isUnannounced = key !== undefined && (!isParsed || parsed === '{}') && mayHaveFrames(request);
     const upload = isUnread || isUnannounced ? new Upload(request, type) : undefined;
     const verdict = await judge(shared, { ...asked, upload }, options);
@@ -51,6 +53,13 @@ export async function answerExpress<Tx>(
   }
   next();
 }
+
+const READ_ASIDE =
+  'a body was read before idempotency, but is not in req.body, so another one with the same key gets the first answer: put it there';
+
+/** JSON and forms may well be empty. */
+const wasReadAside = (request: IncomingMessage): boolean =>
+  request.readableDidRead && hasBody(request) && !/json|form/i.test(request.headers['content-type'] ?? '');
 
 /** Most often the sender's mistake, so Express is to answer 415. */
 function unparsed(type = 'none'): Error {

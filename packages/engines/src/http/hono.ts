@@ -1,4 +1,5 @@
 import type { Coordinator } from '../coordinator.ts';
+import { invalid } from '../engine-error.ts';
 import { TTL_MS } from '../lock/ttl.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { type Client, FollowedResponse } from './followed-response.ts';
@@ -96,10 +97,16 @@ async function bodyOf({ req, env }: HonoContext): Promise<Uint8Array | string> {
     checkWhole(env, undefined);
     return fingerprintOfForm(await req.formData());
   }
-  // Whoever read it before has left it with the context.
-  const bytes = new Uint8Array(await (req.raw.bodyUsed ? req.arrayBuffer() : lastingClone(req.raw).arrayBuffer()));
+  const bytes = new Uint8Array(await (req.raw.bodyUsed ? readAgain(req) : lastingClone(req.raw).arrayBuffer()));
   checkWhole(env, bytes.length);
   return withoutBoundary(bytes, req.header('content-type'));
+}
+
+/** Who has read it from the context has left it there. */
+function readAgain(req: HonoContext['req']): Promise<ArrayBuffer> {
+  const isLeft = Object.keys(req.bodyCache ?? {}).length > 0;
+  const message = 'idempotency must see the body, and c.req.raw was read before it: read c.req, or c.req.raw.clone()';
+  return req.arrayBuffer().catch((error: unknown) => Promise.reject(isLeft ? error : invalid(message)));
 }
 
 /** When a client of HTTP/2 leaves, Node.js lets its body end as if that were all. Over HTTP/1 reading it fails, and so does this. */

@@ -53,7 +53,7 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   const middleware: IdempotencyMiddleware = (first, second, third) => {
     // Elysia would only print a rejection, and serve without it.
     if (second === undefined && typeof Object(first).addHook !== 'function') throw invalid(ELSEWHERE);
-    if (typeof Object(first).getRoute !== 'function') return answer(first, second, third);
+    if (!isOfRestify(Object(first))) return answer(first, second, third);
     // restify goes on when a promise resolves, whatever was answered; and counts a request as open until `next`.
     let goesOn = false;
     const next: Next = (error) => {
@@ -65,6 +65,9 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   // Otherwise Fastify applies it to nothing but what is registered within.
   return Object.assign(middleware, { [Symbol.for('skip-override')]: true });
 }
+
+/** Once loaded, it gives its methods to the requests of all servers; and to Express `next(false)` means to go on. */
+const isOfRestify = (request: object): boolean => 'getRoute' in request && Object.hasOwn(request, '_timeStart');
 
 /** Those of `register(plugin, options)` count too. Others than ours may be among them: a loader gives the same to all plugins. */
 function withRegistered<Tx>(

@@ -100,6 +100,7 @@ describe('a calendar', () => {
     [{ everyMs: 1000, timeZone: 'UTC' }, 'timeZone belongs to cron'],
     [{ cron: '61 * * * *' }, "cron must be as '0 3 * * *', not '61 * * * *'"],
     [{ cron: 'nightly' }, "cron must be as '0 3 * * *', not 'nightly'"],
+    [{ cron: '0 6:30 * * *' }, "cron must be as '30 6 * * *'"],
     [{ cron: '? 3 * * *' }, 'cron must not contain ?'],
     [{ cron: '0 0 30 2 *' }, "cron '0 0 30 2 *' names a day that never comes"],
     [{ cron: '0 3 * * *', timeZone: 'Mars/Base' }, "timeZone must be a name as 'Europe/Berlin', not 'Mars/Base'"],

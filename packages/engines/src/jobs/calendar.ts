@@ -62,6 +62,9 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
     throw invalid(
       `cron must not contain ?: write *, and days of the week by name, or Sunday as 0; of six fields the first is the second, so leave out the year of AWS: ${cron}`,
     );
+  // The library would take it for a date.
+  if (cron.includes(':') && cron.includes('*'))
+    throw invalid(`cron must be as '30 6 * * *' for 6:30, not ${shown(cron)}`);
   checkZone(timeZone);
   const library = await import('croner');
   const zone = new Zone(timeZone);

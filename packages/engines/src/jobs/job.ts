@@ -1,6 +1,6 @@
 import { type Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { Backoff } from '@quorate/patterns/resilience';
-import { checkAbove, checkFunction, checkName } from '../arguments.ts';
+import { boundIn, checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { askedPauseMs } from '../asked-pause.ts';
 import { withBreath } from '../breath.ts';
 import { EngineError } from '../engine-error.ts';
@@ -108,7 +108,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#ttlMs = ttlOn(place.engine, options.ttlMs);
     this.#book = new JobBook(place, name, options.timeoutMs ?? 5000);
     this.#runMaxMs = options.runMaxMs === undefined ? undefined : checkAbove('runMaxMs', options.runMaxMs, 0);
-    this.#onError = options.onError ?? ((error) => warn(name, error));
+    this.#onError = boundIn(options, 'onError') ?? ((error) => warn(name, error));
   }
 
   /** Resolves when the engine knows of the job. Goes on trying while it is away, and rejects with errors that will not pass. */

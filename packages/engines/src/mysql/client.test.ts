@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../simulated.fixture.ts';
+import { pause } from '../world.ts';
 import { type MysqlClient, mysql } from './index.ts';
 
 test.each([
@@ -157,12 +158,26 @@ test('a reset outlasts a deadlock for each row that another one moves', async ()
   expect(deadlocks).toBe(200);
 });
 
-test('a connection that does not answer its rollback is ended, and once rejects', () =>
+test('once rejects before a slow rollback is answered, and its connection goes back only then', () =>
+  simulated(async (_shared, env) => {
+    const query = async ({ sql }: { sql: string }) => {
+      if (sql.startsWith('rollback')) await pause(env, 50_000);
+      return [{ affectedRows: 1 }];
+    };
+    const [destroy, release] = [vi.fn(), vi.fn()];
+    const shared = mysql({ query, getConnection: async () => ({ query, destroy, release }) } as never, { env });
+    await expect(shared.once('k', () => Promise.reject(new Error('too slow')))).rejects.toThrow('too slow');
+    expect(release).not.toHaveBeenCalled();
+    await pause(env, 50_000);
+    expect(release).toHaveBeenCalledOnce();
+    expect(destroy).not.toHaveBeenCalled();
+  }));
+
+test("nor does it wait for the caller's own connection after the work has failed", () =>
   simulated(async (_shared, env) => {
     const query = async ({ sql }: { sql: string }) =>
-      sql.startsWith('rollback') ? new Promise(() => {}) : [{ affectedRows: 1 }];
-    const destroy = vi.fn();
-    const shared = mysql({ query, getConnection: async () => ({ query, destroy }) } as never, { env });
-    await expect(shared.once('k', () => Promise.reject(new Error('too slow')))).rejects.toThrow('too slow');
-    expect(destroy).toHaveBeenCalledOnce();
+      sql.startsWith('delete') ? new Promise(() => {}) : [{ affectedRows: 1 }];
+    const tx = { query } as never;
+    const failing = mysql(tx, { env }).once('k', () => Promise.reject(new Error('too slow')), { tx });
+    await expect(failing).rejects.toThrow('too slow');
   }));

@@ -4,9 +4,9 @@
  */
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import { anotherTransaction, type Claimed, type Pinned, ROLLBACK_MS, type Transactions } from '../once/transactions.ts';
+import { anotherTransaction, type Claimed, type Pinned, type Transactions, undoing } from '../once/transactions.ts';
 import type { Stored } from '../ports.ts';
-import { type EngineEnv, limited } from '../world.ts';
+import type { EngineEnv } from '../world.ts';
 import {
   asked,
   type MysqlCallbackClient,
@@ -98,18 +98,15 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
       onlyReads = saysReadOnly(error);
       throw error;
     } finally {
-      try {
-        await limited(this.#env, ROLLBACK_MS, 'ending a transaction', async () => {
-          if (!isEnded) await query(`rollback ${PLAINLY}`);
-          await query('set autocommit = 1');
-        });
+      const giveBack = async (): Promise<void> => {
+        if (!isEnded) await query(`rollback ${PLAINLY}`);
+        await query('set autocommit = 1');
         // As the pool does after a statement of its own: the next connection may be to the new primary.
         if (onlyReads) connection.destroy();
         else connection.release();
-      } catch {
-        // It is of no use to the next one.
-        connection.destroy();
-      }
+      };
+      // One that is only slow keeps its place: its session would wait on beside a new one, and mysql2 would never settle its queries.
+      await undoing(this.#env, () => giveBack().catch(() => connection.destroy()));
     }
   }
 

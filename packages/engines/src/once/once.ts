@@ -12,7 +12,7 @@ import { answerTo, encodeAnswer, inProgress } from './answers.ts';
 import { type Claim, checkKeep, claim, inTime, type Request, recordName } from './claims.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import { timeLimit } from './time-limit.ts';
-import type { TransactionalEngine, Transactions } from './transactions.ts';
+import { type TransactionalEngine, type Transactions, undoing } from './transactions.ts';
 
 export interface OnceOptions<Tx = never> {
   /** What is asked for. The same key with another body is refused with `mismatch`. */
@@ -24,7 +24,7 @@ export interface OnceOptions<Tx = never> {
   readonly tx?: Tx | undefined;
   /** Without transactions: how long others are told `in-progress` should this process vanish. Default 10,000. */
   readonly ttlMs?: number | undefined;
-  /** How long to wait for a connection and for the engine's answers before the work begins. Default 30,000 with transactions, else 5,000. */
+  /** How long to wait for a connection and for the engine's answers before the work begins; not with `tx`, where your client's limits count. Default 30,000 with transactions, else 5,000. */
   readonly timeoutMs?: number | undefined;
   /** How long the answer is kept at least; a while after that it is removed, and the key is new again: at once to who says `keepMs` too, except on etcd and Quorate. Default: for ever. */
   readonly keepMs?: number | undefined;
@@ -177,7 +177,7 @@ interface Within<Tx> {
 }
 
 async function onceWithin<Tx>(
-  { place: { engine }, transactions, tx, isNew }: Within<Tx>,
+  { place: { engine, env }, transactions, tx, isNew }: Within<Tx>,
   key: string,
   fingerprint: string,
   fn: (tx: Tx) => unknown,
@@ -212,7 +212,7 @@ async function onceWithin<Tx>(
         `${key} was done within its own work: use another key there; where the work changes search_path, say { schema }`,
       );
   } catch (error) {
-    await pinned?.drop?.().catch(() => {});
+    if (pinned?.drop !== undefined) await undoing(env, () => pinned.drop!());
     throw error;
   }
   if (keepMs !== undefined) await records.expire!(name, keepMs);

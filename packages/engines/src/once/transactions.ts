@@ -1,5 +1,6 @@
 import { type EngineError, invalid } from '../engine-error.ts';
 import type { Engine, Stored } from '../ports.ts';
+import { type EngineEnv, limited } from '../world.ts';
 
 /** One object for a call. */
 export interface Claimed {
@@ -47,5 +48,10 @@ export interface TransactionalEngine<Tx> extends Engine<Tx> {
   readonly transactions?: Transactions<Tx>;
 }
 
-/** It waits behind whatever the work has left open, as a cursor. To end the connection rolls back too. */
+/** It waits behind whatever the work has left open, as a cursor. */
 export const ROLLBACK_MS = 5000;
+
+/** Waits that long at most, while `undo` goes on. No error of it hides that of the work. */
+export async function undoing(env: EngineEnv, undo: () => Promise<unknown>): Promise<void> {
+  await limited(env, ROLLBACK_MS, 'undoing', undo).catch(() => {});
+}

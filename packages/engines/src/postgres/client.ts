@@ -4,6 +4,7 @@ import { certificateFault } from '../certificates.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
 import { OF_AN_ORM, refusalOf } from '../foreign-clients.ts';
 import { has } from '../pool.ts';
+import { watchCancels } from './cancelled-waits.ts';
 import { warnOfVersion3 } from './unsafe-clients.ts';
 
 /** `pg.Pool`, `pg.Client` and what `pool.connect()` gives. */
@@ -49,8 +50,12 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
     throw invalid(`${what} asks over HTTP, where no transaction stays open: hand over the Pool of its package`);
   if (typeof unsafe === 'function') {
     const options = prepares ? [{ prepare: true }] : [];
-    const ask: Query = async (text, params) =>
-      namedAsAsked(await (client as PreparingClient).unsafe(text, params, ...options));
+    const ask: Query = async (text, params) => {
+      const expectKept = watchCancels(client);
+      const rows = await (client as PreparingClient).unsafe(text, params, ...options);
+      expectKept?.();
+      return namedAsAsked(rows);
+    };
     return asking(client, ask);
   }
   if (typeof query === 'function') {

@@ -3,6 +3,7 @@
 import { EngineError } from '../engine-error.ts';
 import { type Ask, Loan } from '../lent.ts';
 import { settled } from '../settled.ts';
+import { watchCancels } from './cancelled-waits.ts';
 import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
 import { ownTransactions } from './unsafe-clients.ts';
 
@@ -38,6 +39,7 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
   const loan = new Loan();
   let isEnded = false;
   let done: { readonly result: T } | undefined;
+  let expectKept: (() => void) | undefined;
   let failure: { readonly error: unknown } | undefined;
   // When the transaction has ended without the client, that must not hear of the end of the work: it would send a commit or rollback into that of somebody else.
   const unheardIfEnded = (): Promise<never> | undefined => (isEnded ? new Promise(() => {}) : undefined);
@@ -48,6 +50,7 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
   const kept = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
     try {
       done = { result: await work(lend(loan, tx, unheardIfEnded)) };
+      expectKept = watchCancels(sql);
       if (isEnded || !isVersion3(sql)) return;
       end();
       endWith(commit(tx));
@@ -72,6 +75,7 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
   await asked(transact).catch((error: unknown) => {
     throw failure === undefined ? error : failure.error;
   });
+  expectKept?.();
   return done!.result;
 }
 

@@ -2,7 +2,7 @@
 import { reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
-import { anotherTransaction, type Pinned, ROLLBACK_MS, type Transactions } from '../once/transactions.ts';
+import { anotherTransaction, type Pinned, ROLLBACK_MS, type Transactions, undoing } from '../once/transactions.ts';
 import { has } from '../pool.ts';
 import { type EngineEnv, limited } from '../world.ts';
 import {
@@ -146,23 +146,24 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClie
     ending ??= error;
   };
   client.on('error', note);
-  let broken: unknown;
+  const giveBack = (broken?: unknown): void => {
+    client.off('error', note);
+    client.release(broken);
+  };
+  let result: T;
   try {
     await begin(query);
-    const result = await work(lend(loan, client, ['query'])).finally(loan.end);
+    result = await work(lend(loan, client, ['query'])).finally(loan.end);
     expectCommitted(await asked(() => client.query('commit')));
-    return result;
   } catch (error) {
-    // A connection that only reads, or cannot even roll back, is of no use to the next one.
-    if (saysReadOnly(error)) broken = error;
-    await limited(env, ROLLBACK_MS, 'rolling back', () => query('rollback')).catch((problem: unknown) => {
-      broken = problem;
-    });
+    // A connection that only reads, or cannot even roll back, is of no use to the next one. One that is only slow keeps its place: its session would wait on beside a new one.
+    const rollBack = (): Promise<unknown> => query('rollback');
+    const rolledBack = loan.hadCursor ? limited(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
+    await undoing(env, () => rolledBack.then(() => giveBack(saysReadOnly(error) ? error : undefined), giveBack));
     if (ending !== undefined && error instanceof Error && error.message.endsWith('is not queryable'))
       error.message += `: ${reasonOf(ending)}`;
     throw error;
-  } finally {
-    client.off('error', note);
-    client.release(broken);
   }
+  giveBack();
+  return result;
 }

@@ -1,6 +1,6 @@
 import { Instant } from '@quorate/patterns/base';
 import { ServiceRegistry } from '@quorate/patterns/discovery';
-import { checkAbove } from '../arguments.ts';
+import { boundIn, checkAbove } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
@@ -86,7 +86,7 @@ export class Instances<V> implements AsyncDisposable {
     this.service = checkService(service);
     this.#env = place.env;
     this.#records = inTime(place.env, place.engine.records);
-    this.#onChange = untilClosed(options.onChange, this.#closing.signal, place.lines.closing);
+    this.#onChange = untilClosed(boundIn(options, 'onChange'), this.#closing.signal, place.lines.closing);
     this.#pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     this.#registry.watch(service, 0, ({ kind }) => {
       if (kind === 'events') this.#hasNews = true;

@@ -1,5 +1,5 @@
 import { hintFor } from '@quorate/patterns/base';
-import { checkAbove, checkJson, checkName } from '../arguments.ts';
+import { boundIn, checkAbove, checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { lossIn, partOf } from '../json.ts';
@@ -56,13 +56,13 @@ export class Settings<T extends object> implements AsyncDisposable {
     return settings;
   }
 
-  private constructor(place: Place<unknown>, name: string, defaults: T, { onChange }: SettingsOptions<T>) {
+  private constructor(place: Place<unknown>, name: string, defaults: T, options: SettingsOptions<T>) {
     this.name = checkName(name);
     checkObject('the defaults', defaults);
     this.#env = place.env;
     this.#records = inTime(place.env, place.engine.records);
     this.#defaults = copyOf({ ...defaults });
-    this.#onChange = untilClosed(onChange, this.#closing.signal, place.lines.closing);
+    this.#onChange = untilClosed(boundIn(options, 'onChange'), this.#closing.signal, place.lines.closing);
     this.#values = Object.freeze(copyOf(this.#defaults));
   }
 

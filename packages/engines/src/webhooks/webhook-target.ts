@@ -12,7 +12,7 @@ export interface WebhookReceiver {
   readonly url: string;
   /** `whsec_` and 24 to 64 bytes in base64, which the receiver has, too. Several while one takes the place of another: each signs. */
   readonly secret: string | readonly string[];
-  /** Sends it. Default: that of Node.js. */
+  /** Sends it. Default: that of Node.js. Called without `this`. */
   readonly fetch?: WebhookFetch;
 }
 

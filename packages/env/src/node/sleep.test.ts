@@ -40,6 +40,13 @@ describe('what the machine slept', () => {
     expect((sleep.look() + sleep.look()) / HOUR_MS).toBeCloseTo(1, 3);
   });
 
+  test('is nothing when a container reads the time of its host for a moment', () => {
+    time.monotonicMs = 5120;
+    const sleep = watch();
+    vi.mocked(os.uptime).mockReturnValueOnce(604_800);
+    expect([sleep.look(), sleep.look()]).toEqual([0, 0]);
+  });
+
   test('is nothing when only the wall clock was set', () => {
     const sleep = watch();
     for (const byMs of [HOUR_MS, -2 * HOUR_MS]) {

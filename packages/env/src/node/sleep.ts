@@ -30,6 +30,8 @@ interface Gap {
 
 const UNKNOWN: Gap = { leastMs: Number.NEGATIVE_INFINITY, mostMs: Number.POSITIVE_INFINITY };
 
+const isFine = ({ leastMs, mostMs }: Gap): boolean => mostMs - leastMs < 500;
+
 /** In seconds. None on IBM i, nor in Deno without `--allow-sys`. */
 function uptime(): number | undefined {
   try {
@@ -47,12 +49,14 @@ export class SleepWatch {
   /** What all readings since the last sleep say together, and when the last one was made. */
   #gap: Gap;
   #knownAt: number;
+  #wasFine: boolean;
 
   constructor(monotonic: Milliseconds) {
     this.#monotonic = monotonic;
     this.#knownAt = monotonic();
     this.#wallAheadMs = Date.now() - this.#knownAt;
     this.#gap = this.#measure();
+    this.#wasFine = isFine(this.#gap);
   }
 
   /** What was slept since it was last asked, as far as the wall clock gives it away. Cheap. */
@@ -71,7 +75,10 @@ export class SleepWatch {
     const wallWentMs = wallAheadMs - this.#wallAheadMs;
     const driftMs = (now - this.#knownAt) * DRIFT;
     const [leastBeforeMs, mostBeforeMs] = [this.#gap.leastMs - driftMs, this.#gap.mostMs + driftMs];
-    const gap = this.#measure();
+    const measured = this.#measure();
+    this.#wasFine ||= isFine(measured);
+    // Without a free descriptor, a container on lxcfs is told the whole seconds of its host.
+    const gap = this.#wasFine && !isFine(measured) && wallWentMs <= ODD_MS ? UNKNOWN : measured;
     this.#wallAheadMs = wallAheadMs;
     this.#knownAt = now;
     if (gap.leastMs <= mostBeforeMs + ODD_MS) {

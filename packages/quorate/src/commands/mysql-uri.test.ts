@@ -9,9 +9,17 @@ test.each([
   ['sslmode=require', '{"rejectUnauthorized":false}'],
   ['sslaccept=accept_invalid_certs', '{"rejectUnauthorized":false}'],
   ['sslmode=require&sslaccept=strict', '{"rejectUnauthorized":true,"verifyIdentity":true}'],
+  ['ssl-mode=VERIFY_IDENTITY&ssl={"ca":"x"}', '{"ca":"x","rejectUnauthorized":true,"verifyIdentity":true}'],
   ['tls=false', null],
   ['ssl-mode=DISABLED', null],
 ])('to mysql2, %s is the ssl %s', (asked, ssl) => {
   const uri = uriForMysql2(parseEngineUrl(`mysql://db/shop?${asked}`));
   expect(new URL(uri).searchParams.get('ssl')).toBe(ssl);
+});
+
+test('the authority is read from its file', () => {
+  const withAuthority = (file: string) =>
+    uriForMysql2(new URL(`mysql://db/?ssl-mode=VERIFY_CA&ssl-ca=${encodeURIComponent(file)}`));
+  expect(withAuthority(import.meta.filename)).toContain('withAuthority');
+  expect(() => withAuthority('none.pem')).toThrow('none.pem cannot be read');
 });

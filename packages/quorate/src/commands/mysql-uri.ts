@@ -1,6 +1,9 @@
 /** Addresses are copied from other clients, whose wish for TLS mysql2 would pass over: it would connect without. */
+import { readFileSync } from 'node:fs';
+import { SettingsError } from '../settings-error.ts';
 
 const ENCRYPTED = { rejectUnauthorized: false };
+const AUTHORITY = /^ssl(ca|rootcert)=(?!system$)./;
 const VERIFIED = { rejectUnauthorized: true, verifyIdentity: true };
 
 /** In the words of MySQL's own clients, of libpq, Prisma, JDBC and Go, without case, `-` and `_`. The strictest first. */
@@ -10,13 +13,35 @@ const WISHES: readonly (readonly [RegExp, object])[] = [
   [/^(sslmode=required?|sslaccept=acceptinvalidcerts|tls=skipverify|requiressl=true)$/, ENCRYPTED],
 ];
 
-const says = (pair: string, wish: RegExp): boolean => wish.test(pair.toLowerCase().replace(/[-_]/g, ''));
+const says = (pair: readonly string[], words: RegExp): boolean =>
+  words.test(pair.join('=').toLowerCase().replace(/[-_]/g, ''));
 
-export function uriForMysql2({ href, search, searchParams }: URL): string {
+export function uriForMysql2({ href, searchParams }: URL): string {
   const uri = href.replace(/^mariadb:/, 'mysql:');
-  const pairs = search.slice(1).split('&');
-  const ssl = WISHES.find(([wish]) => pairs.some((pair) => says(pair, wish)))?.[1];
-  if (ssl === undefined || searchParams.has('ssl')) return uri;
-  const others = pairs.filter((pair) => !WISHES.some(([wish]) => says(pair, wish)));
-  return `${uri.split('?')[0]}?${[...others, `ssl=${encodeURIComponent(JSON.stringify(ssl))}`].join('&')}`;
+  const pairs = [...searchParams];
+  const wished = WISHES.find(([wish]) => pairs.some((pair) => says(pair, wish)))?.[1];
+  const own = searchParams.get('ssl');
+  // The name of a profile cannot be added to.
+  if (wished === undefined || (own !== null && !own.startsWith('{'))) return uri;
+  const file = pairs.find((pair) => says(pair, AUTHORITY))?.[1];
+  const ssl = {
+    ...(file !== undefined && { ca: read(`the authority ${file}`, () => readFileSync(file, 'utf8')) }),
+    ...read('the JSON of ssl', () => JSON.parse(own ?? '{}')),
+    // Whichever is stricter.
+    ...((own === null || wished !== ENCRYPTED) && wished),
+  };
+  const query = new URLSearchParams(
+    pairs.filter((pair) => !says(pair, AUTHORITY) && !WISHES.some(([wish]) => says(pair, wish))),
+  );
+  query.set('ssl', JSON.stringify(ssl));
+  return `${uri.split('?')[0]}?${query}`;
+}
+
+/** The error might repeat a key. */
+function read<T>(what: string, reading: () => T): T {
+  try {
+    return reading();
+  } catch {
+    throw new SettingsError(`--engine: ${what} cannot be read`);
+  }
 }
