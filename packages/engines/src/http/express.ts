@@ -65,7 +65,7 @@ const wasReadAside = (request: IncomingMessage): boolean =>
 function unparsed(type = 'none'): Error {
   const advice = 'put express.json(), or another parser, before it';
   const message = `idempotency must see what is asked for, and nothing has read a body of the type ${type}: ${advice}`;
-  return Object.assign(invalid(message), { status: 415 });
+  return Object.assign(invalid(message), { status: 415, statusCode: 415 });
 }
 
 /** The real one, also when a test fakes timers later. */

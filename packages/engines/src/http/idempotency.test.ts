@@ -71,3 +71,8 @@ test('Hono is told what to do about a raw request that was read before', async (
 test('a framework that takes the middleware for its plugin is stopped at once', () => {
   expect(() => idempotency(memory())({ use() {} })).toThrow('is for use() of Express');
 });
+
+test('a body that nothing has read is 415 also to restify', async () => {
+  const request = { method: 'POST', headers: { 'idempotency-key': 'k', 'content-length': '1' }, ...OF_RESTIFY };
+  expect(await new Promise((next) => idempotency(memory())(request, {}, next))).toMatchObject({ statusCode: 415 });
+});

@@ -155,3 +155,7 @@ test('no less than nothing runs after a reset', async () => {
     .run(() => registry.resetMetrics());
   expect(await registry.metrics()).toMatch(/running.*"lock.hold".*} 0/);
 });
+
+test('what is no registry is refused', () => {
+  expect(() => measureOperations(undefined as never)).toThrow('a registry of prom-client');
+});

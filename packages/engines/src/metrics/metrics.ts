@@ -1,4 +1,5 @@
 import { Gauge, Histogram, type Registry } from 'prom-client';
+import { invalid, shown } from '../engine-error.ts';
 import { observeOnce } from '../operations/observe.ts';
 import type { OperationKind } from '../operations/operation.ts';
 
@@ -21,6 +22,8 @@ const BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 100
  * Until it is disposed, which leaves the metrics where they are; then it may be called again. Called twice for one registry, it counts once.
  */
 export function measureOperations(registry: Registry): Disposable {
+  if (typeof registry?.getSingleMetric !== 'function')
+    throw invalid(`measureOperations must get a registry of prom-client, such as its register, not ${shown(registry)}`);
   const about = ['engine', 'operation', 'name'] as const;
   const seconds =
     (registry.getSingleMetric('quorate_engine_operation_seconds') as Histogram | undefined) ??

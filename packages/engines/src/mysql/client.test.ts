@@ -181,3 +181,15 @@ test("nor does it wait for the caller's own connection after the work has failed
     const failing = mysql(tx, { env }).once('k', () => Promise.reject(new Error('too slow')), { tx });
     await expect(failing).rejects.toThrow('too slow');
   }));
+
+test('a connection is ended whose rollback comes to wait for the reader of a stream', () =>
+  simulated(async (_shared, env) => {
+    const query = async ({ sql }: { sql: string }) =>
+      sql.startsWith('rollback') ? new Promise(() => {}) : [{ affectedRows: 1 }];
+    const [destroy, connection] = [vi.fn(), { _paused: false }];
+    const shared = mysql({ query, getConnection: async () => ({ query, destroy, connection }) } as never, { env });
+    await expect(shared.once('k', () => Promise.reject(new Error('no file')))).rejects.toThrow('no file');
+    connection._paused = true;
+    await pause(env, 20_000);
+    expect(destroy).toHaveBeenCalledOnce();
+  }));

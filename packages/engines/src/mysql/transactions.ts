@@ -25,6 +25,7 @@ import { lacksSavepoint, queryWithin } from './within.ts';
 export const CLAIMS = 10_000;
 
 interface PoolConnection extends MysqlPromiseClient {
+  readonly connection?: { readonly _paused?: boolean };
   release(): void;
   destroy(): void;
 }
@@ -105,9 +106,21 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
         if (onlyReads) connection.destroy();
         else connection.release();
       };
-      // One that is only slow keeps its place: its session would wait on beside a new one, and mysql2 would never settle its queries.
-      await undoing(this.#env, () => giveBack().catch(() => connection.destroy()));
+      await this.#waitFor(
+        giveBack().catch(() => connection.destroy()),
+        connection,
+      );
     }
+  }
+
+  /**
+   * For some seconds. A connection that is only slow keeps its place: its session would wait on beside a new one, and mysql2 would never settle its queries. One that waits
+   * for the reader of a stream, now or later, may never answer.
+   */
+  async #waitFor(givenBack: Promise<void>, connection: PoolConnection): Promise<void> {
+    if (await undoing(this.#env, () => givenBack)) return;
+    if (connection.connection?._paused === true) connection.destroy();
+    else void this.#waitFor(givenBack, connection);
   }
 
   /** Two names that share a row exclude each other for a moment, no more. */

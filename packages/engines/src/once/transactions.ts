@@ -1,5 +1,6 @@
 import { type EngineError, invalid } from '../engine-error.ts';
 import type { Engine, Stored } from '../ports.ts';
+import { endOf } from '../settled.ts';
 import { type EngineEnv, limited } from '../world.ts';
 
 /** One object for a call. */
@@ -51,7 +52,10 @@ export interface TransactionalEngine<Tx> extends Engine<Tx> {
 /** It waits behind whatever the work has left open, as a cursor. */
 export const ROLLBACK_MS = 5000;
 
-/** Waits that long at most, while `undo` goes on. No error of it hides that of the work. */
-export async function undoing(env: EngineEnv, undo: () => Promise<unknown>): Promise<void> {
-  await limited(env, ROLLBACK_MS, 'undoing', undo).catch(() => {});
+/** Waits that long at most, while `undo` goes on; says whether it has ended. No error of it hides that of the work. */
+export function undoing(env: EngineEnv, undo: () => Promise<unknown>): Promise<boolean> {
+  return limited(env, ROLLBACK_MS, 'undoing', () => endOf(undo())).then(
+    () => true,
+    () => false,
+  );
 }

@@ -44,3 +44,7 @@ test('each operation is a span, and what the application does in its midst is wi
   expect(of('job.run')[0]?.status).toEqual({ code: SpanStatusCode.ERROR, message: 'no paper' });
   expect(of('limit.take').map(({ attributes }) => attributes['quorate.outcome'])).toEqual(['done', 'refused']);
 });
+
+test('what is no tracer is refused at once', () => {
+  expect(() => traceOperations({ tracer: {} as never })).toThrow('getTracer()');
+});

@@ -1,6 +1,7 @@
 import { type Attributes, context, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
 import { reasonOf } from '@quorate/patterns/base';
 import { checkKnown, type Names } from '../arguments.ts';
+import { invalid, shown } from '../engine-error.ts';
 import { observeOnce } from '../operations/observe.ts';
 import type { OperationCall, OperationKind } from '../operations/operation.ts';
 
@@ -42,6 +43,8 @@ const ENCLOSING: readonly OperationKind[] = ['once', 'job.run', 'outbox.deliver'
 export function traceOperations(options: TraceOptions = {}): Disposable {
   checkKnown('traceOperations', options, OPTIONS);
   const { tracer = trace.getTracer('quorate') } = options;
+  if (typeof tracer?.startSpan !== 'function')
+    throw invalid(`tracer must be what getTracer() gives, not ${shown(tracer)}`);
   return observeOnce(options.tracer ?? GLOBAL, (kind, call) => {
     const span = tracer.startSpan(`quorate ${kind}`, {
       attributes: attributesOf(call),

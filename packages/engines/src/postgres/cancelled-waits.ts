@@ -1,6 +1,6 @@
 /**
  * `query_timeout` of postgres.js cancels. A commit that waits for a synchronous standby then succeeds, though a failover would lose it, and only a notice says so. That names no
- * statement: so all are in doubt that were under way.
+ * statement: so all are in doubt that were under way at that server.
  */
 import { subscribe } from 'node:diagnostics_channel';
 import { EngineError } from '../engine-error.ts';
@@ -8,22 +8,31 @@ import { EngineError } from '../engine-error.ts';
 const MESSAGE =
   'PostgreSQL: a wait for the synchronous standby was cancelled, so a failover may lose what was written: give postgres.js no query_timeout';
 
-/** Undefined until somebody listens. */
-let cancels: number | undefined;
+/** By host and port. */
+const cancels = new Map<string, number>();
+let isListening = false;
+let hasWarned = false;
 
 function hear(message: unknown): void {
-  if (Object(message).notice?.routine !== 'SyncRepWaitForLSN') return;
-  if (cancels === 0) process.emitWarning(MESSAGE, { code: 'QUORATE_POOL' });
-  cancels = (cancels ?? 0) + 1;
+  const { notice, host, port } = Object(message);
+  const server = `${host} ${port}`;
+  if (notice?.routine === 'SyncRepWaitForLSN') cancels.set(server, (cancels.get(server) ?? 0) + 1);
 }
+
+const cancelsAt = ({ host, port }: { readonly host: string[]; readonly port: number[] }): number =>
+  host.reduce((sum, each, i) => sum + (cancels.get(`${each} ${port[i] ?? port[0]}`) ?? 0), 0);
 
 /** Before a commit. What it gives is for afterwards, and throws when that is in doubt. */
 export function watchCancels(sql: object): (() => void) | undefined {
-  if (!Object(sql).options?.query_timeout) return undefined;
-  if (cancels === undefined) subscribe('postgres:notice', hear);
-  cancels ??= 0;
-  const before = cancels;
+  const { options } = Object(sql);
+  if (!options?.query_timeout) return undefined;
+  if (!isListening) subscribe('postgres:notice', hear);
+  isListening = true;
+  const before = cancelsAt(options);
   return () => {
-    if (cancels !== before) throw new EngineError('unavailable', MESSAGE, { outcome: 'unknown' });
+    if (cancelsAt(options) === before) return;
+    if (!hasWarned) process.emitWarning(MESSAGE, { code: 'QUORATE_POOL' });
+    hasWarned = true;
+    throw new EngineError('unavailable', MESSAGE, { outcome: 'unknown' });
   };
 }

@@ -271,3 +271,13 @@ test('a statement whose completion the server calls unknown is called so', async
   const put = postgres({ query }).engine.records.put('x', Uint8Array.of(1), 0n);
   await expect(put).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
+
+test('a connection that a pool has given is asked, though a tool for tests has never connected it', async () => {
+  const client = {
+    _connecting: false,
+    _connected: false,
+    release() {},
+    query: async () => ({ rows: [], rowCount: 0 }),
+  };
+  expect(await postgres(client as PostgresClient).locks()).toEqual([]);
+});

@@ -202,7 +202,7 @@ export class Instances<V> implements AsyncDisposable {
 
   #tell(): void {
     while (this.#registry.flush());
-    if (!this.#hasNews) return;
+    if (!this.#hasNews || this.#closing.signal.aborted) return;
     this.#hasNews = false;
     const all = this.#registry.catalog.instancesOf(this.service).map(({ id }) => this.#seen.get(id)!.instance);
     // One that was lost and has shown itself again before anybody was told.

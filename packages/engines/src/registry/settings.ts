@@ -52,7 +52,8 @@ export class Settings<T extends object> implements AsyncDisposable {
     const settings = new Settings(place as unknown as Place<unknown>, name, defaults, options);
     await settings.#look();
     const pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
-    void outsideAll(() => follow(place, settings.#key, pollMs, settings.#closing.signal, () => settings.#look()));
+    const { signal } = settings.#closing;
+    void outsideAll(() => follow(place, settings.#key, pollMs, signal, () => settings.#look(signal)));
     return settings;
   }
 
@@ -116,9 +117,10 @@ export class Settings<T extends object> implements AsyncDisposable {
     return `settings/${this.name}`;
   }
 
-  async #look(): Promise<void> {
+  async #look(unwanted?: AbortSignal): Promise<void> {
     const known = this.#revision;
     const stored = await this.#records.get(this.#key);
+    if (unwanted?.aborted) return;
     const revision = stored?.revision ?? 0n;
     const text = stored === undefined ? '{}' : new TextDecoder().decode(stored.value);
     if (revision !== this.#revision || text !== this.#text) this.#take(text, revision, known);

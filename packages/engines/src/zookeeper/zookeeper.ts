@@ -68,7 +68,7 @@ export class ZooKeeperEngine implements Engine {
       addresses: addressesIn(endpoints),
       book: new AddressBook(),
       digest,
-      tls,
+      tls: tls || undefined,
       requestMaxBytes,
       prefix,
       seen: { zxid: 0n },

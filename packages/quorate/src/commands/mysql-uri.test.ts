@@ -12,6 +12,8 @@ test.each([
   ['ssl-mode=VERIFY_IDENTITY&ssl={"ca":"x"}', '{"ca":"x","rejectUnauthorized":true,"verifyIdentity":true}'],
   ['tls=false', null],
   ['ssl-mode=DISABLED', null],
+  ['ssl-mode=DISABLED&ssl-ca=ca.pem', null],
+  ['requireSSL=true&verifyServerCertificate=true', '{"rejectUnauthorized":true}'],
 ])('to mysql2, %s is the ssl %s', (asked, ssl) => {
   const uri = uriForMysql2(parseEngineUrl(`mysql://db/shop?${asked}`));
   expect(new URL(uri).searchParams.get('ssl')).toBe(ssl);
@@ -19,7 +21,7 @@ test.each([
 
 test('the authority is read from its file', () => {
   const withAuthority = (file: string) =>
-    uriForMysql2(new URL(`mysql://db/?ssl-mode=VERIFY_CA&ssl-ca=${encodeURIComponent(file)}`));
-  expect(withAuthority(import.meta.filename)).toContain('withAuthority');
+    uriForMysql2(new URL(`mysql://db/?sslmode=require&ssl-ca=${encodeURIComponent(file)}`));
+  expect(withAuthority(import.meta.filename)).toMatch(/withAuthority.*rejectUnauthorized%22%3Atrue%7D$/);
   expect(() => withAuthority('none.pem')).toThrow('none.pem cannot be read');
 });

@@ -9,7 +9,8 @@ const VERIFIED = { rejectUnauthorized: true, verifyIdentity: true };
 /** In the words of MySQL's own clients, of libpq, Prisma, JDBC and Go, without case, `-` and `_`. The strictest first. */
 const WISHES: readonly (readonly [RegExp, object])[] = [
   [/^(sslmode=verify(identity|full)|sslaccept=strict|tls=true)$/, VERIFIED],
-  [/^sslmode=verifyca$/, { rejectUnauthorized: true }],
+  [/^(sslmode=verifyca|verifyservercertificate=true)$/, { rejectUnauthorized: true }],
+  [AUTHORITY, { rejectUnauthorized: true }],
   [/^(sslmode=required?|sslaccept=acceptinvalidcerts|tls=skipverify|requiressl=true)$/, ENCRYPTED],
 ];
 
@@ -19,6 +20,7 @@ const says = (pair: readonly string[], words: RegExp): boolean =>
 export function uriForMysql2({ href, searchParams }: URL): string {
   const uri = href.replace(/^mariadb:/, 'mysql:');
   const pairs = [...searchParams];
+  if (pairs.some((pair) => says(pair, /^sslmode=disabled?$/))) return uri;
   const wished = WISHES.find(([wish]) => pairs.some((pair) => says(pair, wish)))?.[1];
   const own = searchParams.get('ssl');
   // The name of a profile cannot be added to.
@@ -30,9 +32,7 @@ export function uriForMysql2({ href, searchParams }: URL): string {
     // Whichever is stricter.
     ...((own === null || wished !== ENCRYPTED) && wished),
   };
-  const query = new URLSearchParams(
-    pairs.filter((pair) => !says(pair, AUTHORITY) && !WISHES.some(([wish]) => says(pair, wish))),
-  );
+  const query = new URLSearchParams(pairs.filter((pair) => !WISHES.some(([wish]) => says(pair, wish))));
   query.set('ssl', JSON.stringify(ssl));
   return `${uri.split('?')[0]}?${query}`;
 }
