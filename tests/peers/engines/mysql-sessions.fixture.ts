@@ -1,5 +1,6 @@
 /** What an application has set for its sessions, and expects of its transactions, stays so. */
 import { mysql } from '@quorate/engines/mysql';
+import type { Connection } from 'mysql2';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { outboxStoreOf } from './outbox-store.fixture.ts';
@@ -34,7 +35,21 @@ export function testSessions(port: () => number): void {
     });
   });
 
-  test('so it is when it has come back and goes to once', async () => {
+  test('failed work that leaves a large stream unread frees its key, and the query behind it rejects', async () => {
+    const { shared } = await opened('unread');
+    let behind: Promise<unknown> | undefined;
+    const failing = shared.once('export', (lent) => {
+      const tx = lent as PoolConnection;
+      (tx.connection as unknown as Connection).query("select repeat('x', 4000) from quorate_claim").stream();
+      behind = tx.query('select 1').catch(String);
+      throw new Error('no file');
+    });
+    await expect(failing).rejects.toThrow('no file');
+    expect(await behind).toContain('left a stream unread');
+    await expect.poll(() => shared.once('export', () => 'done'), { timeout: 15_000 }).toBe('done');
+  }, 40_000);
+
+  test('an open transaction is warned of also when it has come back and goes to once', async () => {
     const { pool, shared } = await opened('left_open');
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await pool.query('begin');

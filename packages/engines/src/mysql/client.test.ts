@@ -186,8 +186,9 @@ test('a connection is ended whose rollback comes to wait for the reader of a str
   simulated(async (_shared, env) => {
     const query = async ({ sql }: { sql: string }) =>
       sql.startsWith('rollback') ? new Promise(() => {}) : [{ affectedRows: 1 }];
-    const [destroy, connection] = [vi.fn(), { _paused: false }];
-    const shared = mysql({ query, getConnection: async () => ({ query, destroy, connection }) } as never, { env });
+    const destroy = vi.fn();
+    const connection = { _paused: false, stream: { destroy } };
+    const shared = mysql({ query, getConnection: async () => ({ query, connection }) } as never, { env });
     await expect(shared.once('k', () => Promise.reject(new Error('no file')))).rejects.toThrow('no file');
     connection._paused = true;
     await pause(env, 20_000);

@@ -25,7 +25,11 @@ import { lacksSavepoint, queryWithin } from './within.ts';
 export const CLAIMS = 10_000;
 
 interface PoolConnection extends MysqlPromiseClient {
-  readonly connection?: { readonly _paused?: boolean };
+  readonly connection?: {
+    readonly _paused?: boolean;
+    readonly _closing?: boolean;
+    readonly stream?: { destroy(error: Error): void };
+  };
   release(): void;
   destroy(): void;
 }
@@ -114,13 +118,15 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   }
 
   /**
-   * For some seconds. A connection that is only slow keeps its place: its session would wait on beside a new one, and mysql2 would never settle its queries. One that waits
+   * For some seconds. A connection that is only slow keeps its place: its session would wait on beside a new one. One that waits
    * for the reader of a stream, now or later, may never answer.
    */
   async #waitFor(givenBack: Promise<void>, connection: PoolConnection): Promise<void> {
     if (await undoing(this.#env, () => givenBack)) return;
-    if (connection.connection?._paused === true) connection.destroy();
-    else void this.#waitFor(givenBack, connection);
+    const { _paused, _closing, stream } = connection.connection ?? {};
+    // As a network would. Its own `destroy` closes only one direction: the server would send on, and queries stay pending.
+    if (_paused) stream?.destroy(new Error('the connection was ended: failed work of once had left a stream unread'));
+    else if (!_closing) void this.#waitFor(givenBack, connection);
   }
 
   /** Two names that share a row exclude each other for a moment, no more. */

@@ -11,3 +11,13 @@ test('a cancelled wait puts in doubt only what is under way at its server', () =
   expect(healthy).not.toThrow();
   expect(watch('b')).not.toThrow();
 });
+
+test.each([
+  ['over a Unix socket', { options: { query_timeout: 1, host: ['/run'], port: [5432], path: '/run/.s.PGSQL.5432' } }],
+  ['on a reserved connection', { release() {} }],
+])('also %s', (_how, sql) => {
+  using _warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const expectKept = watchCancels(sql);
+  channel('postgres:notice').publish({ notice: { routine: 'SyncRepWaitForLSN' }, host: null, port: 5432 });
+  expect(expectKept).toThrow('synchronous standby');
+});

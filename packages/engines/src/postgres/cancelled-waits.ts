@@ -8,7 +8,13 @@ import { EngineError } from '../engine-error.ts';
 const MESSAGE =
   'PostgreSQL: a wait for the synchronous standby was cancelled, so a failover may lose what was written: give postgres.js no query_timeout';
 
-/** By host and port. */
+interface Address {
+  readonly host: readonly string[];
+  readonly port: readonly number[];
+  readonly path?: string | false;
+}
+
+/** By host and port. The host of a Unix socket is null. */
 const cancels = new Map<string, number>();
 let isListening = false;
 let hasWarned = false;
@@ -19,13 +25,17 @@ function hear(message: unknown): void {
   if (notice?.routine === 'SyncRepWaitForLSN') cancels.set(server, (cancels.get(server) ?? 0) + 1);
 }
 
-const cancelsAt = ({ host, port }: { readonly host: string[]; readonly port: number[] }): number =>
-  host.reduce((sum, each, i) => sum + (cancels.get(`${each} ${port[i] ?? port[0]}`) ?? 0), 0);
+const serversOf = ({ host, port, path }: Address): string[] =>
+  (path ? [null] : host).map((each, i) => `${each} ${port[i] ?? port[0]}`);
+
+const cancelsAt = (address: Address | undefined): number =>
+  (address ? serversOf(address) : [...cancels.keys()]).reduce((sum, server) => sum + (cancels.get(server) ?? 0), 0);
 
 /** Before a commit. What it gives is for afterwards, and throws when that is in doubt. */
 export function watchCancels(sql: object): (() => void) | undefined {
-  const { options } = Object(sql);
-  if (!options?.query_timeout) return undefined;
+  const { options, release } = Object(sql);
+  // What `reserve()` gives tells neither its options nor its server.
+  if (!options?.query_timeout && release === undefined) return undefined;
   if (!isListening) subscribe('postgres:notice', hear);
   isListening = true;
   const before = cancelsAt(options);

@@ -13,7 +13,7 @@ export async function follow<Tx>(
   prefix: string,
   pollMs: number,
   signal: AbortSignal,
-  look: () => Promise<void>,
+  look: (unwanted: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const { records } = engine;
   const ending = new AbortController();
@@ -37,7 +37,7 @@ export async function follow<Tx>(
     if (ending.signal.aborted) break;
     // What happens during the look is looked at again.
     hint = new AbortController();
-    await look().catch((error: unknown) => {
+    await look(ending.signal).catch((error: unknown) => {
       if (!(error instanceof EngineError)) throw error;
     });
   }

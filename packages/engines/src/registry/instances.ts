@@ -78,7 +78,9 @@ export class Instances<V> implements AsyncDisposable {
     const instances = new Instances<V>(place as unknown as Place<unknown>, service, options);
     await instances.#look();
     const { signal } = instances.#closing;
-    void outsideAll(() => follow(place, valuesOf(service), instances.#pollMs, signal, () => instances.#look()));
+    void outsideAll(() =>
+      follow(place, valuesOf(service), instances.#pollMs, signal, (unwanted) => instances.#look(unwanted)),
+    );
     return instances;
   }
 
@@ -107,7 +109,7 @@ export class Instances<V> implements AsyncDisposable {
     this.close();
   }
 
-  async #look(): Promise<void> {
+  async #look(unwanted?: AbortSignal): Promise<void> {
     const begunAt = this.#env.clock.monotonic();
     const [values, signs] = [valuesOf(this.service), signsOf(this.service)];
     const found = new Map(
@@ -134,7 +136,7 @@ export class Instances<V> implements AsyncDisposable {
     const lost = this.#registry.catalog.instancesOf(this.service).filter(({ isLost }) => isLost);
     do await Promise.all(lost.splice(0, REMOVALS_MAX).map(({ id }) => this.#giveUp(id, now)));
     while (lost.length > 0 && this.#env.clock.monotonic() - begunAt < this.#pollMs / 2);
-    this.#tell();
+    if (!unwanted?.aborted) this.#tell();
   }
 
   async #giveUp(id: string, now: Instant): Promise<void> {
@@ -202,7 +204,7 @@ export class Instances<V> implements AsyncDisposable {
 
   #tell(): void {
     while (this.#registry.flush());
-    if (!this.#hasNews || this.#closing.signal.aborted) return;
+    if (!this.#hasNews) return;
     this.#hasNews = false;
     const all = this.#registry.catalog.instancesOf(this.service).map(({ id }) => this.#seen.get(id)!.instance);
     // One that was lost and has shown itself again before anybody was told.

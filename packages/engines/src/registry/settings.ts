@@ -53,7 +53,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     await settings.#look();
     const pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     const { signal } = settings.#closing;
-    void outsideAll(() => follow(place, settings.#key, pollMs, signal, () => settings.#look(signal)));
+    void outsideAll(() => follow(place, settings.#key, pollMs, signal, (unwanted) => settings.#look(unwanted)));
     return settings;
   }
 

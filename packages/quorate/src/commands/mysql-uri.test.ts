@@ -10,6 +10,7 @@ test.each([
   ['sslaccept=accept_invalid_certs', '{"rejectUnauthorized":false}'],
   ['sslmode=require&sslaccept=strict', '{"rejectUnauthorized":true,"verifyIdentity":true}'],
   ['ssl-mode=VERIFY_IDENTITY&ssl={"ca":"x"}', '{"ca":"x","rejectUnauthorized":true,"verifyIdentity":true}'],
+  ['sslrootcert=system', '{"rejectUnauthorized":true,"verifyIdentity":true}'],
   ['tls=false', null],
   ['ssl-mode=DISABLED', null],
   ['ssl-mode=DISABLED&ssl-ca=ca.pem', null],
