@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, symlink } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -252,6 +252,15 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
         const ended = await quorate(['locks', '--json', '--engine', address], { cwd });
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
+      const manual = await readFile(new URL('../../../docs/watching.md', import.meta.url), 'utf8');
+      const rights = /such a user have `(.+?)`/.exec(manual)![1]!.split(' ');
+      const asReader = async (...more: string[]): Promise<Ended> => {
+        for (const node of cluster.nodes) await node.ask('acl', 'setuser', 'reader', 'on', '>hush', '~*', ...more);
+        const address = `redis://reader:hush@127.0.0.1:${cluster.port}/${db}?keyPrefix=${keyPrefix}`;
+        return quorate(['locks', '--json', '--engine', address], { cwd });
+      };
+      expect(objects(await asReader(...rights))).toMatchObject([{ name: 'door' }]);
+      expect(await asReader('-cluster')).toMatchObject({ status: 1, err: expect.stringContaining('NOPERM') });
       await shared.close({ timeoutMs: 1 });
     } finally {
       client.disconnect();

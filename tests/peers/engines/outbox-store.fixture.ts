@@ -51,6 +51,7 @@ export async function expectRestAfterDeletion<Tx>(
   };
   const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, attemptsMax: 1 });
   await expect.poll(() => outbox.parked(), { timeout: 20_000 }).toHaveLength(1);
+  expect(await outbox.parked({ limit: Number.MAX_SAFE_INTEGER })).toHaveLength(1);
   await deleteParked();
   await expect.poll(() => seen, { timeout: 20_000 }).toEqual([2, 3]);
   controller.abort();

@@ -97,6 +97,7 @@ export const storeCases: readonly EngineCase[] = [
           expectEqual((await Promise.all(both)).filter(Boolean).length, 1, `who has position ${position}`);
         }
         expectEqual((await logs.read('log', 1n, 3)).map(text), ['1', '2', '3'], 'three from position 1');
+        expectEqual((await logs.read('log', 3n, Number.MAX_SAFE_INTEGER)).map(text), ['3', '4'], 'all from position 3');
         expectEqual((await logs.read('log', 5n, 3)).length, 0, 'at the end');
         expectEqual((await logs.read('another log', 0n, 3)).length, 0, 'another log');
         if (logs.remove === undefined) return;

@@ -33,6 +33,10 @@ describe('a calendar', () => {
     ['0 9 1-7 * */7', '01-04 02-01 03-01 04-05', 'both days'],
     ['0 0 9 */31,1-7 * mon', '01-05 02-02 03-02 04-06', 'both days'],
     ['0 9 * * 0-sun', '01-04 01-11 01-18 01-25', 'Sundays'],
+    ['0 9 L * *', '01-31 02-28 03-31 04-30', 'the last day'],
+    ['0 9 15W * *', '01-15 02-16 03-16 04-15', 'the nearest weekday'],
+    ['0 9 * * MON#1', '01-05 02-02 03-02 04-06', 'the first Monday'],
+    ['0 9 * * FRI-SUN,MON', '01-02 01-03 01-04 01-05', 'long weekends'],
     ['0 9 13 * *', '01-13 02-13 03-13 04-13', 'that day'],
   ])('%s is, as in a crontab, on %s: %s', async (cron, expected) => {
     const found = await times({ cron }, '2026-01-01T10:00Z', 4);

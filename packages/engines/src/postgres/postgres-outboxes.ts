@@ -95,7 +95,7 @@ where ${impatient} and name = $1 and why is null and pos = any (array(select one
   update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from turn) returning 1)
 select exists (select from held) as may, exists (select from parked) as found, (select has from turn) as turn`;
     this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
-where name = $1 and why is not null order by pos limit $2::int`;
+where name = $1 and why is not null order by pos limit $2::bigint`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
   ${MICROSECONDS('min(sent_at)')} as since
 from ${outbox} group by name order by name`;

@@ -227,7 +227,7 @@ export class PostgresLogs implements Logs {
 select exists (select from may) as may, (select 1 from written) as done`;
     this.#remove = `with ${held(tables, 2)}, removed as (delete from ${log} where log = $1 and exists (select from may))
 select exists (select from may) as may`;
-    this.#read = `select entry from ${log} where log = $1 and pos >= $2::bigint order by pos limit $3::int`;
+    this.#read = `select entry from ${log} where log = $1 and pos >= $2::bigint order by pos limit $3::bigint`;
   }
 
   async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {

@@ -43,7 +43,10 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
   // Later it only says that the connection is closed, and no more why.
   const isReady = new Promise<void>((resolve, reject) => {
     client.once('ready', resolve);
-    client.once('error', (error: Error) => reject(new Error(`Redis: ${error.message}`)));
+    // A cluster has what its node has said within its own error.
+    client.once('error', (error: Error & { lastNodeError?: Error }) =>
+      reject(new Error(`Redis: ${(error.lastNodeError ?? error).message}`)),
+    );
     client.once('end', () => reject(new Error('Redis: the connection was closed')));
   });
   await inTime(isReady, timeoutMs).catch((error: unknown) => {
@@ -75,11 +78,16 @@ export async function withNodeRedis(library: Module, url: URL, timeoutMs: number
 }
 
 async function connected(client: Module, timeoutMs: number): Promise<Connected> {
-  client.on('error', () => {});
+  // A cluster only rejects with "unavailable", and tells here what its node has said.
+  let said: unknown;
+  client.on('error', (error: unknown) => {
+    said ??= error;
+  });
   const close = (): unknown => (client.destroy === undefined ? client.disconnect() : client.destroy());
   await inTime(client.connect(), timeoutMs).catch(async (error: unknown) => {
+    const reason = said ?? error;
     if (client.isOpen) await close();
-    throw error;
+    throw reason;
   });
   return { client, close };
 }
