@@ -1,3 +1,4 @@
+import { fieldOf } from '@quorate/patterns/base';
 import type { Fence } from './ports.ts';
 
 /** Stable codes; each has a row in `docs/errors.md`. */
@@ -44,8 +45,7 @@ export class EngineError extends Error {
 }
 
 /** Also one of another copy of this package, as bundlers make them. */
-export const isEngineError = (error: unknown): error is EngineError =>
-  (error as Error | undefined)?.name === 'EngineError';
+export const isEngineError = (error: unknown): error is EngineError => fieldOf(error, 'name') === 'EngineError';
 
 /** For the error of a repetition, when an earlier copy may have had its effect. */
 export function asUnknown(error: EngineError): EngineError {

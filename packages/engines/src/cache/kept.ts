@@ -1,4 +1,4 @@
-import { reasonOf } from '@quorate/patterns/base';
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { cutTo } from '../engine-error.ts';
 import type { Stored, Taken } from '../ports.ts';
 
@@ -59,11 +59,10 @@ const MARKS = ['code', 'status', 'statusCode', 'retryable', 'retryAfterMs', 'out
 const MESSAGE_MAX = 20_000;
 
 export function failureOf(error: unknown): Failure {
-  const fields = Object(error) as Partial<Failure> & Record<string, unknown>;
-  const marks = MARKS.filter((mark) => ['string', 'number', 'boolean'].includes(typeof fields[mark]));
+  const marks = MARKS.map((mark) => [mark, fieldOf(error, mark)]);
   return {
-    name: String(fields.name ?? 'Error'),
-    message: cutTo(String(fields.message ?? reasonOf(error)), MESSAGE_MAX),
-    ...Object.fromEntries(marks.map((mark) => [mark, fields[mark]])),
+    name: String(fieldOf(error, 'name') ?? 'Error'),
+    message: cutTo(String(fieldOf(error, 'message') ?? reasonOf(error)), MESSAGE_MAX),
+    ...Object.fromEntries(marks.filter(([, value]) => ['string', 'number', 'boolean'].includes(typeof value))),
   };
 }

@@ -1,5 +1,5 @@
 /** Errors that no caller sees. A cache must not be what a program fails for. */
-import { reasonOf } from '@quorate/patterns/base';
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 
 type Listener = (key: string, error: unknown) => unknown;
@@ -18,7 +18,7 @@ export function tellingErrors(
   const listener = onError ?? warningOfRefusal(name, closing);
   return (key, error) => {
     // No news to who closes it.
-    if (closing.aborted && [error, (error as Error | undefined)?.cause].includes(closing.reason)) return;
+    if (closing.aborted && [error, fieldOf(error, 'cause')].includes(closing.reason)) return;
     const tell = async (): Promise<unknown> => listener(key, error);
     tell().catch((thrown: unknown) => warn(`onError of a cache failed: ${reasonOf(thrown)}`));
   };

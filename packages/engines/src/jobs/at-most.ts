@@ -1,4 +1,4 @@
-import { Instant } from '@quorate/patterns/base';
+import { fieldOf, Instant } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import type { Held } from '../lock/held.ts';
 import type { EngineEnv } from '../world.ts';
@@ -33,10 +33,9 @@ export async function atMost<T, Tx>(
   } catch (error) {
     if (held.signal.reason !== late) throw error;
     // Whatever it makes of its signal.
-    const { cause, retryAfterMs } = Object(error);
-    throw error === late || cause === late
-      ? late
-      : new EngineError(late.code, late.message, { cause: error, retryAfterMs });
+    if (error === late || fieldOf(error, 'cause') === late) throw late;
+    const retryAfterMs = fieldOf(error, 'retryAfterMs') as number;
+    throw new EngineError(late.code, late.message, { cause: error, retryAfterMs });
   } finally {
     timer?.[Symbol.dispose]();
   }

@@ -2,7 +2,7 @@
  * What is kept of a job, in one record: up to when everything that was due has been dealt with, and its last runs. Who writes it has the lease of the job, and the
  * record decides: so a time is never dealt with twice, however late somebody comes. Pure.
  */
-import { reasonOf } from '@quorate/patterns/base';
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { cutTo } from '../engine-error.ts';
 import type { Calendar } from './calendar.ts';
 
@@ -220,7 +220,7 @@ function failed({ token: _, ...run }: KeptRun, now: number, error: string): Kept
 }
 
 export function textOf(error: unknown): string {
-  const text = error instanceof Error ? `${error.name}: ${reasonOf(error)}` : reasonOf(error);
+  const text = error instanceof Error ? `${fieldOf(error, 'name') ?? 'Error'}: ${reasonOf(error)}` : reasonOf(error);
   return text.length > ERROR_MAX ? `${cutTo(text, ERROR_MAX)}…` : text;
 }
 

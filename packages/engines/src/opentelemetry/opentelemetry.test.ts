@@ -2,6 +2,7 @@ import { context, SpanStatusCode, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { memory } from '../memory/index.ts';
 import { everything } from '../operations/everything.fixture.ts';
 import { traceOperations } from './opentelemetry.ts';
 
@@ -47,4 +48,15 @@ test('each operation is a span, and what the application does in its midst is wi
 
 test('what is no tracer is refused at once', () => {
   expect(() => traceOperations({ tracer: {} as never })).toThrow('getTracer()');
+});
+
+test('an error whose getter throws fails its span, and nothing else', async () => {
+  const exporter = new InMemorySpanExporter();
+  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
+  using _ = traceOperations({ tracer });
+  const error = Object.defineProperty(new Error('away'), 'code', { get: () => JSON.parse('') });
+  await using shared = memory();
+  await shared.once('k', () => Promise.reject(error)).catch(() => {});
+  const span = exporter.getFinishedSpans().find(({ name }) => name === 'quorate once');
+  expect(span?.status).toEqual({ code: SpanStatusCode.ERROR, message: 'away' });
 });

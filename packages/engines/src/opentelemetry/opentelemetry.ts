@@ -61,8 +61,13 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
       span.setAttribute('quorate.outcome', outcome);
       if (outcome === 'failed') {
         const error = call.error instanceof Error ? call.error : new Error(reasonOf(call.error));
-        span.recordException(error);
-        span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
+        try {
+          span.recordException(error);
+          span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
+        } catch {
+          // A getter of the error has thrown, which here would end the process.
+          span.setStatus({ code: SpanStatusCode.ERROR, message: reasonOf(error) });
+        }
       }
       span.end();
     };

@@ -1,3 +1,4 @@
+import { fieldOf } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
 import { channelOf, OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
 
@@ -14,7 +15,7 @@ const WORK: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'cache.fill
 function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const { result } = call;
   // Node.js hands on the reason of a signal within an error of its own.
-  const { name, cause } = Object(call.error) as Partial<Error>;
+  const [name, cause] = [fieldOf(call.error, 'name'), fieldOf(call.error, 'cause')];
   const error = name === 'AbortError' && cause instanceof EngineError ? cause : call.error;
   const takes = kind === 'lock.take' || kind === 'limit.take';
   if ('error' in call) {

@@ -1,5 +1,5 @@
 /** What an application says of its sagas, as a plan of the kernel. */
-import { reasonOf } from '@quorate/patterns/base';
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
@@ -86,7 +86,7 @@ const OPERATION = new Operation('saga.step');
  * under a new key, and nobody would undo it. So that of a lock, a limit or a breaker is never believed, and after `once` has written, only a refusal of the application's own.
  */
 function ofWholeStep(error: unknown): unknown {
-  const { outcome, retryable } = Object(error) as { readonly outcome?: unknown; readonly retryable?: unknown };
+  const [outcome, retryable] = [fieldOf(error, 'outcome'), fieldOf(error, 'retryable')];
   const isRefusal = retryable === false && !isOfOurCall(error);
   const mayPass = retryable === false && !isFinal(error);
   if (!mayPass && (outcome !== 'not-applied' || isRefusal)) return error;

@@ -4,6 +4,7 @@ export { binaryFromBytes, bytesFromBinary } from './binary.ts';
 export { type Brand, Instant, WallTime } from './brand.ts';
 export { ByteReader, BytesError, ByteWriter, uintSize } from './bytes.ts';
 export { clear } from './clear.ts';
+export { fieldOf } from './field-of.ts';
 export { isBytes } from './is-bytes.ts';
 export { isPlain } from './is-plain.ts';
 export { ANSWER_MS, type Kernel, type KernelRun, type KernelSubject, tryKernel } from './kernel-trial.ts';

@@ -1,3 +1,6 @@
+import { fieldOf } from './field-of.ts';
+
+const FIELDS = ['message', 'errors', 'cause', 'code', 'name'];
 /** Who wraps an error in itself says it once. */
 const DEPTH_MAX = 5;
 
@@ -7,20 +10,15 @@ const DEPTH_MAX = 5;
  */
 export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
   try {
-    const { message, errors, cause, code } = Object(error) as {
-      readonly message?: unknown;
-      readonly errors?: unknown;
-      readonly cause?: unknown;
-      readonly code?: unknown;
-    };
+    const [message, errors, cause, code, name] = FIELDS.map((field) => fieldOf(error, field));
     let text = typeof message === 'string' ? message : '';
     if (text === '' && Array.isArray(errors) && depth > 0)
       text = errors.map((each) => reasonOf(each, depth - 1)).join(', ');
     // Work has failed, and then the end of its `using` too.
-    const { name, suppressed, error: later } = Object(error);
+    const { suppressed, error: later } = Object(error);
     if (name === 'SuppressedError' && depth > 0)
       text = `${reasonOf(suppressed, depth - 1)}, then ${reasonOf(later, depth - 1)}`;
-    if (text === '') text = String(code ?? (error instanceof Error ? error.name : error));
+    if (text === '') text = String(code ?? (error instanceof Error ? name : error));
     if (text === '[object Object]') text = jsonOf(error as object);
     if (text === '[object Response]') text = `status ${Object(error).status}`;
     // It is written into journals and tables, which refuse what is too large.

@@ -8,7 +8,7 @@
  *
  * No isolation: others see what the steps did before the saga has ended. Two runs of one saga at a time do no harm: the log takes one of them.
  */
-import { assert, reasonOf } from '../base/index.ts';
+import { assert, fieldOf, reasonOf } from '../base/index.ts';
 import type { SagaPlan, SagaScope } from './saga-plan.ts';
 import {
   advanceSaga,
@@ -158,14 +158,12 @@ class SagaRun<I, R> {
       if (step.kind === 'compensatable') await step.compensate(scope, { ...call, undoes });
       return { kind: 'done', step: step.name, direction };
     } catch (error) {
-      // Anything may be thrown, and nothing too.
-      const { outcome, retryable } = (error ?? {}) as { outcome?: unknown; retryable?: unknown };
       const why = reasonOf(error);
       if (this.#world.isStopping?.() === true)
         return { kind: 'unknown', step: step.name, direction, isFinal: false, why, isInterrupted: true };
-      const isFinal = retryable === false;
+      const isFinal = fieldOf(error, 'retryable') === false;
       // That a repetition was refused says nothing of the request that it repeats.
-      const isCertain = outcome === 'not-applied' && (isFinal || !action.isRepeat);
+      const isCertain = fieldOf(error, 'outcome') === 'not-applied' && (isFinal || !action.isRepeat);
       return { kind: isCertain ? 'failed' : 'unknown', step: step.name, direction, isFinal, why };
     }
   }

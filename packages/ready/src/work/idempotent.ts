@@ -1,3 +1,4 @@
+import { fieldOf } from '@quorate/patterns/base';
 import { IdempotencyKeys } from '@quorate/patterns/transactions';
 import { ownCopy } from '../calls/own-copy.ts';
 import { successful } from '../platform/answers.ts';
@@ -101,7 +102,5 @@ function wasRefused(value: unknown, mayRepeat: (error: unknown) => boolean): boo
 }
 
 function hadNoEffect(error: unknown): boolean {
-  return (
-    typeof error === 'object' && error !== null && (error as { readonly outcome?: unknown }).outcome === 'not-applied'
-  );
+  return fieldOf(error, 'outcome') === 'not-applied';
 }

@@ -1,5 +1,5 @@
 /** Runs `OutboxRelay` over a list or a table: it has the order, the attempts and the waits; here is what is done. */
-import { Instant, OwnContext } from '@quorate/patterns/base';
+import { fieldOf, Instant, OwnContext, reasonOf } from '@quorate/patterns/base';
 import { Call, type CallContext } from '@quorate/patterns/resilience';
 import {
   type OutboxEntry,
@@ -199,9 +199,9 @@ export class Sender<M> implements OutboxSender {
 const NOTHING = (): void => {};
 
 function isFinal(error: unknown): boolean {
-  return typeof error === 'object' && error !== null && (error as { readonly retryable?: unknown }).retryable === false;
+  return fieldOf(error, 'retryable') === false;
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return String(fieldOf(error, 'message') ?? reasonOf(error));
 }

@@ -31,6 +31,15 @@ describe('an outbox', () => {
     expect(sent).toEqual(['one', 'two', 'two', 'three']);
     expect(messages).toEqual([]);
   });
+  test('tries again after an error that is no text, and whose getter throws', () =>
+    simulated(async (env) => {
+      const errors = [Object.create(null, { retryable: { get: () => JSON.parse('') } })];
+      const messages = ['one'];
+      const publish = (): unknown => errors.length > 0 && Promise.reject(errors.pop());
+      const relay = outbox(messages, publish, { env, giveUp: () => expect.unreachable() });
+      await relay.idle();
+      expect([errors, messages]).toEqual([[], []]);
+    }));
   test('tries a message until it is taken, and keeps those of its key behind it, but no others', () =>
     simulated(async (env) => {
       let failures = 3;

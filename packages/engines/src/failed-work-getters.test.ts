@@ -1,0 +1,62 @@
+import { describe, expect, test, vi } from 'vitest';
+import { Coordinator } from './coordinator.ts';
+import { observe } from './operations/observe.ts';
+import { simulated } from './simulated.fixture.ts';
+import { pause } from './world.ts';
+
+const FIELDS = ['name', 'message', 'code', 'cause', 'status', 'retryable', 'retryAfterMs', 'outcome'];
+
+describe.each(FIELDS)('an error of work whose getter for %s throws', (field) => {
+  const error = Object.defineProperty(new Error('away'), field, {
+    get() {
+      throw new TypeError('there is no response');
+    },
+  });
+  const fail = (): never => {
+    throw error;
+  };
+
+  test('ends no relay: the message is tried again, and parked', () =>
+    simulated(async (shared, env) => {
+      using _ = observe(() => () => {});
+      const [outbox, deliver] = [shared.outbox(), vi.fn(fail)];
+      await outbox.send(undefined as never, { key: 'k', body: 1 });
+      const relaying = outbox.relay(deliver, { attemptsMax: 2 });
+      await pause(env, 10_000);
+      const why = field === 'message' ? 'Error' : 'away';
+      expect([deliver.mock.calls.length, await outbox.parked()]).toMatchObject([2, [{ why }]]);
+      await shared.close();
+      await relaying;
+    }));
+
+  test('has its saga undone', () =>
+    simulated(async (shared) => {
+      const compensate = vi.fn();
+      const { kind } = await shared.sagas('orders', [{ name: 'pay', run: fail, compensate }]).run('a', 1);
+      expect([kind, compensate.mock.calls.length]).toEqual(['compensated', 1]);
+    }));
+
+  test.each([{}, { runMaxMs: 10 }])('is the end of its job: %o', (options) =>
+    simulated(async (shared, env) => {
+      const onError = vi.fn();
+      const work = (): Promise<never> => pause(env, 20).then(fail);
+      const job = await shared.job('report', { everyMs: 1e12, attemptsMax: 1, onError, ...options }, work);
+      await job.runNow();
+      await pause(env, 1000);
+      expect(await job.history()).toMatchObject([
+        { outcome: 'failed', error: expect.not.stringContaining('response') },
+      ]);
+      expect(onError).toHaveBeenCalledOnce();
+    }),
+  );
+
+  test('reaches the caller of a cache, and at once those of other instances', () =>
+    simulated(async (shared, env, engine) => {
+      const load = vi.fn(() => pause(env, 200).then(fail));
+      const since = env.clock.monotonic();
+      const caches = [shared, new Coordinator(engine, env)].map((each) => each.cache('rates', load, { freshMs: 1000 }));
+      const own = await Promise.all(caches.map((cache) => cache.get('EUR').catch((thrown) => thrown === error)));
+      expect([own, load.mock.calls.length]).toEqual([[true, false], 1]);
+      expect(env.clock.monotonic() - since).toBeLessThan(1000);
+    }));
+});
