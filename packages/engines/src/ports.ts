@@ -55,7 +55,7 @@ export interface Leases {
   readonly obstacle?: string | undefined;
   /** A lease has the time that it was given with: renewing makes it neither longer nor shorter. */
   readonly isTimeFixed?: boolean;
-  /** Where questions wait for a few connections: so many attempts ask at a time. */
+  /** So many attempts ask at a time: in the client's queue, renewals wait behind them. Without it, all do. */
   readonly takesMax?: number;
   /** Asked again by the attempt that has the lease, it gives the same token and the full time once more: so a lost answer costs nothing. */
   take(request: TakeRequest): Promise<Taken>;

@@ -2,8 +2,33 @@ import { setTimeout } from 'node:timers/promises';
 import type { Coordinator } from '@quorate/engines';
 import { expect, test } from 'vitest';
 
+/** For engines whose client would send all that it is given, before any renewal. */
+export async function expectFewLeavers(shared: Coordinator): Promise<void> {
+  const { leases } = shared.engine;
+  const take = leases.take.bind(leases);
+  let [underWay, most] = [0, 0];
+  leases.take = async (request) => {
+    most = Math.max(most, ++underWay);
+    await setTimeout(500);
+    return take(request).finally(() => underWay--);
+  };
+  const impatience = new AbortController();
+  const takes = Array.from({ length: 1000 }, (_, i) => shared.lock(`left ${i}`).take({ signal: impatience.signal }));
+  await setTimeout(0);
+  impatience.abort();
+  await Promise.allSettled(takes);
+  await shared.lock('patient').run(() => {});
+  expect(most).toBe(leases.takesMax);
+  await expect.poll(() => shared.locks('left '), { timeout: 20_000 }).toEqual([]);
+}
+
 /** For engines that keep their waiters in order. */
 export function testNoHerd(open: () => Coordinator | Promise<Coordinator>): void {
+  test('of many who give up at different locks, few have asked', async () => {
+    await using shared = await open();
+    await expectFewLeavers(shared);
+  });
+
   test('a lock that is given back wakes the next in line alone, also behind one who has left', async () => {
     await using shared = await open();
     const { leases } = shared.engine;

@@ -9,6 +9,7 @@ import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { whileAwake } from './awake.fixture.ts';
 import { testCases } from './cases.fixture.ts';
+import { expectFewLeavers } from './herd.fixture.ts';
 import { expectToAskWithinTurn } from './missed-turn.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
@@ -362,3 +363,15 @@ function testServer(program: string): void {
     });
   });
 }
+
+test.skipIf(programs.length === 0)('of many who give up at different locks, few have asked', async () => {
+  const server = await RedisServer.start(programs[0]!);
+  const opened = await drivers['ioredis']!(server.port);
+  try {
+    await using shared = sharedBy(opened, {});
+    await expectFewLeavers(shared);
+  } finally {
+    opened.close();
+    await server.stop();
+  }
+});

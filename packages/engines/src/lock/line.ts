@@ -9,8 +9,6 @@ const WANTED_MAX = 10_000;
 const NEEDS_MAX_MS = 250;
 /** With each turn that has gone well: one slow answer is not to count for ever. */
 const NEEDS_KEPT = 0.9;
-/** Of one name. The next need not wait for a question that hangs; but callers may give up faster than the engine can take and remove their places. */
-const LEAVERS_MAX = 8;
 
 interface Waiter {
   readonly signal: AbortSignal | undefined;
@@ -41,8 +39,6 @@ export class Lines {
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   readonly #leaving = new Set<Promise<unknown>>();
-  /** By name, how many who were first have given up, and are not out of the engine yet. */
-  readonly #leavers = new Map<string, number>();
   /** When this process gave back what others want, too. */
   readonly #wanted = new LruMap<number>(WANTED_MAX);
   readonly #brake: (() => Promise<void>) | undefined;
@@ -89,20 +85,6 @@ export class Lines {
     this.#leaving.add(giving);
     giving.then(over, over);
     return giving;
-  }
-
-  /** For the first, who has given up: takes his way `out` at once, or behind many like him when he has `left` the engine. */
-  makeWay(name: string, out: () => void, left: Promise<unknown>): void {
-    const before = this.#leavers.get(name) ?? 0;
-    this.#leavers.set(name, before + 1);
-    const over = (): void => {
-      const others = this.#leavers.get(name)! - 1;
-      if (others === 0) this.#leavers.delete(name);
-      else this.#leavers.set(name, others);
-      out();
-    };
-    left.then(over, over);
-    if (before < LEAVERS_MAX) out();
   }
 
   /** When all who are leaving now have left, or have failed to. */

@@ -198,8 +198,7 @@ export class Lock<Tx = never> {
       });
     } finally {
       if (abort !== undefined) for (const each of [signal, lines.closing]) offAbort(each, abort);
-      if (held === undefined && leaving !== undefined) lines.makeWay(this.name, leave, leaving);
-      else if (held === undefined) leave();
+      if (held === undefined) leave();
       if (leaving === undefined) outOfQueue?.();
     }
   }

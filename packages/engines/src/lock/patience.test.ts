@@ -103,27 +103,3 @@ test.each(['lockAll', 'write'])('%s waits on through outages, however many', (ki
     expect(await ending).toBe('had');
   }),
 );
-
-test('callers who give up faster than the engine answers have few questions under way, and leave nothing', () =>
-  simulated(async (shared, env, { leases }) => {
-    await leases.take({ name: 'x', attempt: 'another', ttlMs: 5000, waits: false });
-    const take = leases.take.bind(leases);
-    let [underWay, most] = [0, 0];
-    leases.take = async (request) => {
-      most = Math.max(most, ++underWay);
-      await pause(env, 200);
-      underWay -= 1;
-      return take(request);
-    };
-    const ends: Promise<unknown>[] = [];
-    for (; ends.length < 1000; await pause(env, 1)) {
-      const [impatience, since] = [new AbortController(), env.clock.monotonic()];
-      void pause(env, 30).then(() => impatience.abort());
-      const taking = shared.lock('x').take({ signal: impatience.signal });
-      ends.push(taking.catch(() => Math.round(env.clock.monotonic() - since)));
-    }
-    expect(new Set(await Promise.all(ends))).toEqual(new Set([30]));
-    expect(most).toBe(9);
-    await pause(env, 5000);
-    expect(await shared.lock('x').tryTake()).toBeDefined();
-  }));

@@ -97,6 +97,7 @@ const HOLDER = scriptOf(`return redis.call('hget', KEYS[1], 'token') or ''`);
 const whole = (ms: number): string => String(Math.ceil(ms));
 
 export class RedisLeases implements Leases {
+  readonly takesMax = 256;
   readonly #run: Run;
   readonly #keys: Keys;
   readonly #awaited = new Awaited();

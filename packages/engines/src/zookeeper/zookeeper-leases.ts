@@ -41,6 +41,7 @@ const NODE_BYTES = LENGTH_BYTES + 36;
 
 export class ZooKeeperLeases implements Leases {
   readonly isTimeFixed = true;
+  readonly takesMax = 64;
   readonly #sessions: Sessions;
   readonly #prefix: string;
   readonly #clock: Clock;
