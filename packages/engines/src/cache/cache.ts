@@ -51,6 +51,14 @@ interface Known<V> {
 interface Look {
   readonly taken: Taken;
   readonly stored: Stored | undefined;
+  /** For the lease of another: what is left of it may count from then. */
+  readonly askedAt?: number;
+}
+
+/** A slow answer must not make a value last longer. */
+function asOf(now: number, { taken, askedAt }: Look): Taken {
+  if (taken.kind === 'taken' || askedAt === undefined) return taken;
+  return { ...taken, retryAfterMs: Math.max(0, taken.retryAfterMs - (now - askedAt)) };
 }
 
 const LOOK_MIN_MS = 20;
@@ -226,7 +234,7 @@ export class Cache<V> {
       const look = await this.#inTurn(name, attempt, known, waited).catch((error) => this.#onError(key, error));
       if (look === undefined && !isWanted()) throw GIVEN_UP;
       if (look === undefined) return this.#fetchAlone(key, 0n, 0);
-      const { taken, stored } = look;
+      const [taken, stored] = [asOf(env.clock.monotonic(), look), look.stored];
       const present = stored && decode<V>(stored);
       const kept = present?.isForgotten === true ? undefined : present;
       found.gone = kept === undefined ? known : undefined;
@@ -370,10 +378,8 @@ export class Cache<V> {
     const taken = await this.#fetchers.take(name, attempt, this.#place.lines.closing);
     try {
       const stored = await this.#records.get(name);
-      const tookMs = this.#place.env.clock.monotonic() - askedAt;
-      if (taken.kind === 'busy' && tookMs > ENGINE_MS)
-        return { taken: { ...taken, retryAfterMs: Math.max(0, taken.retryAfterMs - tookMs) }, stored };
-      if (taken.kind === 'busy' || !isTooEarly(stored)) return { taken, stored };
+      if (taken.kind === 'busy') return { taken, stored, askedAt };
+      if (!isTooEarly(stored)) return { taken, stored };
       await this.#leases.release(name, attempt);
       return { taken: NOT_YET, stored };
     } catch (error) {

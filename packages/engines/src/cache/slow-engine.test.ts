@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import { encode } from './kept.ts';
@@ -83,3 +84,18 @@ test('a failure of before an outage brings back no value that is older than one 
     await pause(env, 100);
     expect([...given, await cache.get('k')]).toEqual(['old', 'old', 'new', 'new']);
   }));
+
+test.each([300, 1700])('an answer that takes %d ms makes no value last longer', (lateMs) =>
+  simulated(async (shared, env, engine) => {
+    const open = (each: Coordinator) => each.cache('c', () => env.clock.monotonic(), { freshMs: 3000 });
+    const bornAt = await open(new Coordinator(engine, env)).get('k');
+    const take = engine.leases.take.bind(engine.leases);
+    vi.spyOn(engine.leases, 'take').mockImplementationOnce((request) =>
+      take(request).finally(() => pause(env, lateMs)),
+    );
+    const cache = open(shared);
+    expect(await cache.get('k')).toBe(bornAt);
+    await pause(env, bornAt + 3010 - env.clock.monotonic());
+    expect(await cache.get('k')).toBeGreaterThan(bornAt);
+  }),
+);
