@@ -58,6 +58,8 @@ export function certificateFault(
   }
   if (code === 'ERR_OSSL_BAD_DECRYPT' || message === 'mac verify failure')
     return fault('refused', `${option}.passphrase is missing or wrong: ${message}`);
+  if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH')
+    return fault('refused', `${option}.key is not the key of ${option}.cert: was only one of them renewed?`);
   if (/^ERR_OSSL_(?:PEM|X509|UNSUPPORTED)/.test(String(code)))
     return fault(
       'refused',

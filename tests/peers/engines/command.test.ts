@@ -1,9 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, symlink } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { mysql } from '@quorate/engines/mysql';
 import { postgres } from '@quorate/engines/postgres';
 import { redis } from '@quorate/engines/redis';
@@ -12,6 +9,7 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Ended, quorate } from '../../chaos/quorate-command.ts';
+import { applicationWith } from './application.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
@@ -26,14 +24,6 @@ const objects = ({ out }: Ended): unknown[] =>
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as unknown);
-
-async function applicationWith(name: string): Promise<string> {
-  const cwd = await mkdtemp(join(tmpdir(), 'quorate-application-'));
-  await mkdir(join(cwd, 'node_modules'));
-  const installed = fileURLToPath(new URL(`../../../node_modules/${name}`, import.meta.url));
-  await symlink(installed, join(cwd, 'node_modules', name.replace(/-\d$/, '')));
-  return cwd;
-}
 
 describe.skipIf(programs === undefined)('the command line shows what applications share on PostgreSQL', () => {
   let server: PostgresServer;
@@ -85,7 +75,6 @@ describe.skipIf(programs === undefined)('the command line shows what application
       await expect.poll(waiting, { timeout: 10_000 }).toMatchObject({ rowCount: 0 });
     } finally {
       client.release(true);
-      await rm(cwd, { recursive: true });
     }
   });
 
@@ -130,7 +119,6 @@ describe.skipIf(programs === undefined)('the command line shows what application
       const address = `postgres://postgres@127.0.0.1:${pooler.port}/postgres`;
       const ended = await quorate(['sagas', '--json', '--prefix', `of ${name}`, '--engine', address], { cwd });
       await pooler.stop();
-      await rm(cwd, { recursive: true });
       expect([ended.err, objects(ended).length]).toEqual(['', 100]);
     },
   );
@@ -233,7 +221,6 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     const address = `redis://127.0.0.1:${(silent.address() as AddressInfo).port}`;
     const ended = await quorate(['locks', '--timeout', '1', '--engine', address], { cwd });
     silent.close();
-    await rm(cwd, { recursive: true });
     expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('no answer') });
   });
 
@@ -265,7 +252,6 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     } finally {
       client.disconnect();
       await cluster.stop();
-      await rm(cwd, { recursive: true });
     }
   });
 });

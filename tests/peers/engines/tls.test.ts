@@ -14,8 +14,10 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { createClient } from 'redis';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { quorate } from '../../chaos/quorate-command.ts';
 import { freePorts } from '../../free-ports.ts';
 import { type OwnServer, program } from '../own-server.fixture.ts';
+import { applicationWith } from './application.fixture.ts';
 import { Authority, type Certificate } from './certificates.fixture.ts';
 import { Member } from './clusters.fixture.ts';
 import { PostgresServer, postgresPrograms, unprivileged } from './postgres-server.fixture.ts';
@@ -59,6 +61,12 @@ describe('over TLS', () => {
     }
   }
 
+  async function expectListed(engine: string, cwd?: string): Promise<void> {
+    const flags = ['--tls-ca', authority.caFile, '--tls-cert', client.certFile, '--tls-key', client.keyFile];
+    const ended = await quorate(['locks', '--timeout', '30', '--engine', engine, ...flags], { ...(cwd && { cwd }) });
+    expect(ended).toMatchObject({ status: 0, err: '', out: expect.stringContaining('TOKEN') });
+  }
+
   /** Asks as each kind of client does that is set up wrongly. */
   async function refusesStrangers(name: string, open: (tls?: object) => Coordinator<never>): Promise<void> {
     const { ca } = authority;
@@ -98,6 +106,12 @@ describe('over TLS', () => {
       await expect(locked(open({ ca: authority.ca }))).rejects.toThrow(
         /asks for a certificate .* tls\.cert and tls\.key, or renew them$/,
       );
+      await expect(locked(open({ ca: authority.ca, cert: client.cert, key: server.key }))).rejects.toThrow(
+        'not the key',
+      );
+      await expectListed(`etcd://127.0.0.1:${port}`);
+      const stranger = await quorate(['locks', '--engine', `etcds://127.0.0.1:${port}`]);
+      expect(stranger).toMatchObject({ status: 1, err: expect.stringContaining('give that CA as --tls-ca') });
 
       await member.kill();
       member.set(etcdPath!, flags(authority.issue('old', 'IP:127.0.0.1', { days: -1 })));
@@ -134,6 +148,7 @@ describe('over TLS', () => {
     await refusesStrangers('ZooKeeper', (tls = {}) =>
       zookeeper({ endpoints: [`127.0.0.1:${port}`], ttlMinMs: 1000, tls }),
     );
+    await expectListed(`zookeeper://127.0.0.1:${port}`);
     const { cert, key } = client;
     const stranger = createServer({ cert, key }).listen(0, '127.0.0.1');
     onTestFinished(() => void stranger.close());
@@ -170,6 +185,10 @@ describe('over TLS', () => {
         .run(() => 'done'),
     ).toBe('done');
     own.disconnect();
+    await place.ask('config', 'set', 'tls-auth-clients', 'yes');
+    for (const name of ['ioredis', 'redis'])
+      await expectListed(`redis://${place.host}:${port}`, await applicationWith(name));
+    await place.ask('config', 'set', 'tls-auth-clients', 'no');
     // Both go on trying, and tell what is wrong only to those who listen.
     const strangers = [
       new Redis({ port, host: place.host, tls: {} }),

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Coordinator } from '@quorate/engines';
 import { SettingsError } from '../settings-error.ts';
+import { type ClientTlsFlags, clientTlsOf } from '../tls-settings.ts';
+import { engineTlsOf } from './engine-tls.ts';
 import { uriForMysql2 } from './mysql-uri.ts';
 import { withPg, withPostgresJs } from './postgres-clients.ts';
 import { type Module, withIoredis, withNodeRedis } from './redis-clients.ts';
@@ -18,6 +20,7 @@ interface EngineAccess {
   /** Schema or prefix, when the application gives one. */
   readonly prefix: string | undefined;
   readonly timeoutMs: number;
+  readonly tlsFlags?: ClientTlsFlags;
 }
 
 /** Where packages are looked for: in the application that one stands in, and beside this command. */
@@ -60,12 +63,17 @@ async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<O
   return { shared: postgres(client, options) as Coordinator<never>, close };
 }
 
-async function openRedis({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
+async function openRedis({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
   expectOneHost(url, 'of Redis: of a cluster, that of any node');
   const { redis } = await import('@quorate/engines/redis');
   const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
   const [name, library] = await installed(['ioredis', 'redis']);
-  const { client, close } = await (name === 'ioredis' ? withIoredis : withNodeRedis)(library, url, timeoutMs);
+  const { client, close } = await (name === 'ioredis' ? withIoredis : withNodeRedis)(
+    library,
+    url,
+    timeoutMs,
+    engineTlsOf(tlsFlags),
+  );
   return { shared: redis(client, options), close };
 }
 
@@ -93,35 +101,38 @@ const hostsOf = ({ host }: URL, port: number): string[] =>
 const userOf = ({ username, password }: URL): { username?: string; password?: string } =>
   username === '' ? {} : { username: decodeURIComponent(username), password: decodeURIComponent(password) };
 
-const schemeOf = ({ protocol }: URL): string => (protocol.endsWith('s:') ? 'https' : 'http');
+/** What etcd, Consul and ZooKeeper are all given. */
+function placeOf({ url, prefix, tlsFlags = {} }: EngineAccess, port: number, schemes: readonly [string, string]) {
+  const tls = engineTlsOf(tlsFlags) ?? (url.protocol.endsWith('s:') ? {} : undefined);
+  const endpoints = hostsOf(url, port).map((host) => `${schemes[tls === undefined ? 0 : 1]}${host}`);
+  return { endpoints, ...(prefix !== undefined && { prefix }), ...(tls && { tls }) };
+}
 
-async function openEtcd({ url, prefix }: EngineAccess): Promise<OpenEngine> {
+const HTTP = ['http://', 'https://'] as const;
+
+async function openEtcd(access: EngineAccess): Promise<OpenEngine> {
   const { etcd } = await import('@quorate/engines/etcd');
-  const endpoints = hostsOf(url, 2379).map((host) => `${schemeOf(url)}://${host}`);
-  return { shared: etcd({ endpoints, ...userOf(url), ...(prefix !== undefined && { prefix }) }), close: () => {} };
+  return { shared: etcd({ ...placeOf(access, 2379, HTTP), ...userOf(access.url) }), close: () => {} };
 }
 
-async function openConsul({ url, prefix }: EngineAccess): Promise<OpenEngine> {
+async function openConsul(access: EngineAccess): Promise<OpenEngine> {
   const { consul } = await import('@quorate/engines/consul');
-  const endpoints = hostsOf(url, 8500).map((host) => `${schemeOf(url)}://${host}`);
-  const token = decodeURIComponent(url.password || url.username);
-  const access = { endpoints, ...(token !== '' && { token }), ...(prefix !== undefined && { prefix }) };
-  return { shared: consul(access), close: () => {} };
+  const token = decodeURIComponent(access.url.password || access.url.username);
+  return { shared: consul({ ...placeOf(access, 8500, HTTP), ...(token !== '' && { token }) }), close: () => {} };
 }
 
-async function openZooKeeper({ url, prefix }: EngineAccess): Promise<OpenEngine> {
+async function openZooKeeper(access: EngineAccess): Promise<OpenEngine> {
   const { zookeeper } = await import('@quorate/engines/zookeeper');
-  const { username, password } = userOf(url);
+  const { username, password } = userOf(access.url);
   const digest = username === undefined ? {} : { digest: `${username}:${password}` };
-  const endpoints = hostsOf(url, 2181);
-  return { shared: zookeeper({ endpoints, ...digest, ...(prefix !== undefined && { prefix }) }), close: () => {} };
+  return { shared: zookeeper({ ...placeOf(access, 2181, ['', '']), ...digest }), close: () => {} };
 }
 
-async function openQuorate({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
+async function openQuorate({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
   const [{ quorate }, { connect }] = await Promise.all([import('@quorate/engines/quorate'), import('../connect.ts')]);
   const { username: user, password } = userOf(url);
   const login = user && password ? { user, password } : {};
-  const client = await connect({ endpoints: hostsOf(url, 7410), timeoutMs, ...login });
+  const client = await connect({ endpoints: hostsOf(url, 7410), timeoutMs, ...login, tls: clientTlsOf(tlsFlags) });
   return { shared: quorate(client, prefix === undefined ? {} : { prefix }), close: () => client.close() };
 }
 
@@ -137,6 +148,7 @@ const OPENERS: Readonly<Record<string, (access: EngineAccess) => Promise<OpenEng
   consul: openConsul,
   consuls: openConsul,
   zookeeper: openZooKeeper,
+  zookeepers: openZooKeeper,
   quorate: openQuorate,
 };
 
@@ -168,6 +180,11 @@ export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
   // Passed over, it would show what somebody else holds, or nothing.
   if (/^(etcd|consul|zookeeper|quorate)/.test(protocol) && pathname.length > 1)
     throw new SettingsError(`--engine has no path after ${protocol}//host: give it as --prefix`);
+  // Passed over, the password might go out in plain text.
+  if (/^(postgres|mysql|mariadb)/.test(protocol) && clientTlsOf(access.tlsFlags ?? {}) !== undefined) {
+    const example = protocol.startsWith('postgres') ? 'sslmode=verify-full&sslrootcert=FILE' : 'ssl-ca=FILE';
+    throw new SettingsError(`--tls is not for ${protocol}//: say it in the address, as ?${example}`);
+  }
   return OPENERS[protocol.slice(0, -1)]!(access);
 }
 

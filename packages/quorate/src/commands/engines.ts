@@ -4,11 +4,14 @@ import type { Coordinator, JobStatus, ListOptions } from '@quorate/engines';
 import { Command, Option } from 'commander';
 import { warnOfCommandLine } from '../login.ts';
 import { SettingsError } from '../settings-error.ts';
+import type { ClientTlsFlags } from '../tls-settings.ts';
 import { columns } from './columns.ts';
+import { namingFlags } from './engine-tls.ts';
 import { openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
+import { withTlsOptions } from './tls-flags.ts';
 import { print, timeoutOption, withExamples } from './with-client.ts';
 
-interface EngineFlags {
+interface EngineFlags extends ClientTlsFlags {
   readonly engine?: string;
   readonly prefix?: string;
   readonly json: boolean;
@@ -74,7 +77,7 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
   if (url.password !== '') warnOfCommandLine(flags.engine, 'QUORATE_ENGINE');
   try {
     const timeoutMs = flags.timeout * 1000;
-    const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs });
+    const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs, tlsFlags: flags });
     try {
       // So that the error is the one that names the flag.
       const time = { timeoutMs: timeoutMs + 100 };
@@ -88,6 +91,7 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
     }
   } catch (error) {
     if (error instanceof Error) error.message = withoutSecrets(error.message, url);
+    if (error instanceof Error && error.name === 'EngineError') error.message = namingFlags(error.message);
     throw error;
   }
 }
@@ -193,13 +197,15 @@ export function engineCommands(): Command[] {
     const { name, description, argument, examples } = listing;
     const engine =
       'postgres:, redis:, valkey:, mysql:, etcd:, consul:, zookeeper: or quorate://user:password@host:port/database';
-    return withExamples(new Command(name), examples)
+    const command = withExamples(new Command(name), examples)
       .description(description)
       .argument(`[${argument[0]}]`, argument[1])
       .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
       .option('--prefix <text>', 'the schema, database or prefix that the application gives, if it does')
       .option('--json', 'one JSON object per line', false)
-      .addOption(timeoutOption())
-      .action((given: string | undefined, flags: EngineFlags) => show(listing, given, flags));
+      .addOption(timeoutOption());
+    return withTlsOptions(command, 'for quorate: only, ').action((given: string | undefined, flags: EngineFlags) =>
+      show(listing, given, flags),
+    );
   });
 }

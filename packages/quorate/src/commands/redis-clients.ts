@@ -1,4 +1,5 @@
 /** A client of the Redis at an address; of the whole cluster, when that server is a node of one. */
+import type { EngineTls } from './engine-tls.ts';
 
 /** As JavaScript has them: their types are not installed everywhere. */
 // biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
@@ -22,15 +23,16 @@ function databaseOf(url: URL): number {
   return Number(text.replace('/', ''));
 }
 
-export async function withIoredis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
+export async function withIoredis(library: Module, url: URL, timeoutMs: number, given?: EngineTls): Promise<Connected> {
   const db = databaseOf(url);
   // Before 5.2.5 it has no name.
   const Redis = library.Redis ?? library.default;
-  const one = await ready(new Redis(url.href, { connectTimeout: timeoutMs, retryStrategy: () => null }), timeoutMs);
+  const settings = { connectTimeout: timeoutMs, retryStrategy: () => null, ...(given && { tls: given }) };
+  const one = await ready(new Redis(url.href, settings), timeoutMs);
   if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
   const { host, port, username, password, tls, connectTimeout, keyPrefix } = one.client.options;
-  const redisOptions = { username, password, db, connectTimeout, ...(tls && { tls: {} }) };
+  const redisOptions = { username, password, db, connectTimeout, ...(tls && { tls: given ?? {} }) };
   // Certificates are made out to names, which it would otherwise replace by their addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
   // The ready check asks any node, also one that is down and has nothing of ours.
@@ -57,8 +59,15 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
   return { client, close: () => client.disconnect() };
 }
 
-export async function withNodeRedis(library: Module, url: URL, timeoutMs: number): Promise<Connected> {
-  const socket = { connectTimeout: timeoutMs, reconnectStrategy: false };
+export async function withNodeRedis(
+  library: Module,
+  address: URL,
+  timeoutMs: number,
+  tls?: EngineTls,
+): Promise<Connected> {
+  // It goes by the scheme.
+  const url = tls === undefined ? address : new URL(address.href.replace(/^redis:/, 'rediss:'));
+  const socket = { connectTimeout: timeoutMs, reconnectStrategy: false, ...tls };
   const keyPrefix = url.searchParams.get('keyPrefix') || undefined;
   const database = databaseOf(url);
   const client = library.createClient({ url: url.href, socket, database, keyPrefix });

@@ -2,12 +2,12 @@ import type { TlsOptions } from '@quorate/env/node';
 import { type Command, Option } from 'commander';
 import { type ClientTlsFlags, clientTlsFrom, clientTlsOf } from '../tls-settings.ts';
 
-/** What a command needs to speak to a cluster with certificates. */
-export function withTlsOptions(command: Command): Command {
+/** What a command needs to speak to a cluster with certificates. `scope`: for what the variable counts, if not for all. */
+export function withTlsOptions(command: Command, scope: string = ''): Command {
   return command
     .option(
       '--tls <directory>',
-      'speak TLS, with ca.crt, tls.crt and tls.key of that directory (env: QUORATE_CLIENT_TLS)',
+      `speak TLS, with ca.crt, tls.crt and tls.key of that directory (${scope}env: QUORATE_CLIENT_TLS)`,
     )
     .addOption(new Option('--tls-ca <file>', 'the authorities to trust').hideHelp())
     .addOption(new Option('--tls-cert <file>', 'the certificate to show').hideHelp())

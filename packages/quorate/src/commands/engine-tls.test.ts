@@ -1,0 +1,34 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { engineTlsOf } from './engine-tls.ts';
+import { openEngine, parseEngineUrl } from './engine-url.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-engine-tls-'));
+const [pem, other] = [join(directory, 'ca.crt'), join(directory, 'notes')];
+const text = '-----BEGIN CERTIFICATE-----';
+writeFileSync(pem, text);
+writeFileSync(other, 'nothing');
+afterAll(() => rmSync(directory, { recursive: true }));
+
+test('a directory needs only its authority, and single files go before it', () => {
+  expect(engineTlsOf({})).toBeUndefined();
+  expect(engineTlsOf({ tls: directory })).toEqual({ ca: text });
+  expect(engineTlsOf({ tls: directory, tlsCert: pem, tlsKey: pem })).toEqual({ ca: text, cert: text, key: text });
+});
+
+test.each([
+  [{ tls: join(directory, 'none') }, 'ca.crt cannot be read (ENOENT)'],
+  [{ tlsCa: other }, `--tls-ca: ${other} has no certificate`],
+  [{ tlsCert: pem }, 'needs its key'],
+  [{ tlsCa: pem, tlsNames: 'a' }, '--tls-names is for quorate://'],
+])('what cannot be used is refused: %#', (flags, words) => {
+  expect(() => engineTlsOf(flags)).toThrow(words);
+});
+
+test.each(['postgres', 'mysql'])('%s is not spoken to in plain text when --tls was said', async (scheme) => {
+  const url = parseEngineUrl(`${scheme}://127.0.0.1:1`);
+  const opening = openEngine({ url, prefix: undefined, timeoutMs: 1000, tlsFlags: { tls: directory } });
+  await expect(opening).rejects.toThrow('say it in the address');
+});
