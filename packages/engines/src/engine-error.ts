@@ -44,6 +44,12 @@ export class EngineError extends Error {
   }
 }
 
+/** Of whatever was thrown. */
+export function nameOf(error: unknown): string {
+  const name = fieldOf(error, 'name');
+  return typeof name === 'string' ? name : 'Error';
+}
+
 /** Also one of another copy of this package, as bundlers make them. */
 export const isEngineError = (error: unknown): error is EngineError => fieldOf(error, 'name') === 'EngineError';
 

@@ -6,12 +6,19 @@ import { pause } from './world.ts';
 
 const FIELDS = ['name', 'message', 'code', 'cause', 'status', 'retryable', 'retryAfterMs', 'outcome'];
 
-describe.each(FIELDS)('an error of work whose getter for %s throws', (field) => {
-  const error = Object.defineProperty(new Error('away'), field, {
-    get() {
-      throw new TypeError('there is no response');
-    },
-  });
+const THROWING = {
+  get(): never {
+    throw new TypeError('there is no response');
+  },
+};
+const ODDITIES: readonly (readonly [string, string, PropertyDescriptor])[] = [
+  ...FIELDS.map((field) => [field, 'a getter that throws', THROWING] as const),
+  ['name', 'a symbol', { value: Symbol('odd') }],
+  ['message', 'an object that is no text', { value: Object.create(null) }],
+];
+
+describe.each(ODDITIES)('an error of work whose %s is %s', (field, _what, descriptor) => {
+  const error = Object.defineProperty(new Error('away'), field, descriptor);
   const fail = (): never => {
     throw error;
   };

@@ -1,5 +1,5 @@
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
-import { cutTo } from '../engine-error.ts';
+import { cutTo, nameOf } from '../engine-error.ts';
 import type { Stored, Taken } from '../ports.ts';
 
 /** As the engine has it. `at`: by the clock of who fetched it, which decides nothing but whether it may be given while a new one is on its way. */
@@ -59,10 +59,11 @@ const MARKS = ['code', 'status', 'statusCode', 'retryable', 'retryAfterMs', 'out
 const MESSAGE_MAX = 20_000;
 
 export function failureOf(error: unknown): Failure {
+  const message = fieldOf(error, 'message');
   const marks = MARKS.map((mark) => [mark, fieldOf(error, mark)]);
   return {
-    name: String(fieldOf(error, 'name') ?? 'Error'),
-    message: cutTo(String(fieldOf(error, 'message') ?? reasonOf(error)), MESSAGE_MAX),
+    name: nameOf(error),
+    message: cutTo(typeof message === 'string' ? message : reasonOf(error), MESSAGE_MAX),
     ...Object.fromEntries(marks.filter(([, value]) => ['string', 'number', 'boolean'].includes(typeof value))),
   };
 }

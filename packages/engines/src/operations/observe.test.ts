@@ -1,3 +1,4 @@
+import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, test } from 'vitest';
 import { memory } from '../memory/index.ts';
 import { observe } from './observe.ts';
@@ -5,6 +6,7 @@ import { observe } from './observe.ts';
 test.each([
   ['never ends', () => new Promise<void>(() => {})],
   ['rejects with nothing', () => Promise.reject()],
+  ['shares the refusal of a saga', () => Promise.reject(new SagaRefusal('no money'))],
 ])('a delivery that %s has failed', async (_how, deliver) => {
   const outcomes: string[] = [];
   using _ = observe((kind) => (outcome) => kind === 'outbox.deliver' && outcomes.push(outcome));

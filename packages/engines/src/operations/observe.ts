@@ -29,7 +29,7 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
       return hasGivenUp || wasAborted || isRefusal ? 'refused' : 'failed';
     }
     // The reason of a signal, or what a step was refused with.
-    return takes || name === 'SagaRefusal' ? 'refused' : 'failed';
+    return takes || (name === 'SagaRefusal' && (kind === 'saga.step' || kind === 'once')) ? 'refused' : 'failed';
   }
   if ((call as Partial<OperationCall<'once'>>).isPutOff === true) return 'refused';
   const isTaken = kind === 'lock.take' ? result !== undefined : (result as { taken?: boolean } | undefined)?.taken;

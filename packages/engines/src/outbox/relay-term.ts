@@ -51,6 +51,8 @@ const SEND_MS = 30_000;
 /** Together: a receiver may be away for an hour. */
 const ATTEMPTS_MAX = 20;
 const PAUSE_MAX_MS = 300_000;
+/** With the usual pauses, after a quarter of a minute. */
+const ATTEMPTS_UNTOLD = 4;
 
 type Delay = (attempt: number) => number;
 
@@ -110,6 +112,9 @@ export class RelayTerm<Tx, M> {
   #readTo = 0;
   #deliveries = 0;
   #hasWarned = false;
+  /** Since the last delivery that was taken. */
+  #failures = 0;
+  #hasToldFailures = false;
   #isStopping = false;
   #isAstray = false;
   #settle: () => void = () => {};
@@ -186,6 +191,7 @@ export class RelayTerm<Tx, M> {
     const out: OutboxRelayEffect<NumberedMessage>[] = [];
     const { env } = this.#parts;
     this.#kernel.step(input, env.clock.monotonic(), out);
+    if (input.kind === 'failed') this.#noteFailure(input.attempt ?? 0, input.why);
     for (const effect of out) this.#carryOut(effect, message);
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
@@ -197,6 +203,8 @@ export class RelayTerm<Tx, M> {
   #carryOut(effect: OutboxRelayEffect<NumberedMessage>, message: NumberedMessage | undefined): void {
     if (effect.kind === 'acknowledge') {
       this.#deliveries += 1;
+      this.#failures = 0;
+      this.#hasToldFailures = false;
       this.#delivered.push(message!);
       this.#removing ??= this.#remove();
       return;
@@ -350,6 +358,15 @@ export class RelayTerm<Tx, M> {
     timer[Symbol.dispose]();
     this.#step(answer, message);
     this.#leave(controller);
+  }
+
+  /** A wrong address would else be told only an hour later, by the first message that is parked. */
+  #noteFailure(attempt: number, why: string): void {
+    this.#failures += 1;
+    if (this.#hasToldFailures || this.#isStopping || Math.min(attempt, this.#failures) <= ATTEMPTS_UNTOLD) return;
+    this.#hasToldFailures = true;
+    const message = `the last ${this.#failures} deliveries of outbox ${this.#parts.outbox} have all failed: ${why}`;
+    globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
   }
 
   /** Others got through while this one's time ran out: it may only have stood in line. */

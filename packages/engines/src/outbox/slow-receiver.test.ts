@@ -30,3 +30,25 @@ test.each([
     expect(warned.mock.calls.filter(([text]) => /lower sendingMax/.test(`${text}`))).toHaveLength(count);
   }),
 );
+
+test('deliveries that all fail are one warning with the reason, and a moment of failures is none', () =>
+  simulated(async (shared, env) => {
+    using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const outbox = shared.outbox();
+    let isAway = false;
+    void outbox.relay(() => (isAway ? Promise.reject(new Error('wrong broker')) : undefined));
+    const counts: number[] = [];
+    for (const awayMs of [2000, 120_000, 120_000]) {
+      isAway = true;
+      for (let i = 0; i < 20; i++) await outbox.send(undefined, { key: `${i}`, body: i });
+      await pause(env, awayMs);
+      isAway = false;
+      await pause(env, 200_000);
+      counts.push(warned.mock.calls.length);
+    }
+    await shared.close();
+    expect(counts).toEqual([0, 1, 2]);
+    expect(warned).toHaveBeenLastCalledWith(expect.stringMatching(/all failed: wrong broker$/), {
+      code: 'QUORATE_OUTBOX',
+    });
+  }));

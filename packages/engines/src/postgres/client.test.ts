@@ -125,6 +125,7 @@ test.each([
   ['as they are', { name: 'x', token: '5', since: 1, left_ms: 7 }],
   ['by postgres.camel', { name: 'x', token: '5', since: 1, leftMs: 7 }],
   ['by postgres.pascal', { Name: 'x', Token: '5', Since: 1, LeftMs: 7 }],
+  ['to capitals', { NAME: 'x', TOKEN: '5', SINCE: 1, LEFT_MS: 7 }],
   ['by postgres.kebab', { name: 'x', token: '5', since: 1, 'left-ms': 7 }],
 ])('columns are found however postgres.js renames them: %s', async (_how, row) => {
   const client = { unsafe: async () => Object.assign([row], { count: 1 }) };

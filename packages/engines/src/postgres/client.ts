@@ -177,7 +177,7 @@ function namedAsAsked(rows: readonly Row[]): readonly Row[] {
   const asked = given.map((name) =>
     name
       .replaceAll('-', '_')
-      .replace(/(?<=.)[A-Z]/g, '_$&')
+      .replace(/(?<=[a-z\d])[A-Z]/g, '_$&')
       .toLowerCase(),
   );
   return rows.map((row) => Object.fromEntries(given.map((name, i) => [asked[i], row[name]])));

@@ -203,5 +203,6 @@ function isFinal(error: unknown): boolean {
 }
 
 function textOf(error: unknown): string {
-  return String(fieldOf(error, 'message') ?? reasonOf(error));
+  const message = fieldOf(error, 'message');
+  return typeof message === 'string' ? message : reasonOf(error);
 }
