@@ -282,9 +282,11 @@ export class Cache<V> {
         await leases.release(name, ended).catch((error: unknown) => this.#onError(key, error));
         continue;
       }
+      // One that is longer than `freshMs` is still that of the fetch.
+      const tellsAge = freshForMs > 0 && look.taken.kind === 'busy' && look.taken.retryAfterMs <= freshMs;
       // Nobody needs so long to fetch it: where the engine does not say whose lease it is, that does.
       if (old !== undefined && (freshForMs > loadMs || (isNew && ageMs <= freshMs)))
-        return freshForMs === 0 ? old : { ...old, ageMs: Math.max(0, freshMs - freshForMs) };
+        return tellsAge ? { ...old, ageMs: freshMs - freshForMs } : old;
       // A copy ends too soon when it was read before the lease had got its full time.
       if (mayStand || (freshForMs > 0 && ageMs <= freshMs)) return old!;
       if (present?.failure !== undefined) {

@@ -99,3 +99,18 @@ test.each([300, 1700])('an answer that takes %d ms makes no value last longer', 
     expect(await cache.get('k')).toBeGreaterThan(bornAt);
   }),
 );
+
+test('nor one that was still being fetched when the lease was asked for', () =>
+  simulated(async (shared, env, engine) => {
+    const load = () => pause(env, 500).then(() => env.clock.monotonic());
+    const open = (each: Coordinator) => each.cache('c', load, { freshMs: 3000 });
+    const fetching = open(new Coordinator(engine, env)).get('k');
+    await pause(env, 100);
+    const take = engine.leases.take.bind(engine.leases);
+    vi.spyOn(engine.leases, 'take').mockImplementationOnce((request) => take(request).finally(() => pause(env, 1700)));
+    const cache = open(shared);
+    const [bornAt, given] = await Promise.all([fetching, cache.get('k')]);
+    expect(given).toBe(bornAt);
+    await pause(env, bornAt + 3010 - env.clock.monotonic());
+    expect(await cache.get('k')).toBeGreaterThan(bornAt);
+  }));
