@@ -20,15 +20,17 @@ export function checkName(name: string, what: string = 'name'): string {
   return name;
 }
 
+const adviceFor = (value: unknown): string => (value === Number.POSITIVE_INFINITY ? ': give a finite one' : '');
+
 export function checkAbove(what: string, value: number, bound: number): number {
   if (typeof value !== 'number' || !(value > bound) || value === Number.POSITIVE_INFINITY)
-    throw invalid(`${what} must be a number above ${bound}, not ${shown(value)}`);
+    throw invalid(`${what} must be a number above ${bound}, not ${shown(value)}${adviceFor(value)}`);
   return value;
 }
 
 export function checkFrom(what: string, value: number, bound: number): number {
   if (typeof value !== 'number' || !(value >= bound) || value === Number.POSITIVE_INFINITY)
-    throw invalid(`${what} must be a number from ${bound} on, not ${shown(value)}`);
+    throw invalid(`${what} must be a number from ${bound} on, not ${shown(value)}${adviceFor(value)}`);
   return value;
 }
 

@@ -110,6 +110,10 @@ describe('over TLS', () => {
         'not the key',
       );
       await expectListed(`etcd://127.0.0.1:${port}`);
+      const misnamed = ['--tls-ca', authority.caFile, '--tls-names', 'other.test'];
+      expect((await quorate(['locks', '--engine', `etcd://127.0.0.1:${port}`, ...misnamed])).err).toContain(
+        'as --tls-names',
+      );
       const stranger = await quorate(['locks', '--engine', `etcds://127.0.0.1:${port}`]);
       expect(stranger).toMatchObject({ status: 1, err: expect.stringContaining('give that CA as --tls-ca') });
 

@@ -72,7 +72,8 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     const { client } = this;
     if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work);
     if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
-    const message = 'a single connection has one transaction at a time: give postgres() a pool, or hand on yours as tx';
+    const message =
+      'a single connection has one transaction at a time: give postgres() a pool itself, not a wrapper of one, or hand on yours as tx';
     throw new EngineError('unsupported', message);
   }
 

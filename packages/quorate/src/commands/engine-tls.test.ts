@@ -7,22 +7,27 @@ import { openEngine, parseEngineUrl } from './engine-url.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-engine-tls-'));
 const [pem, other] = [join(directory, 'ca.crt'), join(directory, 'notes')];
-const text = '-----BEGIN CERTIFICATE-----';
+const text = '-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----';
+const encrypted = join(directory, 'encrypted');
+writeFileSync(encrypted, '-----BEGIN ENCRYPTED PRIVATE KEY-----');
 writeFileSync(pem, text);
 writeFileSync(other, 'nothing');
+const trust = { ca: text, allowPartialTrustChain: true };
 afterAll(() => rmSync(directory, { recursive: true }));
 
 test('a directory needs only its authority, and single files go before it', () => {
   expect(engineTlsOf({})).toBeUndefined();
-  expect(engineTlsOf({ tls: directory })).toEqual({ ca: text });
-  expect(engineTlsOf({ tls: directory, tlsCert: pem, tlsKey: pem })).toEqual({ ca: text, cert: text, key: text });
+  expect(engineTlsOf({ tls: directory })).toEqual({ ...trust });
+  expect(engineTlsOf({ tlsCa: pem, tlsNames: 'db.test' })).toEqual({ ...trust, servername: 'db.test' });
+  expect(engineTlsOf({ tls: directory, tlsCert: pem, tlsKey: pem })).toEqual({ ...trust, cert: text, key: text });
 });
 
 test.each([
   [{ tls: join(directory, 'none') }, 'ca.crt cannot be read (ENOENT)'],
   [{ tlsCa: other }, `--tls-ca: ${other} has no certificate`],
   [{ tlsCert: pem }, 'needs its key'],
-  [{ tlsCa: pem, tlsNames: 'a' }, '--tls-names is for quorate://'],
+  [{ tlsCert: pem, tlsKey: encrypted }, 'without a passphrase'],
+  [{ tlsCa: pem, tlsNames: 'a,b' }, 'one name'],
 ])('what cannot be used is refused: %#', (flags, words) => {
   expect(() => engineTlsOf(flags)).toThrow(words);
 });

@@ -9,17 +9,21 @@ export interface EngineTls {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  readonly servername?: string;
+  /** An intermediate authority is trusted without its root, as by the other commands. */
+  readonly allowPartialTrustChain?: true;
 }
 
 const FILES = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key' } as const;
 
 /** Undefined without any such flag. A directory needs only its `ca.crt`. */
 export function engineTlsOf(flags: ClientTlsFlags): EngineTls | undefined {
-  if (flags.tlsNames !== undefined)
-    throw new SettingsError('--tls-names is for quorate://: give other engines by a name that their certificate has');
-  if (clientTlsOf(flags) === undefined) return undefined;
+  const options = clientTlsOf(flags);
+  if (options === undefined) return undefined;
+  const [servername, ...others] = options.names ?? [];
+  if (others.length > 0) throw new SettingsError('--tls-names takes one name here, which all servers must have');
   const named = { ca: flags.tlsCa, cert: flags.tlsCert, key: flags.tlsKey };
-  const tls: Partial<Record<keyof EngineTls, string>> = {};
+  const tls: Partial<Record<keyof typeof FILES, string>> = {};
   for (const part of ['ca', 'cert', 'key'] as const) {
     const within = flags.tls === undefined ? undefined : join(flags.tls, FILES[part]);
     const path = named[part] ?? (within !== undefined && (part === 'ca' || existsSync(within)) ? within : undefined);
@@ -27,7 +31,9 @@ export function engineTlsOf(flags: ClientTlsFlags): EngineTls | undefined {
   }
   if ((tls.cert === undefined) !== (tls.key === undefined))
     throw new SettingsError('a certificate needs its key: give both --tls-cert and --tls-key, or neither');
-  return tls;
+  if (tls.key !== undefined && (!tls.key.includes('PRIVATE KEY') || /[ ,]ENCRYPTED/.test(tls.key)))
+    throw new SettingsError('--tls-key must have a private key without a passphrase');
+  return { ...tls, ...(servername && { servername }), ...(tls.ca && { allowPartialTrustChain: true }) };
 }
 
 function textOf(flag: string, path: string): string {
@@ -43,4 +49,4 @@ function textOf(flag: string, path: string): string {
 
 /** What an engine advises a program to give, for who types a command. */
 export const namingFlags = (message: string): string =>
-  message.replace(/\btls\.(ca|cert|key)\b/g, '--tls-$1').replace(', or give the name as tls.servername', '');
+  message.replace(/\btls\.(ca|cert|key)\b/g, '--tls-$1').replace('tls.servername', '--tls-names');

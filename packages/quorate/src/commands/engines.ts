@@ -204,8 +204,8 @@ export function engineCommands(): Command[] {
       .option('--prefix <text>', 'the schema, database or prefix that the application gives, if it does')
       .option('--json', 'one JSON object per line', false)
       .addOption(timeoutOption());
-    return withTlsOptions(command, 'for quorate: only, ').action((given: string | undefined, flags: EngineFlags) =>
-      show(listing, given, flags),
+    return withTlsOptions(command, 'for a quorate:// engine also ').action(
+      (given: string | undefined, flags: EngineFlags) => show(listing, given, flags),
     );
   });
 }
