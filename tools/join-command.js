@@ -1,6 +1,6 @@
 /**
  * Part of `npm run build`: joins the command line into few files, which `bin/quorate.js` loads. To find and link hundreds takes longer than most commands do. They lie as
- * deep as `commands/`, whose modules find files by where they lie.
+ * deep as `dev/`, whose modules find files by where they lie.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
@@ -13,7 +13,7 @@ const JOINED = join(BUILT, 'joined');
 const CERTIFICATES = 'certificates/make.js';
 
 const build = await rolldown({
-  input: [join(BUILT, 'main.js'), join(BUILT, 'commands/seed-worker.js')],
+  input: [join(BUILT, 'main.js'), join(BUILT, 'commands/sim/seed-worker.js')],
   platform: 'node',
   // The lab finds its page by where it lies.
   external: (id, _importer, isResolved) =>

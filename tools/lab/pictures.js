@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { chromium } from 'playwright-core';
-import { startLabServer } from '../../packages/quorate/dist/commands/lab-server.js';
+import { startLabServer } from '../../packages/quorate/dist/commands/sim/lab-server.js';
 import { mutants } from '../../packages/scenarios/dist/mutants/index.js';
 import { bundleWorker } from './bundle-worker.js';
 

@@ -125,9 +125,9 @@ export {
   ulid,
   uuidv7,
 } from '@quorate/ready';
-export type { ClientTls, ConnectOptions } from './connect-options.ts';
+export type { ClientTls, ConnectOptions } from './client/connect-options.ts';
 export { connect, startNode } from './on-demand.ts';
-export type { NodeSettings } from './settings.ts';
-export type { Sharing } from './sharing.ts';
-export type { RunningNode, StartNodeSettings } from './start-node.ts';
-export type { SharingNode, SharingNodeSettings } from './start-without-core.ts';
+export type { NodeSettings } from './config/settings.ts';
+export type { Sharing } from './node/shared-data.ts';
+export type { RunningNode, StartNodeSettings } from './node/start-node.ts';
+export type { SharingNode, SharingNodeSettings } from './node/start-without-core.ts';

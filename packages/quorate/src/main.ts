@@ -1,8 +1,8 @@
 /** The command line. Each command is in `commands/`, and is loaded when it is asked for. */
 import { withoutPasswords } from '@quorate/patterns/base';
 import { Command } from 'commander';
-import { withRemedy } from './commands/remedies.ts';
-import { SettingsError } from './settings-error.ts';
+import { withRemedy } from './commands/support/remedies.ts';
+import { SettingsError } from './config/settings-error.ts';
 import { version } from './version.ts';
 
 interface Group {
@@ -14,93 +14,93 @@ interface Group {
 
 /** In the order of the help text. */
 export const GROUPS: readonly Group[] = [
-  { heading: 'Nodes:', names: ['dev'], load: async () => [(await import('./commands/dev-command.ts')).devCommand()] },
+  { heading: 'Nodes:', names: ['dev'], load: async () => [(await import('./commands/server/dev-command.ts')).devCommand()] },
   {
     heading: 'Nodes:',
     names: ['serve'],
-    load: async () => [(await import('./commands/serve-command.ts')).serveCommand()],
+    load: async () => [(await import('./commands/server/serve-command.ts')).serveCommand()],
   },
   {
     heading: 'Nodes:',
     names: ['etcd'],
-    load: async () => [(await import('./commands/etcd-command.ts')).etcdCommand()],
+    load: async () => [(await import('./commands/server/etcd-command.ts')).etcdCommand()],
   },
-  { heading: 'Nodes:', names: ['certs'], load: async () => [(await import('./commands/certs.ts')).certsCommand()] },
+  { heading: 'Nodes:', names: ['certs'], load: async () => [(await import('./commands/server/certs.ts')).certsCommand()] },
   {
     heading: 'Nodes:',
     names: ['status'],
-    load: async () => [(await import('./commands/status-command.ts')).statusCommand()],
+    load: async () => [(await import('./commands/cluster/status-command.ts')).statusCommand()],
   },
-  { heading: 'Nodes:', names: ['health'], load: async () => [(await import('./commands/health.ts')).healthCommand()] },
+  { heading: 'Nodes:', names: ['health'], load: async () => [(await import('./commands/cluster/health.ts')).healthCommand()] },
   {
     heading: 'Data:',
     names: ['put', 'get', 'del', 'watch', 'lock', 'elect'],
-    load: async () => (await import('./commands/keys.ts')).keyCommands(),
+    load: async () => (await import('./commands/kv/keys.ts')).keyCommands(),
   },
-  { heading: 'Data:', names: ['txn'], load: async () => [(await import('./commands/txn.ts')).txnCommand()] },
-  { heading: 'Data:', names: ['lease'], load: async () => [(await import('./commands/leases.ts')).leaseCommand()] },
+  { heading: 'Data:', names: ['txn'], load: async () => [(await import('./commands/kv/txn.ts')).txnCommand()] },
+  { heading: 'Data:', names: ['lease'], load: async () => [(await import('./commands/kv/leases.ts')).leaseCommand()] },
   {
     heading: 'Shared without a leader:',
     names: ['members', 'ring', 'join', 'leave', 'drain'],
-    load: async () => (await import('./commands/data-members.ts')).dataMemberCommands(),
+    load: async () => (await import('./commands/data/members.ts')).dataMemberCommands(),
   },
   {
     heading: 'Shared without a leader:',
     names: ['store'],
-    load: async () => [(await import('./commands/data-store.ts')).storeCommand()],
+    load: async () => [(await import('./commands/data/store.ts')).storeCommand()],
   },
   {
     heading: 'Shared without a leader:',
     names: ['data-key'],
-    load: async () => [(await import('./commands/data-key.ts')).dataKeyCommand()],
+    load: async () => [(await import('./commands/data/data-key.ts')).dataKeyCommand()],
   },
   {
     heading: 'Shared on your own database:',
     names: ['locks', 'jobs', 'outbox', 'sagas'],
-    load: async () => (await import('./commands/engines.ts')).engineCommands(),
+    load: async () => (await import('./commands/engines/engines.ts')).engineCommands(),
   },
   {
     heading: 'Upkeep:',
     names: ['member'],
-    load: async () => [(await import('./commands/members.ts')).memberCommand()],
+    load: async () => [(await import('./commands/cluster/members.ts')).memberCommand()],
   },
   {
     heading: 'Upkeep:',
     names: ['user', 'role', 'auth'],
-    load: async () => (await import('./commands/users.ts')).userCommands(),
+    load: async () => (await import('./commands/cluster/users.ts')).userCommands(),
   },
   {
     heading: 'Upkeep:',
     names: ['compact', 'defrag', 'alarm'],
-    load: async () => (await import('./commands/maintenance.ts')).maintenanceCommands(),
+    load: async () => (await import('./commands/cluster/maintenance.ts')).maintenanceCommands(),
   },
   {
     heading: 'Upkeep:',
     names: ['snapshot'],
-    load: async () => [(await import('./commands/snapshot.ts')).snapshotCommand()],
+    load: async () => [(await import('./commands/backup/snapshot.ts')).snapshotCommand()],
   },
   {
     heading: 'Upkeep:',
     names: ['import', 'export'],
-    load: async () => (await import('./commands/transfer.ts')).transferCommands(),
+    load: async () => (await import('./commands/backup/transfer.ts')).transferCommands(),
   },
   {
     heading: 'Upkeep:',
     names: ['recover'],
-    load: async () => [(await import('./commands/recover.ts')).recoverCommand()],
+    load: async () => [(await import('./commands/cluster/recover.ts')).recoverCommand()],
   },
   {
     heading: 'Tests:',
     names: ['check'],
-    load: async () => [(await import('./commands/check-command.ts')).checkCommand()],
+    load: async () => [(await import('./commands/sim/check-command.ts')).checkCommand()],
   },
-  { heading: 'Tests:', names: ['lab'], load: async () => [(await import('./commands/lab-command.ts')).labCommand()] },
-  { heading: 'Tests:', names: ['sim'], load: async () => [(await import('./commands/sim-command.ts')).simCommand()] },
-  { heading: 'Tests:', names: ['bench'], load: async () => [(await import('./commands/bench.ts')).benchCommand()] },
+  { heading: 'Tests:', names: ['lab'], load: async () => [(await import('./commands/sim/lab-command.ts')).labCommand()] },
+  { heading: 'Tests:', names: ['sim'], load: async () => [(await import('./commands/sim/sim-command.ts')).simCommand()] },
+  { heading: 'Tests:', names: ['bench'], load: async () => [(await import('./commands/cluster/bench.ts')).benchCommand()] },
   {
     heading: 'Your shell:',
     names: ['completion'],
-    load: async () => [(await import('./commands/completion.ts')).completionCommand(() => program(undefined))],
+    load: async () => [(await import('./commands/support/completion.ts')).completionCommand(() => program(undefined))],
   },
 ];
 

@@ -1,8 +1,8 @@
 /** What is heavy is loaded when it is first called: whoever imports only `retry` waits for no cluster code, and has none in a bundle. */
 import type { Client } from '@quorate/cluster/client';
-import type { ConnectOptions as Options } from './connect-options.ts';
-import type { RunningNode, StartNodeSettings } from './start-node.ts';
-import type { SharingNode, SharingNodeSettings } from './start-without-core.ts';
+import type { ConnectOptions as Options } from './client/connect-options.ts';
+import type { RunningNode, StartNodeSettings } from './node/start-node.ts';
+import type { SharingNode, SharingNodeSettings } from './node/start-without-core.ts';
 
 /**
  * A client of a running cluster, on this process's own network and clock. `to`: `host:port` of a member, several of them, or all options; without it, where the variable
@@ -13,7 +13,7 @@ export async function connect(
   to?: Options | Options['endpoints'],
   others?: Omit<Options, 'endpoints'>,
 ): Promise<Client> {
-  const loaded = await import('./connect.ts');
+  const loaded = await import('./client/connect.ts');
   return loaded.connect(to, others);
 }
 
@@ -24,7 +24,7 @@ export async function connect(
 export function startNode(given: SharingNodeSettings): Promise<SharingNode>;
 export function startNode(given: StartNodeSettings): Promise<RunningNode>;
 export async function startNode(given: StartNodeSettings | SharingNodeSettings): Promise<RunningNode | SharingNode> {
-  const loaded = await import('./start-either.ts');
-  loaded.pagesFrom(() => import('./site-files.ts'));
+  const loaded = await import('./node/start.ts');
+  loaded.pagesFrom(() => import('./node/site-files.ts'));
   return loaded.startNode(given as StartNodeSettings);
 }

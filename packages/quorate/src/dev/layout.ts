@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createNodeEnv } from '@quorate/env/node';
-import type { NodeSettings } from '../settings.ts';
-import { SettingsError } from '../settings-error.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { SettingsError } from '../config/settings-error.ts';
 
 export interface DevOptions {
   readonly nodes: number;

@@ -1,4 +1,4 @@
-import { type NodeSettings, variableName } from '../settings.ts';
+import { type NodeSettings, variableName } from '../config/settings.ts';
 
 /** What etcd has no flag for. */
 const KEYS: readonly (keyof NodeSettings)[] = ['auditLog', 'connectionsMax'];

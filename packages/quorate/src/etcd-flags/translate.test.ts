@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { settingsOf } from '../settings.ts';
-import { Given } from './given.ts';
+import { settingsOf } from '../config/settings.ts';
+import { Given } from './parsed-flags.ts';
 import { ownSettings } from './own-settings.ts';
 import { ETCD_FLAGS } from './table.ts';
 import { type Translated, translate } from './translate.ts';

@@ -1,10 +1,10 @@
 /** What etcd's flags mean for a node of ours. */
 import { formatAddress, isLoopback } from '@quorate/cluster/client';
 import type { TlsOptions } from '@quorate/env/node';
-import type { Faces } from '../faces.ts';
-import { SettingsError } from '../settings-error.ts';
-import type { StartNodeSettings } from '../start-node.ts';
-import type { Given } from './given.ts';
+import type { Faces } from '../config/listeners.ts';
+import { SettingsError } from '../config/settings-error.ts';
+import type { StartNodeSettings } from '../node/start-node.ts';
+import type { Given } from './parsed-flags.ts';
 import { type ListenUrl, textOf, urlOf, urlsOf } from './urls.ts';
 
 export interface Translated {

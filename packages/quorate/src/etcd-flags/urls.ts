@@ -1,5 +1,5 @@
 import { formatAddress } from '@quorate/cluster/client';
-import type { Given } from './given.ts';
+import type { Given } from './parsed-flags.ts';
 
 export interface ListenUrl {
   readonly host: string;

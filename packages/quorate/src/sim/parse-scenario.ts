@@ -1,5 +1,5 @@
 import { type LaidOut, readScenario } from '@quorate/scenarios/core';
-import { parseTypedJson, TypedJsonError } from '../typed-json.ts';
+import { parseTypedJson, TypedJsonError } from '../config/typed-json.ts';
 
 /** JSON as people type it. Throws `SyntaxError` when it is none, and `RangeError` that names what is wrong where. */
 export function parseScenario(text: string): LaidOut {

@@ -1,5 +1,5 @@
 import type { DataChange } from '@quorate/engines/etcd';
-import { isUnanswered, patiently } from './patiently.ts';
+import { isUnanswered, patiently } from './retry.ts';
 import type { Side } from './side.ts';
 import { TransferError } from './transfer-error.ts';
 

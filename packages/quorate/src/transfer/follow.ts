@@ -4,7 +4,7 @@ import type { DataChange, DataRevision } from '@quorate/engines/etcd';
 import { Batches } from './batches.ts';
 import type { CopyParts } from './copy.ts';
 import type { LeaseCopies } from './lease-copies.ts';
-import { isUnanswered } from './patiently.ts';
+import { isUnanswered } from './retry.ts';
 
 const RETRY_MS = 500;
 

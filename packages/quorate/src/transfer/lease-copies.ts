@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { patiently } from './patiently.ts';
+import { patiently } from './retry.ts';
 import type { Side } from './side.ts';
 
 /** How often leases are looked through for those that want to be renewed. */

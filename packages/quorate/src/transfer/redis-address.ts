@@ -1,4 +1,4 @@
-import { SettingsError } from '../settings-error.ts';
+import { SettingsError } from '../config/settings-error.ts';
 
 export interface RedisAddress {
   readonly url: URL;

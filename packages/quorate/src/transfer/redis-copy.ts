@@ -1,8 +1,8 @@
 /** Copies the keys of a Redis to another, or to the Redis port of a node, with the time that they have left. */
 import { setMaxListeners } from 'node:events';
 import { reasonOf } from '@quorate/patterns/base';
-import { CONSISTENT_PREFIXES } from '../settings.ts';
-import { patiently } from './patiently.ts';
+import { CONSISTENT_PREFIXES } from '../config/settings.ts';
+import { patiently } from './retry.ts';
 import type { Argument, RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
 

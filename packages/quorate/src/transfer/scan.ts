@@ -1,5 +1,5 @@
 import type { DataItem, DataPage, DataRange } from '@quorate/engines/etcd';
-import { patiently } from './patiently.ts';
+import { patiently } from './retry.ts';
 import type { Side } from './side.ts';
 
 /** An answer should be large enough to be worth asking for, and small enough for any gateway. */

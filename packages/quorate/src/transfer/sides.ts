@@ -3,10 +3,10 @@ import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import type { Client } from '@quorate/cluster/client';
 import type { EtcdCredentials, EtcdDataOptions } from '@quorate/engines/etcd';
 import { Credentials } from '@quorate/env/node';
-import { tlsOf } from '../commands/tls-flags.ts';
-import { type LoginFlags, loginOf, passwordIn, warnOfCommandLine } from '../login.ts';
-import { SettingsError } from '../settings-error.ts';
-import type { ClientTlsFlags } from '../tls-settings.ts';
+import { tlsOf } from '../commands/support/tls-flags.ts';
+import { type LoginFlags, loginOf, passwordIn, warnOfCommandLine } from '../client/login.ts';
+import { SettingsError } from '../config/settings-error.ts';
+import type { ClientTlsFlags } from '../config/tls-settings.ts';
 import { TransferError } from './transfer-error.ts';
 
 export interface EtcdFlags {

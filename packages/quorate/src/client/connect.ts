@@ -1,0 +1,86 @@
+import { type Client, type ClientOptions, CoreError, connect as connectOver } from '@quorate/cluster/client';
+import { Credentials, createNodeEnv, type NodeEnv } from '@quorate/env/node';
+import { objectionToNames } from '@quorate/patterns/base';
+import type { ClientTls, ConnectOptions as Options } from './connect-options.ts';
+import { LOCAL_ENDPOINTS } from './local-endpoints.ts';
+import { loginFrom } from './login.ts';
+import { clientTlsFrom } from '../config/tls-settings.ts';
+
+const OPTIONS: { readonly [K in keyof Required<ClientOptions & Options>]: true } = {
+  env: true,
+  endpoints: true,
+  timeoutMs: true,
+  inFlightMax: true,
+  clusterId: true,
+  name: true,
+  dial: true,
+  tls: true,
+  user: true,
+  password: true,
+};
+
+let shared: NodeEnv | undefined;
+
+/** See `on-demand.ts`, by which it is exported. */
+export async function connect(
+  to?: Options | Options['endpoints'],
+  others?: Omit<Options, 'endpoints'>,
+): Promise<Client> {
+  const said = to ?? (process.env['QUORATE_ENDPOINTS'] || undefined);
+  if (said !== undefined) return connectTo(said, others);
+  try {
+    return await connectTo(LOCAL_ENDPOINTS, others);
+  } catch (error) {
+    throw withAdvice(error);
+  }
+}
+
+/** For who has not said where the cluster is: perhaps there is none. */
+export function withAdvice(error: unknown): unknown {
+  if (!(error instanceof CoreError) || error.code !== 'timed-out') return error;
+  const { code, message, retryable, outcome, cause } = error;
+  const advice = "npx quorate dev starts a cluster on this machine; connect('host:port') finds one elsewhere";
+  return new CoreError(code, `${message}. ${advice}`, { retryable, outcome, cause });
+}
+
+async function connectTo(to: Options | Options['endpoints'], others?: Omit<Options, 'endpoints'>): Promise<Client> {
+  const options = typeof to === 'string' || isList(to) ? { ...others, endpoints: to } : { ...to, ...others };
+  const given = Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : name));
+  const unknown = objectionToNames(given, Object.keys(OPTIONS));
+  if (unknown !== undefined) throw new CoreError('invalid-request', unknown);
+  shared ??= createNodeEnv({ restsWhenIdle: true });
+  const { tls, ...rest } = options as Options;
+  const login = rest.user === undefined ? loginFrom(process.env) : undefined;
+  const credentials = await credentialsOf(tls);
+  return connectOver({ ...login, ...rest, env: credentials === undefined ? shared : shared.secured(credentials) });
+}
+
+/** One for all clients with the same certificates: it looks after their files. */
+const known = new Map<string, Promise<Credentials>>();
+
+async function credentialsOf(given: Options['tls']): Promise<Credentials | undefined> {
+  const asked = typeof given === 'string' ? { directory: given } : (given ?? clientTlsFrom(process.env));
+  if (asked === undefined || asked === false) return undefined;
+  const unknown = objectionToNames(Object.keys(asked), Object.keys(TLS_OPTIONS));
+  if (unknown !== undefined) throw new CoreError('invalid-request', `tls: ${unknown}`);
+  const key = JSON.stringify(asked);
+  const opened = known.get(key) ?? Credentials.open(asked);
+  known.set(key, opened);
+  try {
+    return await opened;
+  } catch (cause) {
+    known.delete(key);
+    throw new CoreError('not-trusted', (cause as Error).message, { cause });
+  }
+}
+
+const TLS_OPTIONS: { readonly [K in keyof Required<ClientTls>]: true } = {
+  directory: true,
+  ca: true,
+  cert: true,
+  key: true,
+  names: true,
+  minVersion: true,
+};
+
+const isList = (to: unknown): to is Exclude<Options['endpoints'], string> => Array.isArray(to);

@@ -1,0 +1,67 @@
+/** `import --from-redis`: by the Redis port of a node. */
+import { loginOf } from '../../client/login.ts';
+import { SettingsError } from '../../config/settings-error.ts';
+import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { RedisConnection } from '../../transfer/redis-connection.ts';
+import { copyRedis, type RedisCopied } from '../../transfer/redis-copy.ts';
+import { ownTls } from '../../transfer/sides.ts';
+import { counted } from '../support/pluralize.ts';
+import { formatBytes } from '../cluster/status.ts';
+import { Progress } from '../support/terminal.ts';
+
+interface ImportRedisFlags extends ClientTlsFlags {
+  readonly fromRedis: string;
+  readonly toRedis: string;
+  readonly prefix: string;
+  readonly dryRun: boolean;
+  readonly continue: boolean;
+  readonly follow: boolean;
+  readonly users: boolean;
+  readonly json: boolean;
+  /** In seconds. */
+  readonly timeout: number;
+  readonly user?: string | undefined;
+  readonly passwordFile?: string | undefined;
+}
+
+/** Resolves with what is to be printed. */
+export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal): Promise<string> {
+  const other = (['continue', 'follow', 'users'] as const).find((name) => flags[name]);
+  if (other !== undefined)
+    throw new SettingsError(`--${other} is for an etcd: from a Redis all keys are copied, as often as you say it`);
+  const timeoutMs = flags.timeout * 1000;
+  using source = await RedisConnection.open(flags.fromRedis, { signal, timeoutMs });
+  const login = loginOf(flags, process.env);
+  const tls = await ownTls(flags);
+  using target = flags.dryRun
+    ? undefined
+    : await RedisConnection.open(flags.toRedis, { signal, timeoutMs, login, tls });
+  using progress = new Progress();
+  const copied = await copyRedis({
+    ...{ source, target, signal, prefix: flags.prefix },
+    progress: ({ keys, bytes }, total) =>
+      progress.show(() => `${keys} of ${counted(total, 'key')}, ${formatBytes(bytes)}`),
+  });
+  return flags.json ? jsonOf(copied) : textOf(copied, flags.dryRun);
+}
+
+const jsonOf = ({ left, databases, ...counts }: RedisCopied): string =>
+  JSON.stringify({ ...counts, left: Object.fromEntries(left), databases: Object.fromEntries(databases) });
+
+function textOf(
+  { keys, bytes, left, tooLarge, databases, isOfCluster, isBehind }: RedisCopied,
+  isDryRun: boolean,
+): string {
+  const others = [...left].map(([type, count]) => `${count} of type ${type}`).join(', ');
+  const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
+  return [
+    `${isDryRun ? 'would copy' : 'copied'} ${counted(keys, 'key')} (${formatBytes(bytes)})${omitted}`,
+    ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here, 7 MiB in the core`),
+    ...[...databases].map(
+      ([number, count]) =>
+        `not ${counted(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,
+    ),
+    ...(isOfCluster ? ['not the keys of the other nodes of that cluster: import from each of its masters'] : []),
+    ...(isBehind ? ['not what that replica lacks, which is not in step with its master: import from the master'] : []),
+  ].join('\n');
+}

@@ -1,0 +1,121 @@
+/** `health`: whether each node could serve a client now. */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Client, CoreStatus } from '@quorate/cluster/client';
+import type { Command } from 'commander';
+import { seconds } from '../support/arguments.ts';
+import { byName } from './members.ts';
+import { whyNoAnswer } from './status.ts';
+import { Progress } from '../support/terminal.ts';
+import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+
+const LOOK_AGAIN_MS = 250;
+const INTERRUPTED = 'interrupted';
+
+interface Health {
+  readonly endpoint: string;
+  readonly name: string | null;
+  readonly healthy: boolean;
+  /** How long a linearizable read through it took. */
+  readonly readMs: number | null;
+  readonly problems: readonly string[];
+}
+
+interface HealthFlags extends ClientFlags {
+  readonly cluster: boolean;
+  readonly wait?: number;
+}
+
+export function healthCommand(): Command {
+  return clientCommand('health', 'ask each node to read; exit status 1 when one is unhealthy or has raised an alarm', [
+    'quorate health --endpoints 10.0.0.1:7410,10.0.0.2:7410',
+    'quorate health --cluster   # every member, found through any of them',
+    'quorate health --wait 60   # after a restart, before the next one',
+  ])
+    .option('--cluster', 'all members that the cluster has, instead of the endpoints', false)
+    .option('--wait <seconds>', 'ask again until all are healthy, for so long at most', seconds)
+    .option('--json', 'machine-readable', false)
+    .action(async (flags: HealthFlags & { json: boolean }) => {
+      const all = await untilHealthy(flags);
+      if (flags.json) print(JSON.stringify(all, null, 2));
+      for (const { endpoint, name, healthy, readMs, problems } of flags.json ? [] : all) {
+        print(
+          [endpoint, name ?? '?', healthy ? `healthy, read in ${readMs} ms` : `unhealthy: ${problems.join('; ')}`].join(
+            '\t',
+          ),
+        );
+      }
+      process.exitCode = all.length > 0 && all.every(({ healthy }) => healthy) ? 0 : 1;
+    });
+}
+
+async function untilHealthy(flags: HealthFlags): Promise<readonly Health[]> {
+  using progress = new Progress();
+  const until = performance.now() + (flags.wait ?? 0) * 1000;
+  for (;;) {
+    const all = await checkAll(flags, performance.now() < until);
+    const ill = all.filter(({ healthy }) => !healthy);
+    const isInterrupted = ill.some(({ problems }) => problems.includes(INTERRUPTED));
+    if ((all.length > 0 && ill.length === 0) || isInterrupted || performance.now() >= until) return all;
+    progress.show(() => `waiting for ${ill.map(({ endpoint, name }) => name ?? endpoint).join(', ') || 'any member'}`);
+    await pause(LOOK_AGAIN_MS);
+  }
+}
+
+/** `isPatient`: when nobody can be asked who the members are, there are none for now. */
+async function checkAll(flags: HealthFlags, isPatient: boolean): Promise<readonly Health[]> {
+  let endpoints: readonly string[] = flags.endpoints.split(',');
+  try {
+    if (flags.cluster) endpoints = await membersOf(flags);
+  } catch (error) {
+    if (!isPatient) throw error;
+    return [];
+  }
+  return await Promise.all(endpoints.filter((endpoint) => endpoint !== '').map((one) => check(flags, one)));
+}
+
+/** Any member knows them, also one without a leader. */
+async function membersOf(flags: ClientFlags): Promise<readonly string[]> {
+  let found: readonly string[] = [];
+  await withClient({ ...flags, serializable: true }, async (client, signal) => {
+    found = byName(await client.cluster.members({ signal })).map(({ peerAddress }) => peerAddress);
+    return 0;
+  });
+  return found;
+}
+
+async function check(flags: ClientFlags, endpoint: string): Promise<Health> {
+  let status: CoreStatus | undefined;
+  let readMs: number | null = null;
+  const problems: string[] = [];
+  try {
+    const ended = await withClient({ ...flags, endpoints: endpoint, serializable: true }, async (client, signal) => {
+      status = await client.cluster.status({ signal });
+      problems.push(...problemsOf(status));
+      if (status.raft.leader !== undefined) readMs = await timeRead(client, signal);
+      return 0;
+    });
+    if (ended !== 0) problems.push(INTERRUPTED);
+  } catch (error) {
+    problems.push(whyNoAnswer((error as Error).message));
+  }
+  return { endpoint, name: status?.name ?? null, healthy: problems.length === 0 && readMs !== null, readMs, problems };
+}
+
+async function timeRead(client: Client, signal: AbortSignal): Promise<number> {
+  const began = performance.now();
+  await client.get('\0', { signal }).catch((error: { readonly code?: string }) => {
+    // Permissions are looked at once a majority has confirmed the read.
+    if (error.code !== 'user-empty' && error.code !== 'permission-denied') throw error;
+  });
+  return Math.round((performance.now() - began) * 10) / 10;
+}
+
+export function problemsOf({ removed, starting, raft, alarms }: CoreStatus): readonly string[] {
+  if (removed === true) return ['it was removed from the cluster'];
+  return [
+    ...(raft.leader === undefined ? ['it knows no leader'] : []),
+    ...(starting === true ? ['it is still starting: shared data may be catching up'] : []),
+    ...(raft.damaged ? ['its data is damaged or not complete yet: it waits to be repaired by a leader'] : []),
+    ...alarms.map(({ alarm }) => `alarm ${alarm}: make room, then quorate alarm disarm`),
+  ];
+}

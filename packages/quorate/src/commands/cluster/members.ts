@@ -1,0 +1,152 @@
+/** `member …`: who belongs to the cluster. */
+import { type CallOptions, type Client, CoreError, isLoopback, type MemberStatus } from '@quorate/cluster/client';
+import { Command } from 'commander';
+import { address } from '../support/arguments.ts';
+import { tlsOf } from '../support/tls-flags.ts';
+import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+
+/** As people look for them; the cluster has them by id. */
+export function byName(members: readonly MemberStatus[]): readonly MemberStatus[] {
+  return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Members are named by id, also in the form in which etcdctl shows it, or by name. */
+async function memberCalled(client: Client, who: string, signal: AbortSignal): Promise<MemberStatus> {
+  const members = await client.cluster.members({ signal });
+  const found = members.find(({ id, name }) => {
+    const hex = id.toString(16);
+    return [name, String(id), hex, `8${hex.padStart(15, '0')}`].includes(who);
+  });
+  if (found !== undefined) return found;
+  throw new CoreError(
+    'member-not-found',
+    `no member is called ${who}: there are ${members.map(({ name, id }) => `${name} (${id})`).join(', ')}`,
+  );
+}
+
+function listCommand(): Command {
+  return clientCommand('list', 'show all members')
+    .option('--json', 'machine-readable', false)
+    .action(async (flags: ClientFlags & { json: boolean }) => {
+      // Any member knows them, also one without a leader.
+      process.exitCode = await withClient({ ...flags, serializable: true }, async (client, signal) => {
+        const members = await client.cluster.members({ signal });
+        if (flags.json) print(JSON.stringify(members, null, 2));
+        for (const { id, name, isLearner, peerAddress, clientUrls } of flags.json ? [] : byName(members)) {
+          print(`${id}\t${name}\t${isLearner ? 'learner' : 'voter'}\t${peerAddress}\t${clientUrls.join(',')}`);
+        }
+        return 0;
+      });
+    });
+}
+
+function addCommand(): Command {
+  return clientCommand('add', 'admit a new member; then start it with --join')
+    .argument('<name>')
+    .argument('<address>', 'host:port of its native protocol', address)
+    .option('--voter', 'count it towards the majority at once, before it has any data', false)
+    .option('--client-urls <list>', 'URLs of its etcd face', '')
+    .action(async (name: string, peerAddress: string, flags: ClientFlags & { voter: boolean; clientUrls: string }) => {
+      process.exitCode = await withClient(flags, async (client, signal) => {
+        const clientUrls = urlsOf(flags.clientUrls);
+        const added = await client.cluster.addMember(
+          { name, peerAddress, clientUrls },
+          { learner: !flags.voter, signal },
+        );
+        print(`added ${added.name} as ${added.isLearner ? 'learner' : 'voter'} ${added.id}`);
+        const { hostname, port } = new URL(`tcp://${peerAddress}`);
+        // As a rule; on the machine of another node the default ports are taken.
+        const ports = `--port ${port} --http-port ${Number(port) + 1} --etcd-port ${Number(port) + 2}`;
+        const safety = tlsOf(flags) === undefined ? '--insecure' : '--tls DIRECTORY';
+        const host = isLoopback(hostname) ? hostname : `${hostname} ${safety}`;
+        print(
+          `start it with: quorate serve --name ${name} --host ${host} ${ports} --data-dir DIRECTORY --join ${flags.endpoints}`,
+        );
+        return 0;
+      });
+    });
+}
+
+const urlsOf = (list: string): readonly string[] => list.split(',').filter((url) => url !== '');
+
+function updateCommand(): Command {
+  return clientCommand('update', 'change what the cluster knows of a member; what is not given stays', [
+    'quorate member update b 10.0.0.7:7410   # after its machine has moved',
+  ])
+    .argument('<member>', 'name or id')
+    .argument('[address]', 'host:port of its native protocol', address)
+    .option('--name <text>', 'call it so')
+    .option('--client-urls <list>', 'URLs of its etcd face')
+    .action(
+      async (
+        who: string,
+        moved: string | undefined,
+        flags: ClientFlags & { name?: string; clientUrls?: string },
+        command: Command,
+      ) => {
+        if (moved === undefined && flags.name === undefined && flags.clientUrls === undefined) {
+          command.error('error: nothing to change: expected an address, --name or --client-urls');
+        }
+        process.exitCode = await withClient(flags, async (client, signal) => {
+          const { isLearner: _, ...known } = await memberCalled(client, who, signal);
+          const member = {
+            ...known,
+            peerAddress: moved ?? known.peerAddress,
+            name: flags.name ?? known.name,
+            clientUrls: flags.clientUrls === undefined ? known.clientUrls : urlsOf(flags.clientUrls),
+          };
+          await client.cluster.updateMember(member, { signal });
+          print([member.id, member.name, member.peerAddress, member.clientUrls.join(',')].join('\t'));
+          return 0;
+        });
+      },
+    );
+}
+
+function changeCommand(
+  name: string,
+  description: string,
+  change: (client: Client, id: number, options: CallOptions) => Promise<void>,
+  done: string,
+): Command {
+  return clientCommand(name, description)
+    .argument('<member>', 'name or id')
+    .action(async (who: string, flags: ClientFlags) => {
+      process.exitCode = await withClient(flags, async (client, signal) => {
+        const { id } = await memberCalled(client, who, signal);
+        await change(client, id, { signal });
+        print(`${who} ${done}`);
+        return 0;
+      });
+    });
+}
+
+export function memberCommand(): Command {
+  const member = new Command('member').description('who belongs to the cluster');
+  member.addCommand(listCommand()).addCommand(addCommand()).addCommand(updateCommand());
+  member.addCommand(
+    changeCommand(
+      'promote',
+      'make a learner a voter',
+      (client, id, options) => client.cluster.promoteMember(id, options),
+      'votes now',
+    ),
+  );
+  member.addCommand(
+    changeCommand(
+      'remove',
+      'remove a member for good',
+      (client, id, options) => client.cluster.removeMember(id, options),
+      'is removed',
+    ),
+  );
+  member.addCommand(
+    changeCommand(
+      'lead',
+      'hand the leadership to a member',
+      (client, id, options) => client.cluster.moveLeader(id, options),
+      'leads',
+    ),
+  );
+  return member;
+}

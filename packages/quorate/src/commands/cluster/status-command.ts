@@ -1,0 +1,36 @@
+import { Command, Option } from 'commander';
+import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { addresses, seconds } from '../support/arguments.ts';
+import { runStatus } from './status.ts';
+import { withTlsOptions } from '../support/tls-flags.ts';
+
+const DEFAULT_HTTP = '127.0.0.1:7411,127.0.0.1:7421,127.0.0.1:7431';
+
+export function statusCommand(): Command {
+  return withTlsOptions(new Command('status'))
+    .description('show every node: role, term, indexes, lag')
+    .option('--endpoints <list>', 'HTTP addresses of the nodes, host:port,…', addresses, DEFAULT_HTTP)
+    .addOption(
+      new Option('--native <list>', 'native addresses instead, as other commands take them; shows no PID')
+        .env('QUORATE_ENDPOINTS')
+        .argParser(addresses),
+    )
+    .option('--json', 'machine-readable', false)
+    .option('--timeout <seconds>', 'how long to wait for a node', seconds, 2)
+    .action(
+      async (
+        options: ClientTlsFlags & { endpoints: string; native?: string; json: boolean; timeout: number },
+        command: Command,
+      ) => {
+        // What is typed wins over the environment.
+        const native = command.getOptionValueSource('endpoints') === 'default' ? options.native : undefined;
+        process.exitCode = await runStatus({
+          endpoints: (native ?? options.endpoints).split(',').filter((endpoint) => endpoint !== ''),
+          native: native !== undefined,
+          json: options.json,
+          tls: options,
+          timeoutMs: Math.ceil(options.timeout * 1000),
+        });
+      },
+    );
+}

@@ -1,0 +1,147 @@
+/** `quorate status`: asks each node, by its HTTP face or the native protocol, and shows one row per node. */
+import type { NodeStatus } from '@quorate/gateways/http';
+import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { columns } from '../support/columns.ts';
+import { getPage } from './http-get.ts';
+import { tlsOf } from '../support/tls-flags.ts';
+import { withClient } from '../support/with-client.ts';
+
+interface StatusOptions {
+  /** `host:port` of the nodes' HTTP faces, or of their native protocol. */
+  readonly endpoints: readonly string[];
+  readonly native: boolean;
+  readonly json: boolean;
+  readonly timeoutMs: number;
+  readonly tls?: ClientTlsFlags;
+}
+
+/** The native protocol does not tell the process's id. */
+type ShownStatus = Omit<NodeStatus, 'pid'> & { readonly pid?: number };
+
+interface Asked {
+  readonly endpoint: string;
+  readonly status: ShownStatus | undefined;
+  readonly problem: string | undefined;
+}
+
+/** Exit status: 0 when every node answered and one leader is known to all, 1 otherwise. */
+export async function runStatus(options: StatusOptions): Promise<number> {
+  const askOne = options.native ? askNatively : ask;
+  const asked = await Promise.all(options.endpoints.map((endpoint) => askOne(endpoint, options)));
+  if (options.json) {
+    process.stdout.write(
+      `${JSON.stringify(
+        asked.map(({ endpoint, status, problem }) => ({ endpoint, ...status, problem })),
+        null,
+        2,
+      )}\n`,
+    );
+  } else {
+    process.stdout.write(table(asked, options.native ? 'ADDRESS' : 'HTTP'));
+    const advice = adviceFor(asked.flatMap(({ status }) => status ?? []));
+    if (advice !== undefined) process.stderr.write(`${advice}\n`);
+  }
+  const leaders = new Set(asked.map(({ status }) => status?.leaderId));
+  return leaders.size === 1 && !leaders.has(null) && !leaders.has(undefined) ? 0 : 1;
+}
+
+async function ask(endpoint: string, { timeoutMs, tls = {} }: StatusOptions): Promise<Asked> {
+  try {
+    const { status, text } = await getPage(endpoint, '/status', tlsOf(tls), timeoutMs);
+    const reason = status === 403 ? text.trim() : `answered ${status}`;
+    if (status !== 200) return { endpoint, status: undefined, problem: reason };
+    return { endpoint, status: JSON.parse(text) as NodeStatus, problem: undefined };
+  } catch (error) {
+    return { endpoint, status: undefined, problem: whyNoAnswer((error as Error).message) };
+  }
+}
+
+async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions): Promise<Asked> {
+  const flags = { ...tls, endpoints: endpoint, timeout: timeoutMs / 1000, serializable: true };
+  let found: ShownStatus | undefined;
+  try {
+    await withClient(flags, async ({ cluster }, signal) => {
+      const { nodeStatus } = await import('@quorate/gateways/http');
+      const [status, members] = await Promise.all([cluster.status({ signal }), cluster.members({ signal })]);
+      const { pid: _, ...rest } = nodeStatus({ status, members }, 0);
+      found = rest;
+      return 0;
+    });
+    return { endpoint, status: found, problem: found === undefined ? 'interrupted' : undefined };
+  } catch (error) {
+    return { endpoint, status: undefined, problem: whyNoAnswer((error as Error).message) };
+  }
+}
+
+const NO_ANSWER: readonly (readonly [RegExp, string])[] = [
+  [/ECONNREFUSED/, 'nothing listens there: start that node'],
+  [/ENOTFOUND|EAI_AGAIN/, 'no such host is known'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'there is no way to that address'],
+];
+
+/** In a few words, when they say it all; else the error's own. */
+export function whyNoAnswer(problem: string): string {
+  return NO_ANSWER.find(([pattern]) => pattern.test(problem))?.[1] ?? problem;
+}
+
+/** What is to be done when nobody leads; undefined when somebody does, or no node can tell. */
+export function adviceFor(all: readonly Pick<ShownStatus, 'leaderId' | 'members'>[]): string | undefined {
+  const [first] = all;
+  if (first === undefined || all.some(({ leaderId }) => leaderId !== null)) return undefined;
+  const voters = first.members.filter(({ isLearner }) => !isLearner).length;
+  return [
+    `no leader: ${Math.floor(voters / 2) + 1} of ${voters} members must run, with their data, and reach each other; ${all.length} answered`,
+    '  start the others; only when most of them are gone for good: quorate recover --help',
+  ].join('\n');
+}
+
+function table(asked: readonly Asked[], address: string): string {
+  const head = [
+    'NODE',
+    address,
+    'PID',
+    'ROLE',
+    'TERM',
+    'LEADER',
+    'COMMIT',
+    'APPLIED',
+    'LAG',
+    'REVISION',
+    'SIZE',
+    'NOTES',
+  ];
+  const leader = asked.find(({ status }) => status?.role === 'leader')?.status;
+  const members = asked.find(({ status }) => status !== undefined)?.status?.members ?? [];
+  const rows = asked.map(({ endpoint, status, problem }) => {
+    const known = members.find(({ peerAddress }) => peerAddress === endpoint)?.name ?? '?';
+    if (status === undefined) return [known, endpoint, '', 'unreachable', '', '', '', '', '', '', '', problem ?? ''];
+    const lag = leader?.members.find(({ id }) => id === status.memberId)?.lag;
+    const notes = [
+      ...(status.damaged ? ['no vote until its data is complete'] : []),
+      ...status.alarms.map(({ alarm }) => `alarm ${alarm}`),
+    ];
+    return [
+      status.name,
+      endpoint,
+      String(status.pid ?? '-'),
+      status.role,
+      String(status.term),
+      status.leader ?? '-',
+      String(status.commitIndex),
+      String(status.appliedIndex),
+      lag === undefined || lag === null ? '-' : String(lag),
+      String(status.revision),
+      formatBytes(status.sizeBytes),
+      notes.join(', '),
+    ];
+  });
+  return columns([head, ...rows]);
+}
+
+/** 1536 → `1.5KiB`. */
+export function formatBytes(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));
+  const amount = bytes / 1024 ** power;
+  return `${power === 0 || amount >= 100 ? Math.round(amount) : amount.toFixed(1)}${units[power]}`;
+}

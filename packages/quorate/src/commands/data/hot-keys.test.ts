@@ -1,0 +1,26 @@
+import type { SeenHotKey } from '@quorate/cluster/store';
+import { expect, test } from 'vitest';
+import { heatOfAll, hotText } from './hot-keys.ts';
+
+const used = (key: string, readsPerSecond: number, writesPerSecond: number, isHot: boolean = false): SeenHotKey => {
+  return { store: 'names', key, readsPerSecond, writesPerSecond, isHot };
+};
+
+test('what all processes do with a key is added up, and who did not answer is named', () => {
+  const heats = new Map([
+    ['a:1', { perSecond: 150, keys: [used('ann', 100, 0, true), used('ben', 50, 0)] }],
+    ['b:1', { perSecond: 250, keys: [used('ben', 50, 100), used('ann', 99.6, 0.4)] }],
+    ['c:1', undefined],
+  ]);
+  expect(hotText(heatOfAll(heats, 2))).toBe(
+    [
+      'STORE  KEY  READS/S  WRITES/S  OF ALL  NOTES',
+      'names  ann  200      0.4       50 %    hot: mostly read',
+      'names  ben  100      100       50 %',
+      'without c:1: no answer',
+      '',
+    ].join('\n'),
+  );
+  expect(heatOfAll(heats, 1).keys).toHaveLength(1);
+  expect(hotText(heatOfAll(new Map(), 9))).toMatch(/^nothing was read or written/);
+});

@@ -1,0 +1,59 @@
+/** What `store hot` shows: the most used keys of all processes together. */
+import type { SeenHeat, SeenHotKey } from '@quorate/cluster/store';
+import { columns } from '../support/columns.ts';
+
+export interface HeatOfAll extends SeenHeat {
+  /** Processes that did not say what they do. */
+  readonly missing: readonly string[];
+}
+
+/** Adds up what each process says, of keys that are `shown`. */
+export function heatOfAll(
+  heats: ReadonlyMap<string, SeenHeat | undefined>,
+  limit: number,
+  shown: (key: SeenHotKey) => boolean = () => true,
+): HeatOfAll {
+  const sums = new Map<string, SeenHotKey>();
+  let perSecond = 0;
+  const missing: string[] = [];
+  for (const [address, heat] of heats) {
+    perSecond += heat?.perSecond ?? 0;
+    if (heat === undefined) missing.push(address);
+    for (const each of heat?.keys ?? []) {
+      const name = JSON.stringify([each.store, each.key]);
+      const sum = sums.get(name);
+      sums.set(name, sum === undefined ? each : added(sum, each));
+    }
+  }
+  const keys = [...sums.values()]
+    .filter(shown)
+    .sort((a, b) => rateOf(b) - rateOf(a))
+    .slice(0, limit);
+  return { perSecond, keys, missing };
+}
+
+export function hotText({ perSecond, keys, missing }: HeatOfAll): string {
+  const rows = keys.map((each) => {
+    const { store, key, readsPerSecond: reads, writesPerSecond: writes, isHot } = each;
+    const share = `${Math.round((100 * rateOf(each)) / perSecond)} %`;
+    const note = isHot ? `hot: mostly ${reads >= writes ? 'read' : 'written'}` : '';
+    return [store, key, rounded(reads), rounded(writes), share, note];
+  });
+  const table =
+    rows.length === 0
+      ? 'nothing was read or written in the last seconds\n'
+      : columns([['STORE', 'KEY', 'READS/S', 'WRITES/S', 'OF ALL', 'NOTES'], ...rows]);
+  return missing.length === 0 ? table : `${table}without ${missing.join(', ')}: no answer\n`;
+}
+
+const rateOf = ({ readsPerSecond, writesPerSecond }: SeenHotKey): number => readsPerSecond + writesPerSecond;
+const rounded = (rate: number): string => (rate >= 10 ? String(Math.round(rate)) : rate.toFixed(1));
+
+function added(a: SeenHotKey, b: SeenHotKey): SeenHotKey {
+  return {
+    ...a,
+    readsPerSecond: a.readsPerSecond + b.readsPerSecond,
+    writesPerSecond: a.writesPerSecond + b.writesPerSecond,
+    isHot: a.isHot || b.isHot,
+  };
+}

@@ -1,0 +1,116 @@
+import type { SeenMember, SeenPartition } from '@quorate/cluster/store';
+import { expect, test, vi } from 'vitest';
+import { startWithoutCore } from '../../node/start-without-core.ts';
+import { joinCommand, joiningText } from './join.ts';
+import { leaveCommand, leavingText, leftText, shortText } from './leave.ts';
+
+const member = (address: string, more: Partial<SeenMember> = {}): SeenMember => {
+  return { address, state: 'alive', sinceMs: 0, startedMs: 0, isConnected: true, isSelf: false, ...more };
+};
+const keptBy = (...owners: string[]): SeenPartition => ({ replicas: 3, partition: 0, epoch: 1, owners, next: owners });
+
+test('what a process that leaves gives to whom is said before', () => {
+  const members = ['a:1', 'b:1', 'c:1', 'd:1'].map((name) => member(name));
+  const keepers = members.map(({ address }) => ({ name: address }));
+  const partitions = [keptBy('a:1', 'b:1', 'c:1'), keptBy('b:1', 'c:1', 'd:1')];
+  expect(leavingText('a:1', members, { keepers, partitions })).toEqual({
+    plan: 'a:1 gives 1 partition to b:1, c:1, d:1',
+    partitions: 1,
+    takers: ['b:1', 'c:1', 'd:1'],
+  });
+  expect(leavingText('a:1', members.slice(0, 3), { keepers, partitions })).toMatchObject({
+    plan: 'a:1 gives 1 partition to b:1, c:1; then there are 2 copies instead of 3',
+  });
+  expect(leavingText('a:1', members, { keepers: [], partitions: [] })).toEqual({
+    plan: 'a:1 keeps nothing that others lack',
+    partitions: 0,
+    takers: [],
+  });
+  const newcomer = [member('a:1'), member('b:1', { isHeard: false })];
+  expect(leavingText('a:1', newcomer, { keepers: [], partitions: [] }, 2)).toMatchObject({
+    plan: 'a:1 gives back what it holds for others, of 2 partitions; it waits until its data has reached b:1',
+    partitions: 2,
+  });
+  expect(shortText({ keepers, partitions })).toBeUndefined();
+  expect(shortText({ keepers, partitions: [keptBy('b:1', 'c:1')] })).toBe(
+    '1 partition has fewer copies than replicas says',
+  );
+  expect([1, 2].map(leftText)).toEqual(['1 partition is left', '2 partitions are left']);
+});
+
+test('a process whose data nobody could take is not let go', () => {
+  const keepers = [{ name: 'a:1' }, { name: 'b:1' }];
+  const partitions = [keptBy('a:1', 'b:1')];
+  expect(leavingText('a:1', [member('a:1'), member('b:1')], { keepers, partitions })).toEqual({
+    objection: 'stores with replicas: 3 need 2 others that use them, and there is b:1: start another process first',
+  });
+  const three = ['a:1', 'b:1', 'c:1'];
+  const objectionWith = (replicas: number, names: readonly string[]) =>
+    leavingText(
+      'a:1',
+      three.map((name) => member(name)),
+      { keepers: names.map((name) => ({ name })), partitions: [{ ...keptBy('a:1'), replicas }] },
+    );
+  expect([objectionWith(1, []), objectionWith(5, three)]).toEqual([
+    { objection: expect.stringContaining('need 1 other that uses them, and there is none:') },
+    { objection: expect.stringContaining('need 3 others that use them, and there are b:1, c:1:') },
+  ]);
+  const gone = member('b:1', { state: 'dead', isConnected: false });
+  expect(leavingText('a:1', [member('a:1'), gone], { keepers, partitions })).toMatchObject({
+    objection: expect.stringMatching(/^nobody else is there who could take what a:1 has/),
+  });
+});
+
+test('two processes that run are brought together, and one of them is let go', async () => {
+  const settings = { core: false, port: 0, seeds: [], logLevel: 'error' } as const;
+  await using here = await startWithoutCore(settings);
+  await using there = await startWithoutCore(settings);
+  const said: string[] = [];
+  using _ = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => said.push(String(chunk)) > 0);
+  const run = (command: typeof joinCommand, ...words: string[]) => command().parseAsync(words, { from: 'user' });
+  const join = [there.address, '--endpoints', here.address];
+  await run(joinCommand, ...join, '--dry-run');
+  expect(here.members).toEqual([here.address]);
+  await run(joinCommand, ...join);
+  await run(joinCommand, ...join);
+  await here.ready({ members: 2 });
+  await run(() => leaveCommand('leave'), there.address);
+  const plan = `${here.address} and ${there.address} will share data: each gets what the others have, and stores of the same name become one\n`;
+  expect(said).toEqual([
+    ...[plan, plan, '2 processes share data\n'],
+    'they share data already: quorate members shows who is there\n',
+    `${there.address} keeps nothing that others lack\n`,
+    'it keeps nothing any more: stop it\n',
+  ]);
+  await there.stop();
+  await expect(run(() => leaveCommand('leave'), there.address)).rejects.toThrow('only a process that runs can leave');
+  expect(joiningText([member('a:1')], [member('b:1', { state: 'left' }), member('a:1')])).toBeUndefined();
+});
+
+test('with --json each prints one document, and nothing else', async () => {
+  const settings = { core: false, port: 0, seeds: [], logLevel: 'error' } as const;
+  await using here = await startWithoutCore(settings);
+  await using there = await startWithoutCore(settings);
+  await there.store('names').set('ann', 'Ann');
+  const said: string[] = [];
+  using _ = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => said.push(String(chunk)) > 0);
+  const run = async (command: typeof joinCommand, ...words: string[]): Promise<unknown> => {
+    await command().parseAsync([...words, '--json'], { from: 'user' });
+    return JSON.parse(said.splice(0).join(''));
+  };
+  const join = [there.address, '--endpoints', here.address];
+  const sides = { ours: [here.address], theirs: [there.address] };
+  expect(await run(joinCommand, ...join, '--dry-run')).toEqual({
+    outcome: 'planned',
+    ...sides,
+    members: [here.address],
+  });
+  const members = expect.arrayContaining([here.address, there.address]);
+  expect(await run(joinCommand, ...join)).toEqual({ outcome: 'joined', ...sides, members });
+  expect(await here.store('names').get('ann')).toBe('Ann');
+  expect(await run(joinCommand, ...join)).toMatchObject({ outcome: 'already-joined', members });
+  const leave = () => leaveCommand('leave');
+  const nothing = { address: there.address, partitions: 0, takers: [] };
+  expect(await run(leave, there.address, '--dry-run')).toEqual({ outcome: 'planned', ...nothing });
+  expect(await run(leave, there.address)).toEqual({ outcome: 'drained', ...nothing });
+});

@@ -1,0 +1,209 @@
+/** `--engine URL`: what an application gives to `quorate/engines` as code. The client packages are those of the application: this command brings none. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Coordinator } from '@quorate/engines';
+import { SettingsError } from '../../config/settings-error.ts';
+import { type ClientTlsFlags, clientTlsOf } from '../../config/tls-settings.ts';
+import { engineTlsOf, withTlsAdvice } from './engine-tls.ts';
+import { uriForMysql2 } from './mysql-uri.ts';
+import { withPg, withPostgresJs } from './postgres-clients.ts';
+import { type Module, withIoredis, withNodeRedis } from './redis-clients.ts';
+
+interface OpenEngine {
+  readonly shared: Coordinator<never>;
+  close(): Promise<unknown> | unknown;
+}
+
+interface EngineAccess {
+  readonly url: URL;
+  /** Schema or prefix, when the application gives one. */
+  readonly prefix: string | undefined;
+  readonly timeoutMs: number;
+  readonly tlsFlags?: ClientTlsFlags;
+}
+
+/** Where packages are looked for: in the application that one stands in, and beside this command. */
+const PLACES = [join(process.cwd(), 'package.json'), import.meta.url];
+
+/** The first of these packages that is installed. */
+export async function installed(
+  names: readonly string[],
+  places: readonly string[] = PLACES,
+): Promise<[string, Module]> {
+  for (const place of places) {
+    for (const name of names) {
+      let path: string;
+      try {
+        path = createRequire(place).resolve(name);
+      } catch {
+        continue;
+      }
+      const module = await import(pathToFileURL(path).href);
+      return [name, Object.assign(() => {}, module.default, module, { default: module.default })];
+    }
+  }
+  const [first, ...others] = names.map((name) => name.replace(/\/.*/, ''));
+  const or = others.length === 0 ? '' : `, or ${others.join(' or ')}`;
+  throw new SettingsError(
+    `there is no client for that engine here: npm install ${first}${or}, or go where your application is`,
+  );
+}
+
+function expectOneHost({ host }: URL, where: string): void {
+  if (host.includes(',')) throw new SettingsError(`--engine takes one address ${where}`);
+}
+
+async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
+  const { postgres } = await import('@quorate/engines/postgres');
+  const options = prefix === undefined ? {} : { schema: prefix };
+  const [name, library] = await installed(['pg', 'postgres']);
+  if (name === 'pg') expectOneHost(url, 'with the package pg');
+  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { url, prefix, timeoutMs });
+  return { shared: postgres(client, options) as Coordinator<never>, close };
+}
+
+async function openRedis({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
+  expectOneHost(url, 'of Redis: of a cluster, that of any node');
+  const { redis } = await import('@quorate/engines/redis');
+  const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
+  const [name, library] = await installed(['ioredis', 'redis']);
+  const tls = engineTlsOf(tlsFlags);
+  const { client, close } = await (name === 'ioredis' ? withIoredis : withNodeRedis)(
+    library,
+    url,
+    timeoutMs,
+    tls,
+  ).catch((error: unknown) => Promise.reject(withTlsAdvice(error, tls !== undefined || url.protocol === 'rediss:')));
+  return { shared: redis(client, options), close };
+}
+
+async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
+  expectOneHost(url, 'of MySQL');
+  const { mysql } = await import('@quorate/engines/mysql');
+  const [, client] = await installed(['mysql2/promise']);
+  const uri = uriForMysql2(url);
+  const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
+  // A session that waits for a locked table does not notice that its client is gone.
+  pool.on('connection', (connection: { query(text: string, done: () => void): void }) =>
+    connection.query(
+      `set lock_wait_timeout = cast(least(@@lock_wait_timeout, ${Math.ceil(timeoutMs / 1000) + 1}) as unsigned)`,
+      () => {},
+    ),
+  );
+  const options = prefix === undefined ? {} : { database: prefix };
+  return { shared: mysql(pool, options) as Coordinator<never>, close: () => pool.end() };
+}
+
+/** `host:port,host:port` of an address, which may name several. */
+const hostsOf = ({ host }: URL, port: number): string[] =>
+  host.split(',').map((each) => (/:\d+$/.test(each) ? each : `${each}:${port}`));
+
+const userOf = ({ username, password }: URL): { username?: string; password?: string } =>
+  username === '' ? {} : { username: decodeURIComponent(username), password: decodeURIComponent(password) };
+
+/** What etcd, Consul and ZooKeeper are all given. */
+function placeOf({ url, prefix, tlsFlags = {} }: EngineAccess, port: number, schemes: readonly [string, string]) {
+  const tls = engineTlsOf(tlsFlags) ?? (url.protocol.endsWith('s:') ? {} : undefined);
+  const endpoints = hostsOf(url, port).map((host) => `${schemes[tls === undefined ? 0 : 1]}${host}`);
+  return { endpoints, ...(prefix !== undefined && { prefix }), ...(tls && { tls }) };
+}
+
+const HTTP = ['http://', 'https://'] as const;
+
+async function openEtcd(access: EngineAccess): Promise<OpenEngine> {
+  const { etcd } = await import('@quorate/engines/etcd');
+  return { shared: etcd({ ...placeOf(access, 2379, HTTP), ...userOf(access.url) }), close: () => {} };
+}
+
+async function openConsul(access: EngineAccess): Promise<OpenEngine> {
+  const { consul } = await import('@quorate/engines/consul');
+  const token = decodeURIComponent(access.url.password || access.url.username);
+  return { shared: consul({ ...placeOf(access, 8500, HTTP), ...(token !== '' && { token }) }), close: () => {} };
+}
+
+async function openZooKeeper(access: EngineAccess): Promise<OpenEngine> {
+  const { zookeeper } = await import('@quorate/engines/zookeeper');
+  const { username, password } = userOf(access.url);
+  const digest = username === undefined ? {} : { digest: `${username}:${password}` };
+  return { shared: zookeeper({ ...placeOf(access, 2181, ['', '']), ...digest }), close: () => {} };
+}
+
+async function openQuorate({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
+  const [{ quorate }, { connect }] = await Promise.all([import('@quorate/engines/quorate'), import('../../client/connect.ts')]);
+  const { username: user, password } = userOf(url);
+  const login = user && password ? { user, password } : {};
+  const client = await connect({ endpoints: hostsOf(url, 7410), timeoutMs, ...login, tls: clientTlsOf(tlsFlags) });
+  return { shared: quorate(client, prefix === undefined ? {} : { prefix }), close: () => client.close() };
+}
+
+const OPENERS: Readonly<Record<string, (access: EngineAccess) => Promise<OpenEngine>>> = {
+  postgres: openPostgres,
+  postgresql: openPostgres,
+  redis: openRedis,
+  rediss: openRedis,
+  mysql: openMysql,
+  mariadb: openMysql,
+  etcd: openEtcd,
+  etcds: openEtcd,
+  consul: openConsul,
+  consuls: openConsul,
+  zookeeper: openZooKeeper,
+  zookeepers: openZooKeeper,
+  quorate: openQuorate,
+};
+
+/** Nothing of the text is repeated in what is thrown: there may be a password in it. */
+export function parseEngineUrl(given: string): URL {
+  const text = given.replace(/^valkey(s?):/, 'redis$1:');
+  const known = 'postgres, redis, mysql, etcd, consul, zookeeper or quorate';
+  const scheme = /^([a-z]+):\/\//.exec(text)?.[1];
+  if (scheme === undefined || OPENERS[scheme] === undefined)
+    throw new SettingsError(
+      `--engine must be an address such as postgres://user@host/database; it begins with ${known}`,
+    );
+  // An address may name several hosts with their ports, or a user and no host, for a socket in its query. `URL` refuses both; they are put back as they were.
+  const [, before = '', hosts = '', after = ''] = /^([a-z]+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/s.exec(text) ?? [];
+  if (/^:\d+$/.test(hosts))
+    throw new SettingsError(
+      '--engine names a port and no host: for a socket of PostgreSQL, say ?host=FOLDER&port=PORT',
+    );
+  const isOdd = hosts.includes(',') || (hosts === '' && before.endsWith('@'));
+  try {
+    const url = new URL(isOdd ? `${before}others${after}` : text);
+    decodeURIComponent(url.username + url.password);
+    return isOdd ? Object.defineProperties(url, { host: { value: hosts }, href: { value: text } }) : url;
+  } catch {
+    throw new SettingsError(
+      '--engine cannot be read as an address: write signs such as @ : / # % in a password as %40 %3A %2F %23 %25',
+    );
+  }
+}
+
+export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
+  const { protocol, pathname } = access.url;
+  // Passed over, it would show what somebody else holds, or nothing.
+  if (/^(etcd|consul|zookeeper|quorate)/.test(protocol) && pathname.length > 1)
+    throw new SettingsError(`--engine has no path after ${protocol}//host: give it as --prefix`);
+  // Passed over, the password might go out in plain text.
+  if (/^(postgres|mysql|mariadb)/.test(protocol) && clientTlsOf(access.tlsFlags ?? {}) !== undefined) {
+    const example = protocol.startsWith('postgres') ? 'sslmode=verify-full&sslrootcert=FILE' : 'ssl-ca=FILE';
+    throw new SettingsError(`--tls is not for ${protocol}//: say it in the address, as ?${example}`);
+  }
+  return OPENERS[protocol.slice(0, -1)]!(access);
+}
+
+/** What a client says may repeat what it was given. */
+export function withoutSecrets(message: string, { protocol, username, password, searchParams }: URL): string {
+  // Consul has no names, only tokens.
+  const written = [password, protocol.startsWith('consul') ? username : ''];
+  const others = [...searchParams].flatMap(([name, value]) => (/pass|token|secret/i.test(name) ? [value] : []));
+  const secrets = [...written, ...written.map((each) => decodeURIComponent(each)), ...others];
+  return secrets.reduce((text, secret) => (secret === '' ? text : text.replace(patternOf(secret), '…')), message);
+}
+
+/** A short one only as a word: within others it would make the message unreadable, and be given away by that. */
+function patternOf(secret: string): RegExp {
+  const literal = secret.replace(/[^\w\s]/g, '\\$&');
+  return new RegExp(secret.length > 3 ? literal : `(?<![a-z\\d])${literal}(?![a-z\\d])`, 'g');
+}

@@ -1,0 +1,80 @@
+/** Clients for one command. */
+import type { PostgresClient } from '@quorate/engines/postgres';
+import { SettingsError } from '../../config/settings-error.ts';
+import type { Module } from './redis-clients.ts';
+
+interface Opened {
+  readonly client: PostgresClient;
+  close(): Promise<unknown>;
+}
+
+interface Access {
+  readonly url: URL;
+  /** The schema. */
+  readonly prefix: string | undefined;
+  readonly timeoutMs: number;
+}
+
+type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
+
+const CONNECTIONS = 2;
+const LISTED = ['lease', 'record', 'log', 'outbox'];
+
+/**
+ * A session that waits for a locked table does not notice that its client is gone. So each table is first waited for by a query that the server ends by itself. Other ways
+ * fail behind PgBouncer: a setting of the session reaches others, its statement mode takes no `begin`, and a cancel can make 1.18 exit.
+ */
+function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
+  const schema = prefix === undefined ? '' : `"${prefix.replaceAll('"', '""')}".`;
+  const limitMs = Math.min(Math.ceil(timeoutMs) + 500, 2 ** 31 - 1);
+  const limit = `select set_config('lock_timeout', '${limitMs}', true) where current_setting('lock_timeout') = '0'`;
+  const tables = LISTED.map((name) => `${schema}quorate_${name}`);
+  const waits = new Map<string, PromiseLike<unknown>>();
+  return async (text, params) => {
+    for (const table of tables.filter((each) => text.includes(each))) {
+      if (!waits.has(table)) waits.set(table, ask(`${limit}; select 1 from ${table} limit 0`));
+      await waits.get(table);
+    }
+    return ask(text, params);
+  };
+}
+
+/** It passes over the `dbname` of libpq, and would show what another database has. */
+export function addressForPg({ href, searchParams }: URL): string {
+  const database = searchParams.getAll('dbname').at(-1);
+  if (!database) return href;
+  if (/[#?]/.test(database))
+    throw new SettingsError('pg takes no # or ? in the database of an address: leave it out, and say it as PGDATABASE');
+  return href.replace(/^([a-z]+:\/\/[^/?#]*)[^?#]*/, (_all, server) => `${server}/${encodeURI(database)}`);
+}
+
+export function withPg(pg: Module, access: Access): Opened {
+  const pool = new pg.Pool({
+    connectionString: addressForPg(access.url),
+    max: CONNECTIONS,
+    connectionTimeoutMillis: access.timeoutMs,
+  });
+  // The query that it breaks says so.
+  pool.on('error', () => {});
+  pool.query = afterLocks(pool.query.bind(pool), access);
+  return { client: pool, close: () => pool.end() };
+}
+
+export function withPostgresJs(postgres: Module, access: Access): Opened {
+  const { url, timeoutMs } = access;
+  const sql = postgres.default(url.href, {
+    max: CONNECTIONS,
+    connect_timeout: Math.ceil(timeoutMs / 1000),
+    onnotice: () => {},
+  });
+  const { unsafe } = sql;
+  // It would send a query before the last is answered, and PgBouncer then loses answers.
+  const lasts: Promise<unknown>[] = Array(CONNECTIONS).fill(Promise.resolve());
+  const ask: Ask = (text, params) => {
+    const answer = lasts.shift()!.then(() => unsafe(text, params ?? [], { simple: params === undefined }));
+    lasts.push(answer.catch(() => {}));
+    return answer;
+  };
+  sql.unsafe = afterLocks(ask, access);
+  return { client: sql, close: () => sql.end({ timeout: 1 }) };
+}

@@ -1,0 +1,63 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { Given } from '../../etcd-flags/parsed-flags.ts';
+import { ownSettings } from '../../etcd-flags/own-settings.ts';
+import { ETCD_FLAGS } from '../../etcd-flags/table.ts';
+import { translate } from '../../etcd-flags/translate.ts';
+import { settingTable, variableName } from '../../config/settings.ts';
+import { SettingsError } from '../../config/settings-error.ts';
+import { type StartNodeSettings, startWith } from '../../node/start-node.ts';
+import { version } from '../../version.ts';
+import { endSoon, outliveHangUp, runNode } from './serve.ts';
+import { withExamples } from '../support/with-client.ts';
+
+const VERSION_VARIABLE = variableName('etcdVersion');
+
+export function etcdCommand(): Command {
+  return (
+    withExamples(new Command('etcd'), [
+      'quorate etcd --name a --data-dir /var/lib/quorate',
+      'quorate etcd --listen-client-urls http://10.0.0.1:2379,http://127.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379',
+    ])
+      .description("run one node as etcd is run: with etcd's own flags, ETCD_… variables and ports")
+      .argument('[flags...]', `those of etcd 3.4 to 3.6: ${taken().join(' ')}`)
+      .allowUnknownOption()
+      // -h would be found in -heartbeat-interval.
+      .helpOption('--help', 'display help for command')
+      .option('--version', 'which etcd it behaves like')
+      .option('--etcd-version <version>', `${settingTable.etcdVersion.help}; also ${VERSION_VARIABLE}`)
+      .action(async (words: string[], options: { version?: boolean; etcdVersion?: string }, command: Command) => {
+        const etcdVersion = options.etcdVersion ?? process.env[VERSION_VARIABLE];
+        if (words.includes('-h')) command.help();
+        if (options.version === true || words.includes('-version')) {
+          const { ETCD_VERSION } = await import('@quorate/gateways/etcd');
+          process.stdout.write(`etcd Version: ${etcdVersion ?? ETCD_VERSION}\nQuorate: ${version}\n`);
+          return;
+        }
+        process.exitCode = await runNode(() => {
+          const given = new Given(words, process.env);
+          for (const note of given.notes) process.stderr.write(`quorate etcd: ${note}\n`);
+          const { settings, faces } = translate(given);
+          expectNoEtcd(settings);
+          const all = { ...ownSettings(process.env), ...settings, etcdVersion };
+          outliveHangUp(all);
+          return { name: settings.name, start: () => startWith(all, faces) };
+        });
+        endSoon();
+      })
+  );
+}
+
+/** A node would begin beside them with nothing, and look as if all were lost. */
+function expectNoEtcd({ dataDir: directory, clusterToken }: StartNodeSettings): void {
+  const data = join(directory, 'member/snap/db');
+  if (!existsSync(data)) return;
+  throw new SettingsError(
+    `${directory} holds the data of an etcd: give a new directory, and fill it first with "quorate snapshot restore ${data} --skip-hash-check --cluster-token ${clusterToken}", and its --name, --data-dir and --initial-cluster`,
+  );
+}
+
+function taken(): string[] {
+  return Object.keys(ETCD_FLAGS).flatMap((name) => (ETCD_FLAGS[name]!.kind === 'taken' ? [`--${name}`] : []));
+}

@@ -1,0 +1,30 @@
+import { Command, Option } from 'commander';
+import { flagName, settingKeys, settingTable } from '../../config/settings.ts';
+import { endSoon, runServe } from './serve.ts';
+
+export function serveCommand(): Command {
+  const command = new Command('serve')
+    .description('run one node; every setting is also a QUORATE_… variable and a key of the configuration file')
+    .option('--config <file>', 'JSON file of settings');
+  for (const key of settingKeys) {
+    const { kind, help, fallback, isSecret } = settingTable[key];
+    if (isSecret === true) continue;
+    const shown =
+      fallback === undefined || (typeof fallback === 'object' && Object.keys(fallback).length === 0)
+        ? ''
+        : ` (default ${String(fallback)})`;
+    command.addOption(
+      new Option(
+        kind === 'flag'
+          ? `--${flagName(key)}`
+          : `--${flagName(key)} <${kind === 'exact' ? 'text' : typeof kind === 'string' ? kind : kind.join('|')}>`,
+        help + shown,
+      ),
+    );
+  }
+  return command.action(async (options: Record<string, unknown>) => {
+    const { config, ...flags } = options;
+    process.exitCode = await runServe({ flags, environment: process.env, file: config as string | undefined });
+    endSoon();
+  });
+}

@@ -1,0 +1,41 @@
+/** What may stand behind an option: each of these returns the value, or says what was expected. */
+import { leaseIdOf } from '@quorate/cluster/client';
+import { InvalidArgumentError } from 'commander';
+import { isAddress } from '../../config/settings.ts';
+
+const SECONDS_MAX = 86_400;
+
+export function wholeNumber(least: number, most: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (text.trim() !== '' && Number.isSafeInteger(value) && value >= least && value <= most) return value;
+    const upTo = most === Number.MAX_SAFE_INTEGER ? 'on' : `to ${most}`;
+    throw new InvalidArgumentError(`expected a whole number from ${least} ${upTo}.`);
+  };
+}
+
+/** Up to 63 bits, as etcd's clients may have chosen them. */
+export function leaseId(least: 0 | 1): (text: string) => number {
+  return (text) => {
+    const id = /^\d{1,19}$/.test(text.trim()) ? BigInt(text) : -1n;
+    if (id >= least && id < 2n ** 63n) return leaseIdOf(id);
+    throw new InvalidArgumentError(`expected a whole number from ${least} on, as "quorate lease list" shows it.`);
+  };
+}
+
+export function seconds(text: string): number {
+  const value = Number(text);
+  if (value > 0 && value <= SECONDS_MAX) return value;
+  throw new InvalidArgumentError(`expected a number of seconds above 0, at most ${SECONDS_MAX}.`);
+}
+
+export function addresses(text: string): string {
+  const all = text.split(',').flatMap((address) => address.trim() || []);
+  if (all.length > 0 && all.every(isAddress)) return all.join();
+  throw new InvalidArgumentError('expected host:port, one or more, separated by commas.');
+}
+
+export function address(text: string): string {
+  if (isAddress(text)) return text;
+  throw new InvalidArgumentError('expected host:port.');
+}

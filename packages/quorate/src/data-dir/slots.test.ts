@@ -1,0 +1,225 @@
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { StoreDisk } from '@quorate/cluster/store';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type SharingNodeSettings, startWithoutCore } from '../node/start-without-core.ts';
+
+async function firstOfDirectory() {
+  const root = mkdtempSync(join(tmpdir(), 'quorate-places-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const dataDir = join(root, 'data');
+  const start = (more?: Partial<SharingNodeSettings>) =>
+    startWithoutCore({ core: false, dataDir, port: 0, seeds: [], ...more });
+  const old = await start();
+  onTestFinished(() => old.stop());
+  await old.store('s').set('old', 1);
+  return { dataDir, start, old };
+}
+
+test('a process that is restarted after a deployment with overlap has what was written since, whatever the clock', async () => {
+  const { start, old } = await firstOfDirectory();
+  const next = await start({ seeds: [old.address] });
+  await next.ready({ members: 2 });
+  await old.stop();
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 3_600_000);
+  await next.store('s').delete('old');
+  await next.store('s').set('new', 1);
+  await next.stop();
+  await using again = await start();
+  expect(await again.store('s').keys()).toEqual(['new']);
+});
+
+test('the place of a start that has failed is not the latest, also after a crash', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  await expect(start({ port: Number(old.address.split(':')[1]) })).rejects.toMatchObject({ code: 'address-in-use' });
+  cpSync(dataDir, `${dataDir}-crashed`, { recursive: true, filter: (path) => !basename(path).includes('lock') });
+  await using again = await start({ dataDir: `${dataDir}-crashed` });
+  expect(await again.store('s').keys()).toEqual(['old']);
+});
+
+test('who finds its place taken by one that ends before they meet gets it after all', async () => {
+  const { start, old } = await firstOfDirectory();
+  const { open } = StoreDisk;
+  using _ = vi.spyOn(StoreDisk, 'open').mockImplementationOnce(async (...given) => {
+    const disk = await open(...given);
+    await old.stop();
+    return disk;
+  });
+  await using next = await start();
+  expect(await next.store('s').keys()).toEqual(['old']);
+});
+
+test('and waits for one that does not answer', async () => {
+  const { start, old } = await firstOfDirectory();
+  await using deaf = await start({ dataDir: undefined, cluster: 'other' });
+  setTimeout(() => void old.stop(), 2500);
+  await using next = await start({ seeds: [deaf.address] });
+  expect(await next.store('s').keys()).toEqual(['old']);
+});
+
+test('what two have written without meeting is there at each start from then on', async () => {
+  const { start, old } = await firstOfDirectory();
+  const script = await start();
+  await script.store('n', { type: 'counter' }).add('runs');
+  await old.store('n', { type: 'counter' }).add('runs');
+  await old.stop();
+  await script.stop();
+  for (const _ of [1, 2]) {
+    await using again = await start();
+    expect([await again.store('s').keys(), await again.store('n', { type: 'counter' }).get('runs')]).toEqual([
+      ['old'],
+      2,
+    ]);
+  }
+});
+
+test('a key stays deleted when the place is taken that still has it', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const next = await start({ seeds: [old.address] });
+  await next.ready({ members: 2 });
+  await old.stop();
+  // So many that only marks are left of them.
+  const keys = Array.from({ length: 1100 }, (_, i) => `k${i}`);
+  await next.store('s').setMany(keys.map((key) => [key, 1]));
+  await next.store('s').deleteMany(['old', ...keys]);
+  await next.stop();
+  rmSync(join(dataDir, '2', 'used'));
+  for (const _ of [1, 2]) {
+    await using again = await start();
+    expect(await again.store('s').keys()).toEqual([]);
+  }
+});
+
+test('who has given up waiting gets the data once its process has ended', async () => {
+  const { start, old } = await firstOfDirectory();
+  await using next = await start();
+  await old.stop();
+  await expect.poll(() => next.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
+});
+
+test('a place that is only being looked into is waited for', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  await (await start({ seeds: [old.address] })).stop();
+  await old.stop();
+  let second: ReturnType<typeof start> | undefined;
+  using _ = vi.spyOn(StoreDisk.prototype, 'adopt').mockImplementationOnce(async () => {
+    second = start();
+    await new Promise((resolve) => setTimeout(resolve, 500));
+  });
+  for (const node of [await start(), await second!]) await node.stop();
+  expect(readdirSync(dataDir).sort()).toEqual(['1', '2']);
+});
+
+test('another application that was let in beside it keeps it out of no place of its own', async () => {
+  const { start, old } = await firstOfDirectory();
+  const other = await start({ cluster: 'other' });
+  await old.stop();
+  await other.stop();
+  await using again = await start();
+  expect(await again.store('s').keys()).toEqual(['old']);
+});
+
+test('the place of one who came later, and has ended unmet, is merged without another start', async () => {
+  const { start, old } = await firstOfDirectory();
+  const script = await start();
+  await script.store('s').set('new', 1);
+  await script.stop();
+  await expect.poll(() => old.store('s').get('new'), { timeout: 25_000 }).toBe(1);
+});
+
+test('a place that was merged is read again when the one that had its data is gone', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const scripts = [await start(), await start()];
+  for (const [at, script] of scripts.entries()) await script.store('s').set(`k${at}`, 1);
+  for (const node of [...scripts, old]) await node.stop();
+  await (await start()).stop();
+  rmSync(join(dataDir, '1'), { recursive: true });
+  await using again = await start();
+  expect((await again.store('s').keys()).sort()).toEqual(['k0', 'k1']);
+});
+
+test('each of two that start at once has what a free place had', async () => {
+  const { start, old } = await firstOfDirectory();
+  for (const node of [old, await start(), await start()]) await node.stop();
+  const both = await Promise.all([start(), start()]);
+  const values = await Promise.all(both.map((node) => node.store('s').get('old')));
+  for (const node of both) await node.stop();
+  expect(values).toEqual([1, 1]);
+});
+
+test('a numbered folder of the application is left alone', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  await old.stop();
+  mkdirSync(join(dataDir, '7', 'photos'), { recursive: true });
+  await (await start()).stop();
+  expect(readdirSync(join(dataDir, '7'))).toEqual(['photos']);
+});
+
+test('each start names the lock of a holder who cannot be asked, and merges his place once that is removed', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const lock = join(dataDir, '1', 'lock');
+  const holder = { ...JSON.parse(readFileSync(lock, 'utf8')), host: 'far away', socket: undefined };
+  await old.stop();
+  writeFileSync(lock, JSON.stringify(holder));
+  await (await start()).stop();
+  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  await using again = await start();
+  expect(said.mock.calls.join()).toContain(`remove ${lock}`);
+  rmSync(lock);
+  await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
+});
+
+test('so it does with the lock of one who only visited', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  const visitor = {
+    ...JSON.parse(readFileSync(join(dataDir, '1', 'lock'), 'utf8')),
+    host: 'far away',
+    socket: undefined,
+  };
+  for (const node of [old, await start()]) await node.stop();
+  const lock = join(dataDir, '1', 'door-lock');
+  writeFileSync(lock, JSON.stringify(visitor));
+  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  await using again = await start();
+  expect(said.mock.calls.join()).toContain(`remove ${lock}`);
+  rmSync(lock);
+  await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
+});
+
+test('two applications that start at once in an empty directory miss nothing of each other', async () => {
+  const { dataDir, start, old } = await firstOfDirectory();
+  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const starts = ['a', 'b'].map((cluster) => start({ cluster, dataDir: `${dataDir}-empty`, seeds: [old.address] }));
+  const started = (await Promise.allSettled(starts)).filter((each) => each.status === 'fulfilled');
+  for (const { value } of started) await value.stop();
+  expect(started).not.toEqual([]);
+  expect(said.mock.calls.join()).not.toContain('may miss keys');
+});
+
+test('who has the latest place waits for one that is still reading an earlier one', async () => {
+  const { start, old } = await firstOfDirectory();
+  for (const node of [old, await start()]) await node.stop();
+  await using seed = await start({ dataDir: undefined });
+  const { open } = StoreDisk;
+  using _ = vi.spyOn(StoreDisk, 'open').mockImplementation(async (...given) => {
+    const disk = await open(...given);
+    if (basename(disk.path) === '1') await new Promise((resolve) => setTimeout(resolve, 1500));
+    return disk;
+  });
+  const read = async () => {
+    const node = await start({ seeds: [seed.address] });
+    onTestFinished(() => node.stop());
+    return node.store('s').get('old');
+  };
+  expect(await Promise.all([read(), read()])).toEqual([1, 1]);
+});
+
+test('a process that is the only seed waits too', async () => {
+  const { start, old } = await firstOfDirectory();
+  const free = await start({ dataDir: undefined });
+  await free.stop();
+  setTimeout(() => void old.stop(), 500);
+  await using seed = await start({ port: Number(free.address.split(':')[1]), seeds: [free.address] });
+  expect(await seed.store('s').keys()).toEqual(['old']);
+});

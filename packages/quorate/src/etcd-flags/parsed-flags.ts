@@ -1,0 +1,100 @@
+import { hintFor } from '@quorate/patterns/base';
+import { SettingsError } from '../config/settings-error.ts';
+import { ETCD_FLAGS, ETCD_SWITCHES } from './table.ts';
+
+/** As Go reads them. */
+const ON = /^(1|t|true)$/i;
+const OFF = /^(0|f|false)$/i;
+const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
+
+/** What was given, by flag or by variable, with the name it came under. */
+export class Given {
+  readonly #values: ReadonlyMap<string, { readonly value: string; readonly origin: string }>;
+  /** What is not looked at, and why that does no harm. */
+  readonly notes: readonly string[];
+
+  /** Throws `SettingsError` for what is no flag of etcd, lacks its value, or asks for what cannot be had. */
+  constructor(words: readonly string[], environment: Readonly<Record<string, string | undefined>>) {
+    const values = new Map([...variables(environment), ...flags(words)]);
+    const notes: string[] = [];
+    for (const [name, { value, origin }] of values) {
+      // Tuning of one release, that the next one has no more.
+      if (name.startsWith('experimental-') && ETCD_FLAGS[name] === undefined) {
+        notes.push(`${origin} is not looked at: it is an experiment of etcd's`);
+        continue;
+      }
+      const { kind, why, unless } = ETCD_FLAGS[name]!;
+      if (unless.includes(ETCD_SWITCHES.has(name) && OFF.test(value) ? 'false' : value)) continue;
+      if (kind === 'refused') throw new SettingsError(`${origin}=${value} cannot be had: ${why}`);
+      if (kind === 'left out') notes.push(`${origin} is not looked at: ${why}`);
+    }
+    this.#values = values;
+    this.notes = notes;
+  }
+
+  /** Undefined for what is absent or empty. */
+  text(name: string): string | undefined {
+    return this.#values.get(name)?.value || undefined;
+  }
+
+  isOn(name: string): boolean {
+    const value = this.text(name) ?? 'false';
+    if (ON.test(value)) return true;
+    if (OFF.test(value)) return false;
+    throw this.objection(name, 'true or false');
+  }
+
+  number(name: string): number | undefined {
+    const value = this.text(name);
+    if (value === undefined) return undefined;
+    if (!/^-?\d{1,15}$/.test(value)) throw this.objection(name, 'a whole number');
+    return Number(value);
+  }
+
+  /** As Go writes them: `5s`, `1m30s`, `0`. */
+  durationMs(name: string): number | undefined {
+    const value = this.text(name);
+    if (value === undefined) return undefined;
+    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.objection(name, 'a time like 5s or 1m30s');
+    const parts = [...value.matchAll(/([\d.]+)(h|ms|m|s)/g)];
+    return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS_MS[unit!]!, 0);
+  }
+
+  objection(name: string, expected: string): SettingsError {
+    const { value, origin } = this.#values.get(name) ?? { value: '', origin: `--${name}` };
+    return new SettingsError(`${origin}: expected ${expected}, got ${JSON.stringify(value)}`);
+  }
+}
+
+type Entry = [name: string, given: { readonly value: string; readonly origin: string }];
+
+/** As Go reads them: `--name x`, `--name=x`, and both with one dash. */
+function flags(words: readonly string[]): Entry[] {
+  const entries: Entry[] = [];
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at]!;
+    const [, name, , inline] = /^--?([a-z][a-z0-9-]*)(=(.*))?$/s.exec(word) ?? [];
+    if (name === undefined) throw new SettingsError(`${JSON.stringify(word)} is not a flag: expected --name value`);
+    if (ETCD_FLAGS[name] === undefined && !name.startsWith('experimental-'))
+      throw new SettingsError(`etcd has no flag --${name}${hintFor(name, Object.keys(ETCD_FLAGS))}`);
+    // Of an experiment it is not known whether it takes a value.
+    const isBare = ETCD_FLAGS[name] === undefined && /^--?[a-z]/.test(words[at + 1] ?? '--end');
+    let value = inline ?? (ETCD_SWITCHES.has(name) || isBare ? 'true' : undefined);
+    if (value === undefined) {
+      at += 1;
+      value = words[at];
+    }
+    if (value === undefined) throw new SettingsError(`--${name} needs a value`);
+    entries.push([name, { value, origin: `--${name}` }]);
+  }
+  return entries;
+}
+
+/** `ETCD_DATA_DIR` for `--data-dir`. Others that begin so are for other programs. */
+function variables(environment: Readonly<Record<string, string | undefined>>): Entry[] {
+  return Object.keys(ETCD_FLAGS).flatMap((name): Entry[] => {
+    const origin = `ETCD_${name.toUpperCase().replaceAll('-', '_')}`;
+    const value = environment[origin];
+    return value === undefined || value === '' ? [] : [[name, { value, origin }]];
+  });
+}

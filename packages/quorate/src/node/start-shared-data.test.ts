@@ -1,0 +1,87 @@
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test, vi } from 'vitest';
+import { certify } from '../certificates/directory.ts';
+import { type StartNodeSettings, startNode } from './start-node.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-sharing-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+// Below those that the system gives out, and no other test has them: nor this one under another Node.js, which may run beside it.
+const FIRST = 7300 + 20 * Number.parseInt(process.versions.node, 10);
+const PORTS = [FIRST, FIRST + 1];
+const settings = (at: number): StartNodeSettings => ({
+  name: `n${at}`,
+  dataDir: join(directory, `data${at}`),
+  port: 0,
+  dataPort: PORTS[at]!,
+  dataSeeds: PORTS.map((port) => `127.0.0.1:${port}`),
+  initialCluster: { [`n${at}`]: '127.0.0.1:1' },
+  tls: join(directory, `n${at}`),
+  logLevel: 'error',
+});
+
+test('a node is not ready before it shares data', async () => {
+  const [httpPort, dataPort, absent] = [FIRST + 2, FIRST + 3, FIRST + 4];
+  const { tls: _, ...plain } = settings(0);
+  const more = { dataDir: join(directory, 'ready'), httpPort, dataPort, dataSeeds: [`127.0.0.1:${absent}`] };
+  const starting = startNode({ ...plain, ...more });
+  const ready = async (): Promise<unknown> => (await fetch(`http://127.0.0.1:${httpPort}/ready`)).json();
+  const first = await vi.waitFor(ready, { timeout: 30_000, interval: 5 });
+  await using _node = await starting;
+  expect(first).toMatchObject({ ready: false, reasons: expect.arrayContaining([expect.stringContaining('starting')]) });
+  await vi.waitFor(async () => expect(await ready()).toMatchObject({ ready: true }), 30_000);
+});
+
+test('nodes with certificates share data with the key that lies beside them, and none without one', async () => {
+  const subjects = PORTS.map((_, at) => ({ name: `n${at}`, hosts: ['127.0.0.1'], isServer: true }));
+  await certify(directory, subjects, 1);
+  await using a = await startNode(settings(0));
+  await using b = await startNode(settings(1));
+  await vi.waitFor(() => expect(a.figures()).toMatchObject({ members: 2, connected: 1 }), 5000);
+  await a.store('names').set('ann', 'Ann', { copies: 2 });
+  expect(await b.store('names').get('ann')).toBe('Ann');
+  rmSync(join(directory, 'n0', 'data.key'));
+  await expect(startNode({ ...settings(0), dataDir: join(directory, 'other') })).rejects.toThrow(
+    /^dataPort needs a key on a node with TLS, .*quorate data-key makes one/,
+  );
+});
+
+test('a write of Redis needs a second node as soon as the cluster has one, and a node that reaches none says so', async () => {
+  const [port, httpPort, dataPort, redisPort, joinerPort] = [FIRST + 5, FIRST + 6, FIRST + 7, FIRST + 8, FIRST + 9];
+  const common = { etcdPort: false, logLevel: 'error' } as const;
+  const initialCluster = { a: `127.0.0.1:${port}` };
+  const own = { name: 'a', dataDir: join(directory, 'founder'), port, httpPort, dataPort, redisPort, initialCluster };
+  await using _founder = await startNode({ ...common, ...own });
+  const set = async (): Promise<string> => {
+    const socket = connect(redisPort, '127.0.0.1');
+    socket.write('SET a 1\r\n');
+    return String((await once(socket, 'data').finally(() => socket.destroy()))[0]);
+  };
+  const warnings = async (): Promise<unknown> =>
+    ((await (await fetch(`http://127.0.0.1:${httpPort}/ready`)).json()) as { warnings: unknown }).warnings;
+  await vi.waitFor(async () => expect([await set(), await warnings()]).toEqual(['+OK\r\n', []]), 30_000);
+  const joining = { name: 'b', dataDir: join(directory, 'joiner'), port: joinerPort, join: [initialCluster.a] };
+  await using _joiner = await startNode({ ...common, ...joining, httpPort: false });
+  await vi.waitFor(async () => expect(await set()).toMatch(/^-ERR /), 30_000);
+  expect(await warnings()).toEqual([expect.stringContaining('reaches no other process')]);
+});
+
+test('nodes of two clusters that share data say so', async () => {
+  const dataSeeds = [FIRST + 10, FIRST + 12].map((port) => `127.0.0.1:${port}`);
+  const start = (name: string, dataPort: number) =>
+    startNode({
+      ...{ name, dataDir: join(directory, name), initialCluster: { [name]: '127.0.0.1:1' }, logLevel: 'error' },
+      ...{ port: 0, httpPort: dataPort + 1, etcdPort: false, dataPort, dataSeeds },
+    });
+  await using one = await start('one', FIRST + 10);
+  await using two = await start('two', FIRST + 12);
+  await Promise.all([one, two].map((node) => node.ready({ members: 2 })));
+  for (const port of [FIRST + 11, FIRST + 13])
+    expect(await (await fetch(`http://127.0.0.1:${port}/ready`)).json()).toMatchObject({
+      warnings: expect.arrayContaining([expect.stringContaining('a node of another cluster')]),
+    });
+});

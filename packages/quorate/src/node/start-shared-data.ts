@@ -1,0 +1,60 @@
+/** A node's part in the data that needs no leader. */
+import { resolve } from 'node:path';
+import { parseAddress } from '@quorate/cluster/client';
+import type { Core } from '@quorate/cluster/core';
+import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
+import type { NodeEnv } from '@quorate/env/node';
+import type { LiveData } from '@quorate/gateways/http';
+import { givenKeys, openKeys } from './data-keys.ts';
+import { realDirectory } from '../data-dir/real-directory.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { SettingsError } from '../config/settings-error.ts';
+import { tlsOptionsOf } from '../config/tls-settings.ts';
+
+/** In the data directory: what stores hold. */
+const SHARED = 'shared';
+/** Of others, for the pages. */
+const ASK_MS = 1200;
+
+export interface NodeSharing extends LiveData {
+  readonly node: DataNode;
+  close(): Promise<void>;
+}
+
+/** Undefined for a node that has no such part. `plainEnv` speaks plain text; `reachable` is the host by which others call this node. */
+export async function startSharing(
+  plainEnv: NodeEnv,
+  settings: NodeSettings,
+  { reachable, core }: { readonly reachable: string; readonly core: Core },
+): Promise<NodeSharing | undefined> {
+  const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster, replaceMs } = settings;
+  if (port === undefined) {
+    if (redisPort !== undefined)
+      throw new SettingsError('redisPort needs dataPort: what Redis clients write is kept there');
+    return undefined;
+  }
+  const isSecure = tlsOptionsOf(settings) !== undefined;
+  const keys = await openKeys(givenKeys(settings), plainEnv.log);
+  if (isSecure && keys === undefined)
+    throw new SettingsError(
+      'dataPort needs a key on a node with TLS, the same on all nodes: name its file (dataKeyFile, --data-key-file); quorate data-key makes one, and quorate certs puts one beside the certificates',
+    );
+  const env = keys === undefined ? plainEnv : plainEnv.secured(keys);
+  let disk: StoreDisk | undefined;
+  try {
+    disk = await StoreDisk.open(env, { cluster, directories: [resolve(realDirectory(settings.dataDir), SHARED)] });
+    const advertise = { host: reachable, port };
+    const addresses = { listen: { host, port }, advertise, seeds };
+    const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, replaceMs });
+    const askOther: LiveData['askOther'] = async (address) => {
+      using client = await DataClient.connect(env, parseAddress(address), ASK_MS);
+      const [figures, siblings] = await Promise.all([client.ask({ ask: 'figures' }), client.ask({ ask: 'siblings' })]);
+      return { figures, siblings };
+    };
+    return { node, askOther, close: () => node.stop().finally(() => keys?.[Symbol.dispose]()) };
+  } catch (error) {
+    await disk?.close();
+    keys?.[Symbol.dispose]();
+    throw error;
+  }
+}
