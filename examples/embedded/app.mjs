@@ -4,7 +4,7 @@
  *
  *   node app.mjs a|b|c DATA_DIRECTORY [BASE_PORT]
  */
-import { put, startNode, toText } from 'quorate';
+import { startNode, toText, txn } from 'quorate';
 
 const [name = 'a', dataDirectory = './data', basePort = '7500'] = process.argv.slice(2);
 const initialCluster = Object.fromEntries(
@@ -25,7 +25,7 @@ const client = await node.client();
 void (async () => {
   const leadership = await client.election('app/leader').campaign(name);
   say(`leads, with token ${leadership.token}`);
-  await client.txn({ if: [leadership.guard], then: [put('app/config/greeting', `hello from ${name}`)] });
+  await client.txn({ if: [leadership.guard], then: [txn.put('app/config/greeting', `hello from ${name}`)] });
 })();
 
 // Shared configuration: everybody sees it, as soon as it is there.
@@ -40,7 +40,7 @@ for await (const { events } of client.watch('app/config/greeting', { fromRevisio
 for (let turn = 0; turn < 5; turn++) {
   const lock = await client.lock('app/turns/lock');
   const before = Number(toText((await client.get('app/turns/count'))?.value ?? new Uint8Array()));
-  const { succeeded } = await client.txn({ if: [lock.guard], then: [put('app/turns/count', String(before + 1))] });
+  const { succeeded } = await client.txn({ if: [lock.guard], then: [txn.put('app/turns/count', String(before + 1))] });
   if (!succeeded) throw new Error('the lock was lost before the write');
   await lock.release();
   say(`takes turn ${before + 1}`);

@@ -32,7 +32,12 @@ describe("import { retry } from 'quorate'", () => {
       'cluster/dist/protocol/errors.js',
       'cluster/dist/protocol/lease-id.js',
     ]);
-    expect(of('quorate', loaded).sort()).toEqual(['quorate/dist/index.js', 'quorate/dist/on-demand.js']);
+    expect(of('quorate', loaded).sort()).toEqual([
+      'quorate/dist/client/txn.js',
+      'quorate/dist/deprecated.js',
+      'quorate/dist/index.js',
+      'quorate/dist/on-demand.js',
+    ]);
     for (const name of ['gateways', 'sim', 'env']) expect(of(name, loaded), name).toEqual([]);
     expect(of('ready', loaded)).toContain('ready/dist/calls/retry.js');
   });

@@ -9,20 +9,13 @@ export type {
   Watcher,
 } from '@quorate/cluster/client';
 export {
-  absent,
   CompactedError,
   CoreError,
   createRevision,
-  get,
   type KeyValue,
   modRevision,
-  present,
-  put,
-  remove,
   type Transaction,
   toText,
-  value,
-  version,
 } from '@quorate/cluster/client/requests';
 export {
   type Actor,
@@ -126,8 +119,10 @@ export {
   uuidv7,
 } from '@quorate/ready';
 export type { ClientTls, ConnectOptions } from './client/connect-options.ts';
-export { connect, startNode } from './on-demand.ts';
+export { txn } from './client/txn.ts';
 export type { NodeSettings } from './config/settings.ts';
+export { absent, get, present, put, remove, value, version } from './deprecated.ts';
 export type { Sharing } from './node/shared-data.ts';
 export type { RunningNode, StartNodeSettings } from './node/start-node.ts';
 export type { SharingNode, SharingNodeSettings } from './node/start-without-core.ts';
+export { connect, startNode } from './on-demand.ts';

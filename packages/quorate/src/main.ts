@@ -14,7 +14,11 @@ interface Group {
 
 /** In the order of the help text. */
 export const GROUPS: readonly Group[] = [
-  { heading: 'Nodes:', names: ['dev'], load: async () => [(await import('./commands/server/dev-command.ts')).devCommand()] },
+  {
+    heading: 'Nodes:',
+    names: ['dev'],
+    load: async () => [(await import('./commands/server/dev-command.ts')).devCommand()],
+  },
   {
     heading: 'Nodes:',
     names: ['serve'],
@@ -25,13 +29,21 @@ export const GROUPS: readonly Group[] = [
     names: ['etcd'],
     load: async () => [(await import('./commands/server/etcd-command.ts')).etcdCommand()],
   },
-  { heading: 'Nodes:', names: ['certs'], load: async () => [(await import('./commands/server/certs.ts')).certsCommand()] },
+  {
+    heading: 'Nodes:',
+    names: ['certs'],
+    load: async () => [(await import('./commands/server/certs.ts')).certsCommand()],
+  },
   {
     heading: 'Nodes:',
     names: ['status'],
     load: async () => [(await import('./commands/cluster/status-command.ts')).statusCommand()],
   },
-  { heading: 'Nodes:', names: ['health'], load: async () => [(await import('./commands/cluster/health.ts')).healthCommand()] },
+  {
+    heading: 'Nodes:',
+    names: ['health'],
+    load: async () => [(await import('./commands/cluster/health.ts')).healthCommand()],
+  },
   {
     heading: 'Data:',
     names: ['put', 'get', 'del', 'watch', 'lock', 'elect'],
@@ -94,9 +106,21 @@ export const GROUPS: readonly Group[] = [
     names: ['check'],
     load: async () => [(await import('./commands/sim/check-command.ts')).checkCommand()],
   },
-  { heading: 'Tests:', names: ['lab'], load: async () => [(await import('./commands/sim/lab-command.ts')).labCommand()] },
-  { heading: 'Tests:', names: ['sim'], load: async () => [(await import('./commands/sim/sim-command.ts')).simCommand()] },
-  { heading: 'Tests:', names: ['bench'], load: async () => [(await import('./commands/cluster/bench.ts')).benchCommand()] },
+  {
+    heading: 'Tests:',
+    names: ['lab'],
+    load: async () => [(await import('./commands/sim/lab-command.ts')).labCommand()],
+  },
+  {
+    heading: 'Tests:',
+    names: ['sim'],
+    load: async () => [(await import('./commands/sim/sim-command.ts')).simCommand()],
+  },
+  {
+    heading: 'Tests:',
+    names: ['bench'],
+    load: async () => [(await import('./commands/cluster/bench.ts')).benchCommand()],
+  },
   {
     heading: 'Your shell:',
     names: ['completion'],

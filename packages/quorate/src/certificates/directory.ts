@@ -3,8 +3,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeSharedKey } from '@quorate/env/node';
-import { DATA_KEY_FILE } from '../node/data-keys.ts';
 import { SettingsError } from '../config/settings-error.ts';
+import { DATA_KEY_FILE } from '../node/data-keys.ts';
 import type { Holder, Subject } from './make.ts';
 
 export interface Certified extends Subject {

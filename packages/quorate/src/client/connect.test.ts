@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { CoreError } from '@quorate/cluster/client';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { connect, withAdvice } from './connect.ts';
 import { startNode } from '../node/start-node.ts';
+import { connect, withAdvice } from './connect.ts';
 
 const dataDir = mkdtempSync(`${tmpdir()}/quorate-connect-`);
 afterAll(() => rmSync(dataDir, { recursive: true }));

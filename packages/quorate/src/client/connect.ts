@@ -1,10 +1,10 @@
 import { type Client, type ClientOptions, CoreError, connect as connectOver } from '@quorate/cluster/client';
 import { Credentials, createNodeEnv, type NodeEnv } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
+import { clientTlsFrom } from '../config/tls-settings.ts';
 import type { ClientTls, ConnectOptions as Options } from './connect-options.ts';
 import { LOCAL_ENDPOINTS } from './local-endpoints.ts';
 import { loginFrom } from './login.ts';
-import { clientTlsFrom } from '../config/tls-settings.ts';
 
 const OPTIONS: { readonly [K in keyof Required<ClientOptions & Options>]: true } = {
   env: true,

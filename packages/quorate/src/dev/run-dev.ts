@@ -1,11 +1,11 @@
 import { join, resolve as resolvePath } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { certify } from '../certificates/directory.ts';
+import { onStopSignal } from '../commands/support/stop-signals.ts';
+import { isColoured } from '../commands/support/terminal.ts';
 import { type DevNode, type DevOptions, expectStopped, prepareDevCluster } from './layout.ts';
 import { HOPELESS_STATUS } from './supervised-process.ts';
 import { Supervisor } from './supervisor.ts';
-import { onStopSignal } from '../commands/support/stop-signals.ts';
-import { isColoured } from '../commands/support/terminal.ts';
 
 const script = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
 const CERTIFICATE_DAYS = 365;

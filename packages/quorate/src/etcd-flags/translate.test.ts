@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { settingsOf } from '../config/settings.ts';
-import { Given } from './parsed-flags.ts';
 import { ownSettings } from './own-settings.ts';
+import { Given } from './parsed-flags.ts';
 import { ETCD_FLAGS } from './table.ts';
 import { type Translated, translate } from './translate.ts';
 

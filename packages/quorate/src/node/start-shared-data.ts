@@ -5,11 +5,11 @@ import type { Core } from '@quorate/cluster/core';
 import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveData } from '@quorate/gateways/http';
-import { givenKeys, openKeys } from './data-keys.ts';
-import { realDirectory } from '../data-dir/real-directory.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { tlsOptionsOf } from '../config/tls-settings.ts';
+import { realDirectory } from '../data-dir/real-directory.ts';
+import { givenKeys, openKeys } from './data-keys.ts';
 
 /** In the data directory: what stores hold. */
 const SHARED = 'shared';

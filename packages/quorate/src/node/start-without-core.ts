@@ -6,14 +6,14 @@ import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
-import { type GivenKeys, openKeys } from './data-keys.ts';
-import { LeftPlaces } from '../data-dir/abandoned-slots.ts';
-import { enter, holdersOf, noteHolder, STARTING } from '../data-dir/slot-holders.ts';
-import { awaitFellows, hasMissedPlace, noteUse, placesIn } from '../data-dir/slots.ts';
 import { isWildcard, reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
-import { realDirectory } from '../data-dir/real-directory.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
+import { LeftPlaces } from '../data-dir/abandoned-slots.ts';
+import { realDirectory } from '../data-dir/real-directory.ts';
+import { enter, holdersOf, noteHolder, STARTING } from '../data-dir/slot-holders.ts';
+import { awaitFellows, hasMissedPlace, noteUse, placesIn } from '../data-dir/slots.ts';
+import { type GivenKeys, openKeys } from './data-keys.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 
 /** Where processes on one machine look for each other when nothing else is said: the first takes the first port that is free. */

@@ -2,9 +2,9 @@
 import { setMaxListeners } from 'node:events';
 import { reasonOf } from '@quorate/patterns/base';
 import { CONSISTENT_PREFIXES } from '../config/settings.ts';
-import { patiently } from './retry.ts';
 import type { Argument, RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
+import { patiently } from './retry.ts';
 
 const KEYS_AT_ONCE = 100;
 const TYPE_CHANGES_MAX = 10;

@@ -5,8 +5,8 @@ import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { RedisConnection } from '../../transfer/redis-connection.ts';
 import { copyRedis, type RedisCopied } from '../../transfer/redis-copy.ts';
 import { ownTls } from '../../transfer/sides.ts';
-import { counted } from '../support/pluralize.ts';
 import { formatBytes } from '../cluster/status.ts';
+import { counted } from '../support/pluralize.ts';
 import { Progress } from '../support/terminal.ts';
 
 interface ImportRedisFlags extends ClientTlsFlags {

@@ -5,11 +5,11 @@ import { restoreDataDirectory } from '@quorate/cluster/node';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command, Option } from 'commander';
 import { loadSettings } from '../../config/settings.ts';
-import { openSnapshotFile } from './etcd-snapshot-file.ts';
-import { saveSnapshotFile } from './snapshot-file.ts';
 import { formatBytes } from '../cluster/status.ts';
 import { explainedInterrupt, withProgress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { openSnapshotFile } from './etcd-snapshot-file.ts';
+import { saveSnapshotFile } from './snapshot-file.ts';
 
 function saveCommand(): Command {
   return clientCommand('save', 'write the consistent state of a running cluster to a file, without shared data')

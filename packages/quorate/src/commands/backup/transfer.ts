@@ -6,10 +6,10 @@ import { SettingsError } from '../../config/settings-error.ts';
 import { type EtcdFlags, etcdAt, ownAddress } from '../../transfer/sides.ts';
 import { type TransferOutcome, transfer } from '../../transfer/transfer.ts';
 import { type CopiedUsers, copyUsers } from '../../transfer/users.ts';
-import { importRedis } from './import-redis.ts';
 import { formatBytes } from '../cluster/status.ts';
 import { Progress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { importRedis } from './import-redis.ts';
 
 const SHOW_MS = 200;
 /** Of the first node of `quorate dev`. */

@@ -2,10 +2,10 @@
 import { type Client, CoreError } from '@quorate/cluster/client';
 import { Command, InvalidArgumentError } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
-import { Latencies, type LatencySummary } from './bench-latencies.ts';
 import { Progress } from '../support/terminal.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { type ClientFlags, endpointsOption, timeoutOption, withClients } from '../support/with-client.ts';
+import { Latencies, type LatencySummary } from './bench-latencies.ts';
 
 export interface Load {
   /** Connections. */

@@ -3,10 +3,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, CoreStatus } from '@quorate/cluster/client';
 import type { Command } from 'commander';
 import { seconds } from '../support/arguments.ts';
-import { byName } from './members.ts';
-import { whyNoAnswer } from './status.ts';
 import { Progress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { byName } from './members.ts';
+import { whyNoAnswer } from './status.ts';
 
 const LOOK_AGAIN_MS = 250;
 const INTERRUPTED = 'interrupted';

@@ -2,8 +2,8 @@
 import type { Client, CoreStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
-import { formatBytes } from './status.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { formatBytes } from './status.ts';
 
 type Alarm = CoreStatus['alarms'][number];
 

@@ -1,8 +1,8 @@
 import { Command, Option } from 'commander';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { addresses, seconds } from '../support/arguments.ts';
-import { runStatus } from './status.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
+import { runStatus } from './status.ts';
 
 const DEFAULT_HTTP = '127.0.0.1:7411,127.0.0.1:7421,127.0.0.1:7431';
 

@@ -2,9 +2,9 @@
 import type { NodeStatus } from '@quorate/gateways/http';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
-import { getPage } from './http-get.ts';
 import { tlsOf } from '../support/tls-flags.ts';
 import { withClient } from '../support/with-client.ts';
+import { getPage } from './http-get.ts';
 
 interface StatusOptions {
   /** `host:port` of the nodes' HTTP faces, or of their native protocol. */

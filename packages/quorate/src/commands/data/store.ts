@@ -4,9 +4,9 @@ import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns, withoutControls } from '../support/columns.ts';
 import { counted } from '../support/pluralize.ts';
+import { print } from '../support/with-client.ts';
 import { heatOfAll, hotText } from './hot-keys.ts';
 import { keyOf, keysOf, storesOf } from './store-contents.ts';
-import { print } from '../support/with-client.ts';
 import { type DataFlags, dataCommand, fromAll, show, withData } from './with-data.ts';
 
 /** What presence and partitions are made of. What Redis's clients write is in `quorate/redis`. */

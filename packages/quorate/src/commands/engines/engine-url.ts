@@ -130,7 +130,10 @@ async function openZooKeeper(access: EngineAccess): Promise<OpenEngine> {
 }
 
 async function openQuorate({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
-  const [{ quorate }, { connect }] = await Promise.all([import('@quorate/engines/quorate'), import('../../client/connect.ts')]);
+  const [{ quorate }, { connect }] = await Promise.all([
+    import('@quorate/engines/quorate'),
+    import('../../client/connect.ts'),
+  ]);
   const { username: user, password } = userOf(url);
   const login = user && password ? { user, password } : {};
   const client = await connect({ endpoints: hostsOf(url, 7410), timeoutMs, ...login, tls: clientTlsOf(tlsFlags) });

@@ -6,10 +6,10 @@ import { warnOfCommandLine } from '../../client/login.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
-import { namingFlags } from './engine-tls.ts';
-import { openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { print, timeoutOption, withExamples } from '../support/with-client.ts';
+import { namingFlags } from './engine-tls.ts';
+import { openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
 
 interface EngineFlags extends ClientTlsFlags {
   readonly engine?: string;

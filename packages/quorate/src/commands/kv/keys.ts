@@ -4,9 +4,9 @@ import { constants } from 'node:os';
 import { type Client, type Keys, type KeyValue, toText } from '@quorate/cluster/client';
 import { type Command, Option } from 'commander';
 import { leaseId, wholeNumber } from '../support/arguments.ts';
-import { showHolders } from './lock-holders.ts';
 import { withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { showHolders } from './lock-holders.ts';
 
 interface RangeFlags {
   readonly prefix: boolean;

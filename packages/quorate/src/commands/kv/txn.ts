@@ -3,8 +3,8 @@ import { createInterface } from 'node:readline/promises';
 import { type Compare, type Transaction, type TxnOperation, type TxnResponse, toText } from '@quorate/cluster/client';
 import type { Command } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
-import { parseComparison, parseOperation, parseTransaction } from './txn-parser.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { parseComparison, parseOperation, parseTransaction } from './txn-parser.ts';
 
 interface TxnFlags extends ClientFlags {
   readonly if: readonly Compare[];

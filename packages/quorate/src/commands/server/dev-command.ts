@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { settingTable } from '../../config/settings.ts';
-import { wholeNumber } from '../support/arguments.ts';
 import { runDev } from '../../dev/run-dev.ts';
+import { wholeNumber } from '../support/arguments.ts';
 
 export function devCommand(): Command {
   return new Command('dev')

@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { Given } from '../../etcd-flags/parsed-flags.ts';
-import { ownSettings } from '../../etcd-flags/own-settings.ts';
-import { ETCD_FLAGS } from '../../etcd-flags/table.ts';
-import { translate } from '../../etcd-flags/translate.ts';
 import { settingTable, variableName } from '../../config/settings.ts';
 import { SettingsError } from '../../config/settings-error.ts';
+import { ownSettings } from '../../etcd-flags/own-settings.ts';
+import { Given } from '../../etcd-flags/parsed-flags.ts';
+import { ETCD_FLAGS } from '../../etcd-flags/table.ts';
+import { translate } from '../../etcd-flags/translate.ts';
 import { type StartNodeSettings, startWith } from '../../node/start-node.ts';
 import { version } from '../../version.ts';
-import { endSoon, outliveHangUp, runNode } from './serve.ts';
 import { withExamples } from '../support/with-client.ts';
+import { endSoon, outliveHangUp, runNode } from './serve.ts';
 
 const VERSION_VARIABLE = variableName('etcdVersion');
 

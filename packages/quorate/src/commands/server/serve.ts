@@ -1,6 +1,6 @@
-import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { loadSettings, misspeltVariables, type NodeSettings, type SettingSources } from '../../config/settings.ts';
 import { SettingsError } from '../../config/settings-error.ts';
+import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { pagesFrom, type RunningNode, startNode } from '../../node/start-node.ts';
 import { withRemedy } from '../support/remedies.ts';
 import { onStopSignal } from '../support/stop-signals.ts';

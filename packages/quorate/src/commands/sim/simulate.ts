@@ -21,8 +21,8 @@ import {
 } from '@quorate/sim/nemesis';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
 import { SettingsError } from '../../config/settings-error.ts';
-import { parseScenario } from '../../sim/parse-scenario.ts';
 import { textOf } from '../../config/typed-json.ts';
+import { parseScenario } from '../../sim/parse-scenario.ts';
 import { commandToSee } from './replay-command.ts';
 import { type Ran, runHere, runSeeds } from './seed-pool.ts';
 
