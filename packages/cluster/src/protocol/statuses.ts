@@ -39,6 +39,17 @@ export interface CoreStatus {
   readonly writesFailed?: number;
   /** Writes under way. */
   readonly writesPending?: number;
+  /** Counters from which the dashboard derives request rate and latency. Present only together with `pagesUrl`. */
+  readonly requests?: {
+    /** The node's monotonic clock when the counters were read. */
+    readonly atMs: number;
+    /** Range reads that the node has received since it started. */
+    readonly reads: number;
+    /** Writes submitted through this node that have been applied since it started. */
+    readonly writes: number;
+    /** The sum of the latencies of those writes, from queueing to apply. */
+    readonly writeMs: number;
+  };
   /** This node is no member any more, and never will be: it serves nothing. */
   readonly removed?: boolean;
   /** More of this node than its core is still to be started, such as its shared data. Absent when nothing is. */

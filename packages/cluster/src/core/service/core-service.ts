@@ -143,6 +143,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     this.#appliedReplies = new AppliedReplies(env, parts.machine);
     const forwarding = new WriteForwarding(line, group, machine, this.#appliedReplies);
     this.writes = new WriteQueue({
+      clock: env.clock,
       tasks: env.tasks,
       group,
       view: this.view,
@@ -257,14 +258,15 @@ export class CoreService implements UncheckedCore, CoreBackend {
   }
 
   get status(): CoreStatus {
-    const { clusterId, self, version, pagesUrl, group } = this.#parts;
+    const { clusterId, self, version, pagesUrl, group, env } = this.#parts;
+    const requests = () => ({ atMs: env.clock.monotonic(), reads: this.#localReads.count, ...this.writes.totals });
     const { machine } = this.#parts.machine;
     return {
       clusterId,
       memberId: self.id,
       name: self.name,
       version,
-      ...(pagesUrl === undefined ? {} : { pagesUrl }),
+      ...(pagesUrl === undefined ? {} : { pagesUrl, requests: requests() }),
       raft: group.status,
       revision: machine.revision,
       compactRevision: machine.compactRevision,
@@ -367,6 +369,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     isAwaited: () => boolean,
     done: (answer: RangeResponse | CoreError) => void,
   ): boolean {
+    this.#localReads.count += 1;
     if (!this.#machine.takesLong(request)) return false;
     this.#slices.run(this.#machine.longRange(request, false), isAwaited, done);
     return true;

@@ -56,6 +56,8 @@ class Barrier extends Waiter<void> implements ReadJob {
 
 /** Reads asked for on this node, through `Core`. */
 export class LocalReads {
+  /** Range reads received so far. `CoreService.readLong` adds those of the native protocol. */
+  count = 0;
   readonly #calls: WaitingList;
   readonly #queue: ReadQueue;
   readonly #machine: CoreMachine;
@@ -73,6 +75,7 @@ export class LocalReads {
     options: (CallOptions & { serializable?: boolean }) | undefined,
     objection?: Objection,
   ): Promise<RangeResponse> {
+    this.count += 1;
     if (options?.serializable === true) return this.#rangeNow(request, objection);
     const invalid = checkRange(request);
     if (invalid !== undefined) return Promise.reject(invalid);

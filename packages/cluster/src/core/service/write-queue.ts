@@ -5,7 +5,7 @@
  * The leader proposes the entry; any other node passes the same bytes on to the leader. Nothing waits here for a leader: without one,
  * writes are refused, and whether to try again is the asker's business.
  */
-import type { Tasks } from '@quorate/env';
+import type { Env, Tasks } from '@quorate/env';
 import { ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { CoreError } from '../../protocol/errors.ts';
@@ -30,6 +30,9 @@ const FEW_REQUESTS = 1024;
 const FEW_BYTES: number = 1024 * 1024;
 
 export class WriteQueue {
+  /** The number of applied writes, and the sum of their latencies. */
+  readonly totals: { writes: number; writeMs: number } = { writes: 0, writeMs: 0 };
+  readonly #clock: Env['clock'] | undefined;
   readonly #tasks: Tasks;
   readonly #group: RaftGroup;
   readonly #view: LeaderView;
@@ -47,6 +50,8 @@ export class WriteQueue {
   #bytesInFlight = 0;
 
   constructor(parts: {
+    /** Without a clock, latencies count as zero. */
+    readonly clock?: Env['clock'];
     readonly tasks: Tasks;
     readonly group: RaftGroup;
     readonly view: LeaderView;
@@ -55,6 +60,7 @@ export class WriteQueue {
     /** Called when an entry has been applied, or refused. */
     readonly ended?: () => void;
   }) {
+    this.#clock = parts.clock;
     this.#tasks = parts.tasks;
     this.#group = parts.group;
     this.#view = parts.view;
@@ -103,7 +109,8 @@ export class WriteQueue {
 
   /** The leader's entry is put together when the group takes it, at the end of the turn; another node sends it then. */
   #begin(): WriteBatch {
-    const batch = new WriteBatch((settled) => this.#settled(settled));
+    const openedMs = this.#clock?.monotonic() ?? 0;
+    const batch = new WriteBatch((settled) => this.#settled(settled, openedMs));
     this.#open = batch;
     this.#writer.reserve(this.#expectedBytes);
     if (this.#view.leads) this.#group.propose(() => this.#close(batch), batch);
@@ -131,11 +138,15 @@ export class WriteQueue {
     return payload;
   }
 
-  #settled(batch: WriteBatch): void {
+  #settled(batch: WriteBatch, openedMs: number): void {
     // It may have been refused before anybody asked for its bytes.
     this.#bytesInFlight -= this.#close(batch).length;
     this.#inFlight -= batch.count;
     if (batch.failed) this.failed += batch.count;
+    else {
+      this.totals.writes += batch.count;
+      this.totals.writeMs += batch.count * ((this.#clock?.monotonic() ?? 0) - openedMs);
+    }
     this.#ended?.();
   }
 

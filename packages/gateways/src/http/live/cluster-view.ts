@@ -42,6 +42,8 @@ export interface SaidByMember {
   readonly leaderChanges: number | null;
   /** Where this page is too, should the present node go. */
   readonly pagesUrl: string | null;
+  /** The member's request counters; null if it does not report them. */
+  readonly requests: NonNullable<CoreStatus['requests']> | null;
 }
 
 /** Asks one member for its status. Rejects with why there is no answer. */
@@ -111,6 +113,7 @@ function saidBy(status: CoreStatus | undefined, members: readonly MemberStatus[]
   const { compactRevision, sizeBytes, quotaBytes, damaged } = rest;
   const leaderChanges = status.leaderChanges ?? null;
   const pagesUrl = status.pagesUrl ?? null;
+  const requests = status.requests ?? null;
   const size = { compactRevision, sizeBytes, quotaBytes };
-  return { role, version, term, appliedIndex, revision, ...size, damaged, leaderChanges, pagesUrl };
+  return { role, version, term, appliedIndex, revision, ...size, damaged, leaderChanges, pagesUrl, requests };
 }

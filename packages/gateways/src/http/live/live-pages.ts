@@ -11,6 +11,7 @@ import { DataView, type LiveData } from './data-view.ts';
 import { bodyOf } from './json-body.ts';
 import { keysPage } from './keys-page.ts';
 import { leasesPage } from './leases-page.ts';
+import { locksPage } from './locks-page.ts';
 import { LoginNeeded, Logins } from './logins.ts';
 import { changeMembers } from './member-changes.ts';
 import { MemberConnections } from './members.ts';
@@ -92,6 +93,7 @@ export class LivePages implements AsyncDisposable {
       ],
       ['/data', json((request) => this.#readData(request, data))],
       ['/leases', json(async (request) => leasesPage(await coreFor(request)))],
+      ['/locks', json(async (request) => locksPage(await coreFor(request)))],
       ['/copy', (request, response) => this.#copy(request, response)],
     ]);
     this.#posts = new Map([

@@ -59,6 +59,7 @@ test('a browser is asked for a name, and gets what that user may have', async ()
   for (const [path, body] of [
     ['/keys'],
     ['/leases'],
+    ['/locks'],
     ['/copy'],
     ['/members', { change: 'lead', id: 1 }],
     ['/v3/kv/range', put],
