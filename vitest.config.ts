@@ -1,60 +1,78 @@
-import { defineConfig } from 'vitest/config';
-import { asBuilt } from './tools/as-built.ts';
-import SlowFirst from './tools/slow-first.ts';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { asBuilt } from './tools/test/as-built.ts';
+import SlowFirst from './tools/test/slow-first.ts';
+import { runsIn, TIERS, type Tier } from './tools/test/tiers.ts';
 
-// With further authorities Node.js takes four times as long to start, and tests start thousands of processes. Only npm needs them.
+// Extra CA certificates make Node.js start four times slower, and the tests start thousands of processes. Only npm
+// needs the certificates.
 if (process.env['NODE_EXTRA_CA_CERTS'] !== undefined)
   process.env['AUTHORITIES_FOR_NPM'] = process.env['NODE_EXTRA_CA_CERTS'];
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
-export const FROM_SOURCE = {
+type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
+
+const FROM_SOURCE = {
   resolve: { conditions: ['quorate:source'] },
   ssr: { resolve: { conditions: ['quorate:source'] } },
 };
-/** Loaded by Node.js itself, as for users: several times as fast as through the runner, in each file's process. */
-const AS_BUILT = { server: { deps: { external: [/\/(packages\/[^/]+|tests)\/dist\//] } } };
-/** `npm test` builds first. `npx vitest` does not, and so reads the sources of the packages. */
-const IS_BUILT = process.env['npm_lifecycle_event'] === 'test';
+/** Node.js loads the build output natively, which is several times faster than Vitest's module runner. */
+const NATIVE_DIST = { server: { deps: { external: [/\/(packages\/[^/]+|tests)\/dist\//] } } };
 
-export default defineConfig({
-  test: {
-    pool: 'forks',
-    // Simulations make much garbage that is soon dead.
-    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
-    // Projects do not hear of `--maxWorkers`.
-    maxWorkers: Number(process.env['QUORATE_TEST_WORKERS'] ?? 2),
-    sequence: { sequencer: SlowFirst },
-    reporters: ['default', './tools/totals-reporter.ts'],
-    projects: [
-      {
-        extends: true,
-        ...(IS_BUILT ? { plugins: [asBuilt] } : FROM_SOURCE),
-        // One process for all their files, which halves their time: no module here keeps anything that a test could leave behind.
-        test: { ...suite('packages', 'packages/*/src/**/*.test.ts'), isolate: false, ...AS_BUILT },
-      },
-      {
-        extends: true,
-        test: { ...suite('whole', 'tests/!(kernels)/**/*.test.ts', 'tools/**/*.test.ts'), ...AS_BUILT },
-      },
-      {
-        extends: true,
-        plugins: IS_BUILT ? [asBuilt] : [],
-        test: { ...suite('kernels', 'tests/kernels/**/*.test.ts'), ...AS_BUILT },
-      },
-    ],
-  },
-});
+/** Unit tests are CPU-bound. Integration tests mostly wait, so they get more workers than there are cores. */
+const WORKERS: Record<Tier, number> = { unit: 2, integration: 4, long: 3 };
 
-/** The time-out is only against tests that hang: how long one takes depends on what else the machine does. */
-function suite(
-  name: string,
-  ...include: string[]
-): { name: string; include: string[]; exclude: string[]; testTimeout: number; hookTimeout: number } {
-  return {
-    name,
-    include,
-    exclude: ['**/*.long.test.ts', '**/node_modules/**', '**/dist/**'],
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
-  };
+function testFilesIn(folder: string): string[] {
+  return readdirSync(join(import.meta.dirname, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return /^(node_modules|dist|\..*)$/.test(entry.name) ? [] : testFilesIn(path);
+    return path.endsWith('.test.ts') ? [path] : [];
+  });
 }
+
+/**
+ * The npm scripts build first and pass their tiers as the mode, such as `--mode unit` or `--mode unit+integration`. A
+ * plain `npx vitest run FILE` finds a file of any tier, and reads the packages' sources instead of the build output.
+ */
+export default defineConfig(({ mode }) => {
+  const tiers = TIERS.filter((tier) => mode.split('+').includes(tier));
+  const isBuilt = tiers.length > 0;
+  const slowest = tiers.at(-1) ?? 'unit';
+  // The timeout only catches tests that hang. How long a test takes depends on the machine's load.
+  const testTimeout = slowest === 'long' || !isBuilt ? 1_800_000 : 120_000;
+  const files = ['packages', 'tests', 'tools']
+    .flatMap(testFilesIn)
+    .filter((path) => !isBuilt || tiers.some((tier) => runsIn(tier, path)));
+  const project = (name: string, paths: RegExp, isolate: boolean): ProjectOptions => ({
+    name,
+    include: files.filter((path) => paths.test(path)),
+    isolate,
+    testTimeout,
+    hookTimeout: 120_000,
+    env: { QUORATE_TEST_TIER: slowest },
+    ...NATIVE_DIST,
+  });
+
+  return {
+    test: {
+      pool: 'forks',
+      // Simulations allocate many short-lived objects, so a larger young generation saves collections.
+      execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
+      // Projects ignore the `--maxWorkers` flag.
+      maxWorkers: Number(process.env['QUORATE_TEST_WORKERS'] ?? WORKERS[slowest]),
+      sequence: { sequencer: SlowFirst },
+      reporters: ['default', './tools/test/totals-reporter.ts'],
+      projects: [
+        // Sharing one process between files halves the time of these tests. They must not leave global state behind.
+        {
+          extends: true,
+          ...(isBuilt ? { plugins: [asBuilt] } : FROM_SOURCE),
+          test: project('packages', /^packages\//, false),
+        },
+        { extends: true, plugins: isBuilt ? [asBuilt] : [], test: project('kernels', /^tests\/kernels\//, true) },
+        { extends: true, test: project('system', /^(tests\/(?!kernels\/)|tools\/)/, true) },
+      ],
+    },
+  };
+});

@@ -4,6 +4,6 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     include: ['*.case.ts'],
-    reporters: ['default', fileURLToPath(new URL('../../totals-reporter.ts', import.meta.url))],
+    reporters: ['default', fileURLToPath(new URL('../../test/totals-reporter.ts', import.meta.url))],
   },
 });

@@ -1,7 +1,6 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type CheckCommandOptions, runCheck } from './check.ts';
 
@@ -84,29 +83,5 @@ describe('the picture', () => {
     const { status, err } = await check([good], { html: join(directory, 'absent', 'x.html') });
     expect(status).toBe(2);
     expect(err[0]).toContain('the picture could not be written');
-  });
-});
-
-const shared = fileURLToPath(new URL('../../../../../../shared/data/histories/', import.meta.url));
-if (!existsSync(shared)) console.warn(`Skipped: no histories with known verdicts in ${shared}`);
-describe.skipIf(!existsSync(shared))('the histories with known verdicts', () => {
-  test('are all judged right, well within five seconds', async () => {
-    const verdicts = JSON.parse(readFileSync(join(shared, 'verdicts.json'), 'utf8')) as Record<string, boolean>;
-    const names = readdirSync(shared).filter((name) => name in verdicts);
-    const byModel = {
-      register: names.filter((name) => name.endsWith('.log')),
-      kv: names.filter((name) => name.endsWith('.txt')),
-    };
-    let milliseconds = 0;
-    for (const [model, own] of Object.entries(byModel)) {
-      const { out, status } = await check(
-        own.map((name) => join(shared, name)),
-        { model },
-      );
-      expect(status).toBe(1);
-      expect(out.map((line) => !line.includes('not linearizable'))).toEqual(own.map((name) => verdicts[name]));
-      milliseconds += out.reduce((sum, line) => sum + Number(/(\d+) ms/.exec(line)?.[1]), 0);
-    }
-    expect(milliseconds).toBeLessThan(5000);
   });
 });

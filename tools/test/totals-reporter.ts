@@ -7,9 +7,10 @@ interface Totals {
 }
 
 /**
- * Prints, last and alone on a line, `N passed, N failed[, N skipped]`, and makes the run fail when something did or nothing passed.
- * Failed counts every failed test, every file that could not be loaded, every group whose preparation failed (vitest calls its
- * tests skipped) and every error that no test caught.
+ * Prints `N passed, N failed[, N skipped]` as the last line, and fails the run if anything failed or nothing passed.
+ *
+ * Failures include files that could not be loaded, uncaught errors, and suites whose setup failed (Vitest reports their
+ * tests as skipped).
  */
 export default class TotalsReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
@@ -17,7 +18,7 @@ export default class TotalsReporter implements Reporter {
     for (const module of modules) count(module, totals);
     if (totals.failed > 0 || totals.passed === 0) process.exitCode = 1;
     const skipped = totals.skipped > 0 ? `, ${totals.skipped} skipped` : '';
-    // After every other reporter's last word.
+    // Written on exit, so that it follows the output of every other reporter.
     process.once('exit', () => process.stdout.write(`${totals.passed} passed, ${totals.failed} failed${skipped}\n`));
   }
 }

@@ -3,10 +3,10 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vitest/config';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const COMPILED = /^(?:(packages\/[^/]+)\/src|(tests)(?=\/kernels\/))\/(.*)(?<!\.test|\.fixture)\.ts$/;
 
-/** A test that imports the file beside it gets what was built from that file. */
+/** Resolves the relative imports of a test to the build output of those source files. */
 export const asBuilt: Plugin = {
   name: 'as-built',
   enforce: 'pre',

@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { runsIn, TIERS } from './tiers.ts';
+
+test.each([
+  ['packages/patterns/src/crdt/counter.test.ts', ['unit']],
+  ['packages/patterns/src/crdt/counter.prop.test.ts', ['unit']],
+  ['tests/smoke/readme.test.ts', ['unit']],
+  ['tests/system/core.sim.test.ts', ['unit', 'long']],
+  ['packages/quorate/src/main.integration.test.ts', ['integration']],
+  ['tests/peers/engines/postgres.test.ts', ['integration']],
+  ['tests/chaos/lock-cycles.long.test.ts', ['long']],
+  ['packages/engines/src/jobs/job.long.test.ts', ['long']],
+])('%s runs in %j', (path, tiers) => {
+  expect(TIERS.filter((tier) => runsIn(tier, path))).toEqual(tiers);
+});
