@@ -18,7 +18,11 @@ describe.skipIf(!existsSync(shared))('the histories with known verdicts', () => 
     for (const [model, own] of Object.entries(byModel)) {
       const out: string[] = [];
       const io = { out: (line: string) => out.push(line), err: () => {} };
-      const status = await runCheck(own.map((name) => join(shared, name)), { model }, io);
+      const status = await runCheck(
+        own.map((name) => join(shared, name)),
+        { model },
+        io,
+      );
       expect(status).toBe(1);
       expect(out.map((line) => !line.includes('not linearizable'))).toEqual(own.map((name) => verdicts[name]));
       milliseconds += out.reduce((sum, line) => sum + Number(/(\d+) ms/.exec(line)?.[1]), 0);
