@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
-import { packageOf } from './layout.js';
+import { packageOf } from './check/layout.js';
 
 /** @import { Plugin } from 'rolldown' */
 

@@ -1,14 +1,14 @@
 import { fileURLToPath } from 'node:url';
 import * as ready from '@quorate/ready';
 import { expect, test } from 'vitest';
-import { examplesIn } from '../../tools/readme-examples.js';
-import { openRepo } from '../../tools/repo.js';
+import { openRepo } from '../../tools/check/repo.js';
+import { examplesIn } from '../../tools/docs/readme-examples.js';
 
 const PAGE = 'docs/first-lines.md';
 const examples = examplesIn(PAGE, openRepo(fileURLToPath(new URL('../..', import.meta.url))).text(PAGE));
 const [importing, rest] = [/^import \{ .+ \} from 'quorate';$/, /\S/];
 
-// That each runs, has no type errors, and gives what it says, is seen with all examples of the manual: tools/readme-examples.test.ts.
+// That each runs, has no type errors, and gives what it says, is seen with all examples of the manual: tools/docs/readme-examples.integration.test.ts.
 test.each(examples.map((example) => [`${PAGE}:${example.line}`, example.code.split('\n')] as const))(
   '%s takes one import and at most five lines',
   (_place, [first = '', ...lines]) => {

@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { runSeed, type SeedOptions } from '@quorate/scenarios/core';
 import { describe, expect, test } from 'vitest';
-import { globalsOf, runInBrowserRealm, WEB_GLOBALS } from '../../tools/browser-realm.js';
 import { bundle } from '../../tools/bundle.js';
-import { examplesOf, moduleOf } from '../../tools/readme-examples.js';
-import { openRepo } from '../../tools/repo.js';
+import { openRepo } from '../../tools/check/repo.js';
+import { examplesOf, moduleOf } from '../../tools/docs/readme-examples.js';
+import { globalsOf, runInBrowserRealm, WEB_GLOBALS } from '../../tools/test/browser-realm.js';
 import { scenario } from './cluster-in-browser.fixture.ts';
 
 const repo = openRepo(fileURLToPath(new URL('../..', import.meta.url)));

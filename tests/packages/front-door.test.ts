@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { runInBrowserRealm, WEB_GLOBALS } from '../../tools/browser-realm.js';
 import { bundle } from '../../tools/bundle.js';
+import { runInBrowserRealm, WEB_GLOBALS } from '../../tools/test/browser-realm.js';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const packages = pathToFileURL(fileURLToPath(new URL('../../packages/', import.meta.url))).href;

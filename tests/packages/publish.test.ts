@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 
-// What the root exports is what packages/quorate does: see tools/rules/packages.js.
+// What the root exports is what packages/quorate does: see tools/check/rules/packages.js.
 test.each(readdirSync(packages))('publint finds nothing wrong with packages/%s', async (name) => {
   const { messages, pkg } = await publint({ pkgDir: packages + name, pack: false, level: 'warning' });
   expect(messages.map((message) => formatMessage(message, pkg))).toEqual([]);

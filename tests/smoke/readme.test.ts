@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { examplesIn } from '../../tools/readme-examples.js';
+import { examplesIn } from '../../tools/docs/readme-examples.js';
 
 test('the first example in the README needs no server, prints what it claims and exits', () => {
   const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');

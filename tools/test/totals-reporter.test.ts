@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 
-const cases = fileURLToPath(new URL('../testdata/totals', import.meta.url));
+const cases = fileURLToPath(new URL('./testdata/totals', import.meta.url));
 const vitest = fileURLToPath(new URL('../../node_modules/vitest/vitest.mjs', import.meta.url));
 
 /** Runs the named case files with the reporter; `--` matches none. */

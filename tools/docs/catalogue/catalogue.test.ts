@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest';
+import { repoOf } from '../../check/repo.js';
+import { catalogue } from '../../check/rules/catalogue.js';
+import { rowsInUse, withColumn } from './column.js';
+
+const toys = 'packages/patterns/src/toys';
+const files = {
+  [`${toys}/index.ts`]: "export { Top, type Colour } from './top.ts'; export { spin, rest } from './spin.ts';",
+  [`${toys}/top.ts`]:
+    "import { spin } from './spin.ts'; export type Colour = 1; export class Top { turn() { spin(); } }",
+  [`${toys}/spin.ts`]: 'const force = 1; export const spin = (): number => force; export const rest = (): number => 0;',
+};
+const core = 'packages/cluster/src/core';
+const useOf = (name: string): string => `import { ${name} } from '@quorate/patterns/toys';`;
+const linkTo = (part: string, file: string): string => `[${part}](../packages/${file})`;
+const aAndB = { [`${core}/a.ts`]: useOf('Top'), [`${core}/b.ts`]: useOf('Top') };
+
+const page = (...cells: readonly string[]): string =>
+  ['a top: `Top`', 'turns: `spin`', 'peace: `rest`']
+    .map((take, at) => `| to play | ${take} | [toys] |${cells[at] ?? ''}`)
+    .join('\n');
+const usesWith = (more: Readonly<Record<string, string>>, text = page()): string[] =>
+  rowsInUse(repoOf({ ...files, ...more }), text).map(({ usedBy }) => usedBy);
+
+test('a pattern is used by what imports it, and so is what it needs itself, but nothing else of the same file', () => {
+  const link = linkTo('core', 'cluster/src/core/a.ts');
+  expect(usesWith({ [`${core}/a.ts`]: useOf('Top') })).toEqual([link, link, '']);
+});
+
+test('where a part has a file that names a pattern, that one is shown', () =>
+  expect(usesWith({ [`${core}/a.ts`]: useOf('Top'), [`${core}/b.ts`]: useOf('spin') })[1]).toBe(
+    linkTo('core', 'cluster/src/core/b.ts'),
+  ));
+
+test('tests, types, the lab, what is only passed on and names that a member has too are no use', () =>
+  expect(
+    usesWith({
+      [`${core}/a.ts`]: "import type { Top } from '@quorate/patterns/toys';",
+      [`${core}/a.test.ts`]: useOf('Top'),
+      [`${core}/b.ts`]: "export { Top } from '@quorate/patterns/toys';",
+      'packages/lab/src/a.ts': useOf('Top'),
+      [`${toys}/spin.ts`]:
+        'export const spin = 1; export const rest = (a: { spin: 1 }): { spin: number } => ({ spin: a.spin });',
+      'packages/gateways/src/redis/a.ts': useOf('rest'),
+    }),
+  ).toEqual(['', '', linkTo('Redis port', 'gateways/src/redis/a.ts')]));
+
+test('a row that only says more of the one above is used with it', () => {
+  const more = '| a top | `Top` | [toys] |\n| … that hums | always | [toys] |';
+  const link = linkTo('core', 'cluster/src/core/a.ts');
+  expect(usesWith(aAndB, more)).toEqual([link, link]);
+});
+
+test('a link that is right stays, whatever else uses the pattern', () => {
+  const chosen = linkTo('core', 'cluster/src/core/b.ts');
+  expect(usesWith(aAndB, page(` ${chosen} |`))[0]).toBe(chosen);
+});
+
+test('a column that is out of date is found', () => {
+  const link = linkTo('core', 'cluster/src/core/a.ts');
+  const repo = { ...files, [`${core}/a.ts`]: useOf('rest') };
+  const text = page(` ${link} |`, ' |', ' |');
+  const right = withColumn(text, rowsInUse(repoOf(repo), text));
+  expect(right).toBe(page(' |', ' |', ` ${link} |`));
+  const problems = (catalogued: string): number[] =>
+    catalogue.check(repoOf({ ...repo, 'docs/catalogue.md': catalogued })).map(({ line }) => line);
+  expect(problems(text)).toEqual([1, 3]);
+  expect(problems(right)).toEqual([]);
+});

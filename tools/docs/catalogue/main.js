@@ -1,0 +1,17 @@
+/**
+ * `npm run catalogue` writes into docs/catalogue.md where the cluster uses each pattern. With the folder of another checkout it writes nothing, and counts what is in use there.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { openRepo } from '../../check/repo.js';
+import { countOf, rowsInUse, withColumn } from './column.js';
+import { CATALOGUE } from './rows.js';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const file = new URL(`../../../${CATALOGUE}`, import.meta.url);
+const other = process.argv[2];
+
+const text = readFileSync(file, 'utf8');
+const rows = rowsInUse(openRepo(other ?? root), text);
+if (other === undefined) writeFileSync(file, withColumn(text, rows));
+process.stdout.write(`${countOf(rows)} of ${CATALOGUE} are in use where a cluster runs\n`);

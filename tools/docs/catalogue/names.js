@@ -1,0 +1,102 @@
+import { childrenOf } from '../../check/walk.js';
+
+/** @import { Module, Node } from '../../check/types.ts' */
+
+/**
+ * A name of another module: `imported` is what it is called there, `*` for all that it exports.
+ *
+ * @typedef {{ readonly specifier: string, readonly imported: string }} Foreign
+ */
+
+/**
+ * What a module needs while it runs, name by name. What exists only for the compiler is left out.
+ *
+ * @typedef {object} Names
+ * @property {ReadonlyMap<string, Foreign>} imports By their names here.
+ * @property {ReadonlyMap<string, Foreign | string>} exports What each is: a name of this module, or of another.
+ * @property {ReadonlyMap<string, ReadonlySet<string>>} needs The names that a declaration speaks of. Under `''` are those of the other statements.
+ */
+
+/** @param {Module} module @returns {Names} */
+export function namesOf({ program }) {
+  /** @type {Map<string, Foreign>} */
+  const imports = new Map();
+  /** @type {Map<string, Foreign | string>} */
+  const exports = new Map();
+  /** @type {Map<string, Set<string>>} */
+  const needs = new Map([['', new Set()]]);
+  for (const statement of /** @type {readonly Node[]} */ (program['body'])) {
+    if (statement['importKind'] === 'type' || statement['exportKind'] === 'type') continue;
+    if (statement.type === 'ImportDeclaration') addImports(imports, statement);
+    else if (statement.type === 'ExportAllDeclaration')
+      exports.set('*', { specifier: statement['source'].value, imported: '*' });
+    else if (statement.type === 'ExportNamedDeclaration' && statement['declaration'] === null)
+      addExports(exports, statement);
+    else {
+      const declaration = statement['declaration'] ?? statement;
+      const declared = declaredBy(declaration);
+      const spoken = spokenOf(declaration);
+      for (const name of declared.length === 0 ? [''] : declared)
+        needs.set(name, new Set([...(needs.get(name) ?? []), ...spoken]));
+      if (declaration !== statement) for (const name of declared) exports.set(name, name);
+    }
+  }
+  return { imports, exports, needs };
+}
+
+/** @param {Map<string, Foreign>} imports @param {Node} statement */
+function addImports(imports, statement) {
+  const specifier = statement['source'].value;
+  for (const each of statement['specifiers']) {
+    if (each.importKind === 'type') continue;
+    const imported =
+      each.type === 'ImportSpecifier'
+        ? nameOf(each.imported)
+        : each.type === 'ImportDefaultSpecifier'
+          ? 'default'
+          : '*';
+    imports.set(each.local.name, { specifier, imported });
+  }
+}
+
+/** @param {Map<string, Foreign | string>} exports @param {Node} statement */
+function addExports(exports, statement) {
+  const specifier = statement['source']?.value;
+  for (const each of statement['specifiers']) {
+    if (each.exportKind === 'type') continue;
+    const local = nameOf(each.local);
+    exports.set(nameOf(each.exported), specifier === undefined ? local : { specifier, imported: local });
+  }
+}
+
+/** @param {Node} node An identifier, or the text that may stand in its place. @returns {string} */
+const nameOf = (node) => node['name'] ?? node['value'];
+
+/** @param {Node} node @returns {string[]} */
+function declaredBy(node) {
+  if (node.type === 'VariableDeclaration')
+    return node['declarations'].flatMap((/** @type {Node} */ each) => [...spokenOf(each['id'])]);
+  const isNamed = ['FunctionDeclaration', 'ClassDeclaration'].includes(node.type) && node['id'] !== null;
+  return isNamed ? [node['id'].name] : [];
+}
+
+/**
+ * Every identifier below a node that may stand for a declaration; names of members, of fields and of types do not.
+ *
+ * @param {Node} node
+ * @param {Set<string>} [found]
+ */
+function spokenOf(node, found = new Set()) {
+  for (const part of partsOf(node)) spokenOf(part, found);
+  if (node.type === 'Identifier') found.add(node['name']);
+  return found;
+}
+
+/** @param {Node} node @returns {readonly Node[]} */
+function partsOf(node) {
+  if (node.type === 'Identifier') return [];
+  if (node.type.startsWith('TS'))
+    return childrenOf(node).filter((part) => part === node['expression'] || part === node['parameter']);
+  const name = node.type === 'MemberExpression' ? node['property'] : node['key'];
+  return childrenOf(node).filter((part) => part !== name || node['computed'] === true);
+}

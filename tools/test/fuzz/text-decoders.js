@@ -1,0 +1,102 @@
+/** What people write, or take from somewhere: histories, faults, links, addresses. */
+import { readFileSync } from 'node:fs';
+import { built, text } from './built.js';
+
+/** @import { Decoder } from './decoders.js' */
+
+const { kvVocabulary, readHistory, registerVocabulary } = await built('sim/dist/check/index.js');
+const { formatFaults, parseFaults } = await built('sim/dist/nemesis/index.js');
+const { formatScenario, readScenario } = await built('scenarios/dist/core/index.js');
+const { formatQuorumSetting, parseQuorumSetting } = await built('scenarios/dist/store/measure/setting.js');
+const { DEFAULT_LINK, formatLink, readLink } = await built('lab/dist/link/lab-link.js');
+const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await built('lab/dist/data/link.js');
+const { formatPlace, readPlace } = await built('lab/dist/live/place.js');
+const addresses = await built('cluster/dist/protocol/addresses.js');
+const { MembersFile } = await built('cluster/dist/node/members-file.js');
+const { replaceText } = await built('cluster/dist/node/text-file.js');
+const { SimDisk } = await built('sim/dist/disk/index.js');
+
+const sample = (/** @type {string} */ name) =>
+  readFileSync(new URL(`../../../packages/sim/src/check/testdata/${name}`, import.meta.url)).subarray(0, 2000);
+const faults = [
+  { kind: 'kill', atMs: 400, forMs: 20, nodes: ['n1'] },
+  { kind: 'cut', atMs: 1, forMs: 2, shape: 'one', cuts: [{ from: 'n1', to: 'n2' }] },
+];
+
+/** @param {Uint8Array} input */
+async function members(input) {
+  const disk = new SimDisk();
+  await disk.makeDirectory('/data');
+  await replaceText(disk, '/data', 'members.json', input.toString());
+  return new MembersFile({ disk, log: { warn() {} } }, '/data').read();
+}
+
+/** @type {Readonly<Record<string, Decoder>>} */
+export const TEXTS = {
+  'register histories': {
+    errors: ['HistoryFormatError'],
+    samples: [sample('register-ok.txt')],
+    decode: (input) => readHistory(input.toString(), registerVocabulary),
+  },
+  'histories of keys': {
+    errors: ['HistoryFormatError'],
+    samples: [sample('kv-ok.edn')],
+    decode: (input) => readHistory(input.toString(), kvVocabulary),
+  },
+  faults: {
+    errors: ['SyntaxError', 'RangeError'],
+    samples: [formatFaults(faults)],
+    decode: (input) => parseFaults(input.toString()),
+    encode: formatFaults,
+  },
+  scenarios: {
+    errors: ['SyntaxError', 'RangeError'],
+    samples: [
+      formatScenario({
+        nodes: 3,
+        families: ['kill'],
+        scenario: { shape: { users: 2 }, raft: { reads: 'lease' } },
+        faults,
+      }),
+    ],
+    decode: (input) => readScenario(JSON.parse(input.toString())),
+    encode: formatScenario,
+  },
+  'links to runs': {
+    errors: ['RangeError'],
+    samples: [
+      formatLink({ ...DEFAULT_LINK, without: [1, 2], interventions: [{ atMs: 1200, kind: 'kill', node: 'n1' }] }),
+    ],
+    decode: (input) => readLink(input.toString()),
+    encode: formatLink,
+  },
+  'links to runs of shared data': {
+    errors: ['RangeError'],
+    samples: [formatDataLink({ ...DEFAULT_DATA_LINK, atMs: 6000 })],
+    decode: (input) => readDataLink(input.toString()),
+    encode: formatDataLink,
+  },
+  'settings of quorums': {
+    errors: ['RangeError'],
+    samples: ['3/2/2', '3/1/1/sloppy'],
+    decode: (input) => parseQuorumSetting(input.toString()),
+    encode: formatQuorumSetting,
+  },
+  'links to keys': {
+    errors: [],
+    samples: [formatPlace({ view: 'keys', under: 'a/', from: 'a/b', open: 'a/c%', revision: 3 })],
+    decode: (input) => readPlace(input.toString()),
+    encode: formatPlace,
+  },
+  addresses: {
+    errors: ['RangeError', 'CoreError'],
+    samples: ['n1:7410', '[::1]:7410'],
+    decode: (input) => addresses.parseAddress(input.toString()),
+    encode: addresses.formatAddress,
+  },
+  'files of members': {
+    errors: [],
+    samples: [text('[{"id":1,"name":"n1","peerAddress":"n1:1","clientUrls":[]}]')],
+    decode: members,
+  },
+};
