@@ -25,7 +25,9 @@ export class NodeDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    await attempt('create directory', path, () => mkdir(path, { recursive: true }).catch(realReason(path)));
+    // Like the files in it, a new directory is private to its owner. An existing one keeps its mode.
+    const options = { recursive: true, mode: 0o700 };
+    await attempt('create directory', path, () => mkdir(path, options).catch(realReason(path)));
   }
 
   async list(path: string): Promise<readonly string[]> {

@@ -72,3 +72,12 @@ test('nobody gets a certificate for longer than the authority has, or of one tha
   writeFileSync(files[1], key.slice(0, 90));
   await refusal().toThrow(/ca\.key cannot be read, without which/);
 });
+
+test('only the owner can access the keys and the directories created for them', async () => {
+  const directory = join(root, 'private');
+  await certify(directory, [node], 30);
+  writeFileSync(join(directory, 'a', 'tls.key.tmp'), 'left over', { mode: 0o644 });
+  await certify(directory, [node], 30);
+  const modes = ['.', 'a', 'ca.key', 'a/tls.key'].map((name) => statSync(join(directory, name)).mode & 0o777);
+  expect(modes).toEqual([0o700, 0o700, 0o600, 0o600]);
+});

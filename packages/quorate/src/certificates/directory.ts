@@ -1,6 +1,6 @@
 /** A directory with an authority and, for each who has a certificate of it, a directory that can be copied to where it belongs. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeSharedKey } from '@quorate/env/node';
 import { SettingsError } from '../config/settings-error.ts';
@@ -39,7 +39,7 @@ export async function certify(
     const hosts = subject.isServer ? [...new Set([...subject.hosts, ...LOCAL])] : subject.hosts;
     const own = join(directory, subject.name);
     const { cert, key } = await issue(authority, { ...subject, hosts }, { from, until });
-    mkdirSync(own, { recursive: true });
+    mkdirSync(own, { recursive: true, mode: 0o700 });
     write(join(own, 'ca.crt'), authority.cert);
     write(join(own, 'tls.key'), key, true);
     write(join(own, 'tls.crt'), cert);
@@ -70,7 +70,7 @@ async function authorityIn(
   if (existsSync(certFile)) return checkedAuthority(certFile, keyFile);
   const { makeAuthority } = await import('./make.ts');
   const made = await makeAuthority('Quorate cluster authority', validity);
-  mkdirSync(directory, { recursive: true });
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
   write(keyFile, made.key, true);
   write(certFile, made.cert);
   return made;
@@ -105,7 +105,9 @@ function readable<T>(file: string, read: () => T): T {
 /** Nobody ever reads half of it. */
 function write(path: string, text: string, isSecret = false): void {
   const mode = isSecret ? 0o600 : 0o644;
-  writeFileSync(`${path}.tmp`, text, { mode });
+  // A leftover temporary file would keep its old mode while the key is written to it.
+  rmSync(`${path}.tmp`, { force: true });
+  writeFileSync(`${path}.tmp`, text, { mode, flag: 'wx' });
   chmodSync(`${path}.tmp`, mode);
   renameSync(`${path}.tmp`, path);
 }

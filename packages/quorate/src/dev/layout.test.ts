@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createNodeEnv } from '@quorate/env/node';
@@ -47,4 +47,11 @@ test('ports that do not exist are refused before anything is written', () => {
   const options = { nodes: 3, directory: data, basePort: 65_530, fresh: false };
   expect(() => prepareDevCluster(options)).toThrow('--base-port 65530: node 3 would listen on port 65564');
   expect(existsSync(data)).toBe(false);
+});
+
+test("only the owner can access the cluster's directory and a node's data directory", async () => {
+  const data = join(directory, 'private');
+  prepareDevCluster({ nodes: 1, directory: data, basePort: 7400, fresh: false });
+  await env.disk.makeDirectory(join(data, 'n1'));
+  expect([data, join(data, 'n1')].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o700]);
 });

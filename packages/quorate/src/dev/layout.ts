@@ -55,7 +55,7 @@ export function prepareDevCluster(options: DevOptions): readonly DevNode[] {
   const shape: ClusterFile = { version: 1, nodes: options.nodes, basePort: options.basePort };
   if (existsSync(clusterFile)) checkShape(clusterFile, shape);
   try {
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
   } catch (cause) {
     throw new SettingsError(`--data: ${directory} cannot be made: ${(cause as Error).message}`, { cause });
   }

@@ -10,6 +10,8 @@ const MAGIC = Buffer.from('QSNAPv01', 'latin1');
 const DIGEST_BYTES = 32;
 const FOOTER_BYTES = MAGIC.length + 8 + DIGEST_BYTES;
 const READ_BYTES = 256 * 1024;
+/** A snapshot contains every key, value and password hash. */
+const OWNER_ONLY = 0o600;
 
 /** The file is not a whole snapshot. */
 export class SnapshotFileError extends Error {
@@ -26,7 +28,9 @@ export interface SnapshotFile {
 /** Under a temporary name until it is whole and synced: a file of that name is never a part. Resolves with the file's size in bytes. */
 export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
   const part = `${file}.part`;
-  const handle = await open(part, 'w');
+  // The mode applies only to a new file, so do not reuse one that an interrupted run left behind.
+  await rm(part, { force: true });
+  const handle = await open(part, 'wx', OWNER_ONLY);
   let sizeBytes = 0;
   try {
     for await (const chunk of withFooter(chunks)) {
