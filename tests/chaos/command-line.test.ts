@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -310,13 +310,24 @@ describe('who waits for others that are not there', () => {
 });
 
 describe('quorate dev', () => {
+  test('prints a short summary and writes the node logs to private files', () => {
+    expect(dev.output).toContain(`http://127.0.0.1:${base + 11}/`);
+    expect(dev.output).toContain(`etcdctl --endpoints 127.0.0.1:${base + 12} put`);
+    expect(dev.output).toContain(`redis-cli -p ${base + 13} SET`);
+    expect(dev.output.split('\n').length).toBeLessThanOrEqual(20);
+    expect(dev.output).not.toContain('node started');
+    for (const name of ['n1.log', 'n2.log', 'n3.log']) {
+      expect(readFileSync(join(data, name), 'utf8')).toContain('node started');
+      expect(statSync(join(data, name)).mode & 0o777).toBe(0o600);
+    }
+  });
   test('starts a killed node again, and the cluster serves meanwhile', async () => {
     const before = (
       JSON.parse((await quorate('status', '--endpoints', http(), '--json')).out) as { pid: number }[]
     )[0]!;
     process.kill(before.pid, 'SIGKILL');
     expect(await on('put', 'meanwhile', 'yes')).toMatchObject({ status: 0 });
-    await dev.until(/n1 \| the process was killed by SIGKILL; starting it again/);
+    await dev.until(/n1 was killed by SIGKILL; restarting in \d+ ms/);
     for (;;) {
       const now = (
         JSON.parse((await quorate('status', '--endpoints', http(), '--json')).out) as {
@@ -335,10 +346,11 @@ describe('quorate dev', () => {
     const refused = await quorate('dev', '--data', data, '--base-port', String(base), '--nodes', '5');
     expect(refused.err).toContain('has nodes 3, this run asks for 5');
     expect(refused.status).toBe(2);
-    dev = new Dev(base);
+    dev = new Dev(base, '--verbose');
     await dev.until(/Quorate is up/);
     expect((await on('get', 'kept')).out).toBe('kept\tyes\n');
   });
+  test('--verbose prints the node logs', () => dev.until(/n1 \| .*node started/));
   test('stops its nodes when nobody reads what it prints', async () => {
     const other = await freeBase();
     const unread = spawn(process.execPath, [
@@ -369,6 +381,6 @@ describe('quorate dev', () => {
       });
     }
     expect(await new Promise((resolve) => other.once('exit', resolve))).toBe(2);
-    expect(said).toMatch(/in use/);
+    expect(said).toMatch(/n\d \| quorate: cannot start n\d: .*in use/);
   });
 });

@@ -14,6 +14,8 @@ export interface DevOptions {
   /** Nodes and clients have certificates, in `tls` of the directory. */
   readonly tls?: boolean;
   readonly etcdVersion?: string | undefined;
+  /** Print the nodes' logs instead of writing them to files. */
+  readonly verbose?: boolean;
 }
 
 export interface DevNode {
@@ -24,6 +26,7 @@ export interface DevNode {
   readonly etcdPort: number;
   readonly redisPort: number;
   readonly configFile: string;
+  readonly logFile: string;
 }
 
 interface ClusterFile {
@@ -35,7 +38,7 @@ interface ClusterFile {
 const HOST = '127.0.0.1';
 const CLUSTER_FILE = 'cluster.json';
 /** The nodes’ data directories and configuration files, and their certificates. */
-const OWN = /^(?:n[1-9]\d*(?:\.json(?:\.tmp)?)?|tls)$/;
+const OWN = /^(?:n[1-9]\d*(?:\.json(?:\.tmp)?|\.log)?|tls)$/;
 const PORT_MAX = 65_535;
 
 /** Port of service `s` of the node with that ordinal, from 1: `basePort + 10·i + s`. */
@@ -136,7 +139,7 @@ function writeNode(
   } satisfies Partial<NodeSettings>;
   const configFile = join(directory, `${name}.json`);
   writeFileAtomically(configFile, settings);
-  return { ...settings, configFile };
+  return { ...settings, configFile, logFile: join(directory, `${name}.log`) };
 }
 
 function writeFileAtomically(path: string, value: unknown): void {

@@ -12,10 +12,12 @@ export interface SupervisedNode {
 export interface ProcessOptions {
   /** The script each process runs. */
   readonly script: string;
-  /** Receives whole lines of the nodes' output and of the supervisor's own remarks. */
+  /** Receives each line that a node writes to standard output or standard error. */
   readonly line: (node: string, text: string) => void;
+  /** Reports that a node has exited unexpectedly. `lastLines` is the end of its output, if that may explain why. */
+  readonly exited: (node: string, text: string, lastLines: readonly string[]) => void;
   /** A node ended, before it was ever ready, with a status that a restart cannot mend. */
-  readonly hopeless: (node: string, status: number) => void;
+  readonly hopeless: (node: string, lastLines: readonly string[]) => void;
 }
 
 /** What `quorate serve` tells its parent. */
@@ -31,6 +33,8 @@ const BACK_OFF = { baseMs: 200, capMs: 5_000, jitter: { kind: 'none' } } as cons
 /** A process that lived this long is restarted without back-off. */
 const HEALTHY_AFTER_MS = 10_000;
 const STOP_PATIENCE_MS = 10_000;
+/** Enough for an error message with a stack trace. */
+const LAST_LINES = 20;
 
 export class SupervisedProcess {
   readonly #node: SupervisedNode;
@@ -102,8 +106,12 @@ export class SupervisedProcess {
       detached: true,
     });
     this.#child = child;
-    for (const stream of [child.stdout, child.stderr])
-      if (stream !== null) forEachLine(stream, (text) => this.#options.line(name, text));
+    const lastLines: string[] = [];
+    const onLine = (text: string): void => {
+      if (lastLines.push(text) > LAST_LINES) lastLines.shift();
+      this.#options.line(name, text);
+    };
+    for (const stream of [child.stdout, child.stderr]) if (stream !== null) forEachLine(stream, onLine);
     let wasRemoved = false;
     child.on('message', (message) => {
       const { kind } = message as Partial<ServeMessage>;
@@ -112,17 +120,19 @@ export class SupervisedProcess {
       this.wasReady = true;
       this.#ready();
     });
-    child.once('exit', (status, signal) => {
+    // Unlike `exit`, `close` is emitted after all output has been read.
+    child.once('close', (status, signal) => {
       const isHopeless = !this.wasReady && status === HOPELESS_STATUS;
       const how = wasRemoved || isHopeless ? 'normal' : 'error';
       const at = now();
       this.#step({ kind: 'exited', child: name, generation, how });
       if (this.#isStopping) return;
-      if (wasRemoved) return this.#options.line(name, 'the process has ended, and is not started again');
-      if (isHopeless) return this.#options.hopeless(name, status);
+      if (wasRemoved) return this.#options.exited(name, 'was removed from the cluster and will not be restarted', []);
+      if (isHopeless) return this.#options.hopeless(name, lastLines);
       const pauseMs = Math.round(this.#supervision.deadline! - at);
-      const what = signal === null ? `ended with status ${status}` : `was killed by ${signal}`;
-      this.#options.line(name, `the process ${what}; starting it again in ${pauseMs} ms`);
+      const what = signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
+      // SIGKILL comes from outside the process, so the node's output does not explain it.
+      this.#options.exited(name, `${what}; restarting in ${pauseMs} ms`, signal === 'SIGKILL' ? [] : lastLines);
     });
     this.#step({ kind: 'started', child: name, generation });
   }

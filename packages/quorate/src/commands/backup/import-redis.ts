@@ -6,7 +6,7 @@ import { RedisConnection } from '../../transfer/redis-connection.ts';
 import { copyRedis, type RedisCopied } from '../../transfer/redis-copy.ts';
 import { ownTls } from '../../transfer/sides.ts';
 import { formatBytes } from '../cluster/status.ts';
-import { counted } from '../support/pluralize.ts';
+import { pluralize } from '../support/pluralize.ts';
 import { Progress } from '../support/terminal.ts';
 
 interface ImportRedisFlags extends ClientTlsFlags {
@@ -40,7 +40,7 @@ export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal):
   const copied = await copyRedis({
     ...{ source, target, signal, prefix: flags.prefix },
     progress: ({ keys, bytes }, total) =>
-      progress.show(() => `${keys} of ${counted(total, 'key')}, ${formatBytes(bytes)}`),
+      progress.show(() => `${keys} of ${pluralize(total, 'key')}, ${formatBytes(bytes)}`),
   });
   return flags.json ? jsonOf(copied) : textOf(copied, flags.dryRun);
 }
@@ -55,11 +55,11 @@ function textOf(
   const others = [...left].map(([type, count]) => `${count} of type ${type}`).join(', ');
   const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
   return [
-    `${isDryRun ? 'would copy' : 'copied'} ${counted(keys, 'key')} (${formatBytes(bytes)})${omitted}`,
+    `${isDryRun ? 'would copy' : 'copied'} ${pluralize(keys, 'key')} (${formatBytes(bytes)})${omitted}`,
     ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here, 7 MiB in the core`),
     ...[...databases].map(
       ([number, count]) =>
-        `not ${counted(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,
+        `not ${pluralize(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,
     ),
     ...(isOfCluster ? ['not the keys of the other nodes of that cluster: import from each of its masters'] : []),
     ...(isBehind ? ['not what that replica lacks, which is not in step with its master: import from the master'] : []),

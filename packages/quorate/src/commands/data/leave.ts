@@ -4,7 +4,7 @@ import { CoreError } from '@quorate/cluster/client';
 import type { DataClient, SeenMember, SeenRing } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { address } from '../support/arguments.ts';
-import { counted } from '../support/pluralize.ts';
+import { pluralize } from '../support/pluralize.ts';
 import { print } from '../support/with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
@@ -41,14 +41,14 @@ export function leavingText(
   const least = Math.floor(replicas / 2) + 1;
   if (kept.length > 0 && takers.length < least)
     return {
-      objection: `stores with replicas: ${replicas} need ${counted(least, 'other that uses', 'others that use')} them, and there ${takers.length > 1 ? 'are' : 'is'} ${takers.join(', ') || 'none'}: start another process first`,
+      objection: `stores with replicas: ${replicas} need ${pluralize(least, 'other that uses', 'others that use')} them, and there ${takers.length > 1 ? 'are' : 'is'} ${takers.join(', ') || 'none'}: start another process first`,
     };
   const copies = takers.length < replicas ? `; then there are ${takers.length} copies instead of ${replicas}` : '';
-  const given = `gives ${counted(kept.length, 'partition')} to ${takers.join(', ')}${copies}`;
+  const given = `gives ${pluralize(kept.length, 'partition')} to ${takers.join(', ')}${copies}`;
   const lacking = others.filter(({ isHeard }) => isHeard === false).map(({ address }) => address);
   const deeds = [
     ...(kept.length > 0 ? [given] : []),
-    ...(lent > 0 ? [`gives back what it holds for others, of ${counted(lent, 'partition')}`] : []),
+    ...(lent > 0 ? [`gives back what it holds for others, of ${pluralize(lent, 'partition')}`] : []),
     ...(lacking.length > 0 ? [`waits until its data has reached ${lacking.join(', ')}`] : []),
   ];
   const plan = `${leaving} ${deeds.join('; it ') || 'keeps nothing that others lack'}`;
@@ -56,7 +56,9 @@ export function leavingText(
 }
 
 export function leftText(left: number): string {
-  return left === 0 ? 'it keeps nothing any more: stop it' : `${counted(left, 'partition is', 'partitions are')} left`;
+  return left === 0
+    ? 'it keeps nothing any more: stop it'
+    : `${pluralize(left, 'partition is', 'partitions are')} left`;
 }
 
 /** Undefined when all copies are there. */
@@ -64,7 +66,7 @@ export function shortText({ partitions }: SeenRing): string | undefined {
   const { length } = partitions.filter(({ owners, replicas }) => owners.length < replicas);
   return length === 0
     ? undefined
-    : `${counted(length, 'partition has', 'partitions have')} fewer copies than replicas says`;
+    : `${pluralize(length, 'partition has', 'partitions have')} fewer copies than replicas says`;
 }
 
 async function drain(client: DataClient, tell: (text: string) => void): Promise<void> {

@@ -3,7 +3,7 @@ import type { DataFigures, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns, withoutControls } from '../support/columns.ts';
-import { counted } from '../support/pluralize.ts';
+import { pluralize } from '../support/pluralize.ts';
 import { print } from '../support/with-client.ts';
 import { heatOfAll, hotText } from './hot-keys.ts';
 import { keyOf, keysOf, storesOf } from './store-contents.ts';
@@ -27,7 +27,7 @@ export function keyText({ type, value, bytes }: SeenKey): string {
   const siblings = type === 'register' ? (value as readonly unknown[]) : [value];
   const lines = siblings.map((each) => JSON.stringify(each, null, type === 'register' ? 0 : 2));
   const several = siblings.length < 2 ? '' : `, ${siblings.length} values that were set at once, the latest first`;
-  return `${lines.join('\n') || 'nothing: it was removed'}\n(${type}, ${counted(bytes, 'byte')}${several})`;
+  return `${lines.join('\n') || 'nothing: it was removed'}\n(${type}, ${pluralize(bytes, 'byte')}${several})`;
 }
 
 function figuresText(figures: DataFigures): string {

@@ -11,6 +11,7 @@ export function devCommand(): Command {
     .option('--base-port <port>', 'node i listens from this + 10·i on', wholeNumber(1), 7400)
     .option('--fresh', 'forget the data of an earlier run', false)
     .option('--tls', 'with certificates, and TLS for all', false)
+    .option('--verbose', 'print the node logs instead of writing them to files in the data directory', false)
     .option('--etcd-version <version>', settingTable.etcdVersion.help)
     .action(
       async (options: {
@@ -19,6 +20,7 @@ export function devCommand(): Command {
         basePort: number;
         fresh: boolean;
         tls: boolean;
+        verbose: boolean;
         etcdVersion?: string;
       }) => {
         process.exitCode = await runDev({ ...options, directory: options.data });

@@ -10,7 +10,7 @@ import {
 } from '@quorate/scenarios/store';
 import { SettingsError } from '../../config/settings-error.ts';
 import { columns } from '../support/columns.ts';
-import { counted } from '../support/pluralize.ts';
+import { pluralize } from '../support/pluralize.ts';
 import { cellsOf, HEADS, jsonOf, type MeasuredSetting } from './measure-cells.ts';
 import { drawMeasured } from './measure-picture.ts';
 
@@ -45,7 +45,7 @@ CONVERGED  after the fault and the last write, until all copies were the same`;
 export async function measureStore(asked: MeasureAsked, output: Output, signal: AbortSignal): Promise<number> {
   const { settings, faults, nodes, seconds, latencyMs, json, seed, svg } = asked;
   const count = settings.length * faults.length;
-  const heading = `${counted(nodes, 'process', 'processes')}, ${latencyMs} ms a message, ${seconds} s a line, seed ${seed}`;
+  const heading = `${pluralize(nodes, 'process', 'processes')}, ${latencyMs} ms a message, ${seconds} s a line, seed ${seed}`;
   const out = json ? () => {} : output.out;
   const all: MeasuredSetting[] = [];
   const draw = async (): Promise<void> => {
@@ -75,7 +75,7 @@ export async function measureStore(asked: MeasureAsked, output: Output, signal: 
       out(`\n${fault}: ${describeFault(fault, nodes)}\n${columns([HEADS, ...rows.map(cellsOf)]).trimEnd()}`);
     if (signal.aborted) break;
   }
-  out(all.length < count ? `\nstopped after ${all.length} of ${counted(count, 'line')}` : `\n${LEGEND}`);
+  out(all.length < count ? `\nstopped after ${all.length} of ${pluralize(count, 'line')}` : `\n${LEGEND}`);
   return all.length < count ? INTERRUPTED : 0;
 }
 

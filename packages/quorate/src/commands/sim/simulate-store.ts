@@ -2,7 +2,7 @@
 import { STORE_FAULTS, type StoreFault, StoreRun, type StoreSeedOptions } from '@quorate/scenarios/store';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
 import type { Command } from 'commander';
-import { counted } from '../support/pluralize.ts';
+import { pluralize } from '../support/pluralize.ts';
 
 interface Asked extends StoreSeedOptions {
   readonly faults: readonly StoreFault[];
@@ -54,16 +54,16 @@ export async function simulateStore(asked: Asked, { out, progress }: Output, sig
         out(`  ${(timeMs / 1000).toFixed(3)} s  ${check}: ${what}`);
       out(`  again: quorate sim store --seeds 1 --seed ${seed} --nodes ${nodes} --seconds ${seconds} ${also}`);
     }
-    progress(`${sums.seeds} of ${counted(seeds, 'seed')}, ${counted(sums.violations, 'violation')}`);
+    progress(`${sums.seeds} of ${pluralize(seeds, 'seed')}, ${pluralize(sums.violations, 'violation')}`);
     // Signals are only heard between two turns of the event loop.
     await new Promise((resolve) => setImmediate(resolve));
   }
   progress('');
   if (json) return sums.violations === 0 ? 0 : 1;
   const struck = [...faults].sort(([, a], [, b]) => b - a).map(([kind, count]) => `${kind} ${count}`);
-  out(`${counted(sums.seeds, 'seed')}: ${(sums.simulatedMs / 1000).toFixed(0)} s simulated, ${sums.events} events`);
+  out(`${pluralize(sums.seeds, 'seed')}: ${(sums.simulatedMs / 1000).toFixed(0)} s simulated, ${sums.events} events`);
   out(`faults      ${struck.join(', ') || 'none'}`);
   out(`writes      ${sums.writes}`);
-  out(counted(sums.violations, 'violation'));
+  out(pluralize(sums.violations, 'violation'));
   return sums.violations === 0 ? 0 : 1;
 }

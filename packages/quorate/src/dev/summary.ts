@@ -1,0 +1,39 @@
+import { join, resolve } from 'node:path';
+import { pluralize } from '../commands/support/pluralize.ts';
+import type { DevNode, DevOptions } from './layout.ts';
+
+/** Formats what `quorate dev` prints once every node is ready: the dashboard, the ports and two commands to try. */
+export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: DevOptions): string {
+  const [first] = nodes as [DevNode];
+  const ports = (key: 'port' | 'httpPort' | 'etcdPort' | 'redisPort'): string =>
+    nodes.map((node) => node[key]).join(', ');
+  const dashboard = `${first.host}:${first.httpPort}/`;
+  const etcd = `${first.host}:${first.etcdPort}`;
+  const certificates = '--cacert "$TLS/ca.crt" --cert "$TLS/tls.crt" --key "$TLS/tls.key"';
+  const commands =
+    tls === true
+      ? [
+          `export QUORATE_CLIENT_TLS="${resolve(directory, 'tls/client')}"; TLS=$QUORATE_CLIENT_TLS`,
+          `etcdctl --endpoints https://${etcd} ${certificates} put greeting hello`,
+          `redis-cli -p ${first.redisPort} --tls ${certificates} SET greeting hello`,
+        ]
+      : [`etcdctl --endpoints ${etcd} put greeting hello`, `redis-cli -p ${first.redisPort} SET greeting hello`];
+  return [
+    '',
+    `Quorate is up: ${pluralize(nodes.length, 'node')} on ${first.host}`,
+    '',
+    `  Dashboard     ${tls === true ? `https://${dashboard} (requires the client certificate)` : `http://${dashboard}`}`,
+    `  Client ports  ${ports('port')}`,
+    `  HTTP ports    ${ports('httpPort')}`,
+    `  etcd ports    ${ports('etcdPort')}`,
+    `  Redis ports   ${ports('redisPort')}`,
+    `  Data          ${directory}`,
+    ...(verbose === true ? [] : [`  Logs          ${join(directory, '*.log')} (--verbose prints them here)`]),
+    '',
+    'Try these in another terminal:',
+    ...commands.map((command) => `  ${command}`),
+    '',
+    'Press Ctrl-C to stop. The data is kept for the next start.',
+    '',
+  ].join('\n');
+}
