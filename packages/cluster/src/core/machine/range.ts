@@ -115,7 +115,8 @@ function answerOf(request: RangeRequest, present: number, found: StoredVersion[]
   return { kind: 'range', revision: present, kvs, more, count };
 }
 
-function gathersAll(request: RangeRequest): boolean {
+/** Whether every key in the range must be collected before the limit applies, because of sorting or filtering. */
+export function gathersAll(request: RangeRequest): boolean {
   const order = request.sortOrder ?? 'none';
   // In the order of their keys is how they come.
   const comesSorted = order === 'none' || (order === 'ascend' && (request.sortTarget ?? 'key') === 'key');

@@ -10,7 +10,6 @@ import { coreError } from '../../protocol/messages.ts';
 import type {
   Compare,
   RangeRequest,
-  RangeResponse,
   TxnOperation,
   TxnOperationResponse,
   TxnRequest,
@@ -18,9 +17,10 @@ import type {
 } from '../../protocol/requests.ts';
 import { keyRange } from './key-range.ts';
 import type { KeySpace } from './key-space.ts';
-import { compareBytes, readRange } from './range.ts';
+import { compareBytes } from './range.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
+import { TxnReadBudget } from './txn-read-budget.ts';
 import { applyDeleteRange, applyPut, objectToPutInTxn } from './writes.ts';
 
 /** Which branch runs, at each level. */
@@ -31,13 +31,19 @@ interface Plan {
   readonly nested: readonly Plan[];
 }
 
-/** Checks and runs a transaction that `checkTxn` found well-formed. Does not commit; after an error nothing has been written. */
+/**
+ * Checks and runs a transaction that passed `checkTxn`. Does not commit. After an error nothing has been written,
+ * unless its outcome is `applied`: see {@link TxnReadBudget}.
+ */
 export function applyTxn(space: KeySpace, leases: ReplicatedLeases, request: TxnRequest): TxnResponse | CoreError {
   const plan = planOf(space, request);
   const objection = objectToPuts(space, leases, plan) ?? objectToRanges(space, plan);
   if (objection !== undefined) return objection;
   const before = space.revision;
-  return { ...run(space, plan), revision: space.changed ? before + 1 : before };
+  const reads = new TxnReadBudget(space);
+  const response = run(space, plan, reads);
+  const { changed } = space;
+  return reads.error(changed ? 'applied' : 'not-applied') ?? { ...response, revision: changed ? before + 1 : before };
 }
 
 function planOf(space: KeySpace, request: TxnRequest): Plan {
@@ -125,7 +131,7 @@ function objectToRange(space: KeySpace, request: RangeRequest): CoreError | unde
   return revision < space.compactRevision ? coreError('compacted') : undefined;
 }
 
-function run(space: KeySpace, plan: Plan): TxnResponse {
+function run(space: KeySpace, plan: Plan, reads: TxnReadBudget): TxnResponse {
   let nested = 0;
   const responses: TxnOperationResponse[] = [];
   for (const operation of plan.operations) {
@@ -135,13 +141,13 @@ function run(space: KeySpace, plan: Plan): TxnResponse {
         break;
       case 'range':
         // Its revision has been checked, and writing only raises what can be read.
-        responses.push(readRange(space, operation) as RangeResponse);
+        responses.push(reads.read(operation));
         break;
       case 'delete-range':
         responses.push(applyDeleteRange(space, operation));
         break;
       case 'txn':
-        responses.push(run(space, plan.nested[nested++]!));
+        responses.push(run(space, plan.nested[nested++]!, reads));
         break;
       default:
         unreachable(operation);
