@@ -254,7 +254,7 @@ class RunningNode implements CoreNode {
       passwords,
       areUsersBehind: () => usersFile.isAheadOf(machine.machine.users),
       areUsersUnknown: () => usersFile.isUnknown,
-      onCurrent: () => usersFile.caughtUp(),
+      onCurrent: () => usersFile.caughtUp(machine.machine.users),
       onMembers: (members) => membersFile.save(members),
       ...(pagesUrl === undefined ? {} : { pagesUrl }),
       isStarting,

@@ -49,9 +49,11 @@ export class UsersFile {
     await this.#write();
   }
 
-  caughtUp(): void {
-    if (!this.#isUnknown) return;
+  /** Records that `users` is up to date. It overrides the file, which can be ahead of a recovered cluster. */
+  caughtUp(users: UsersState): void {
+    if (!this.#isUnknown && !this.isAheadOf(users)) return;
     this.#isUnknown = false;
+    this.#authRevision = users.enabled ? users.authRevision : 0;
     this.#writing = this.#writing.then(() => this.#write());
   }
 

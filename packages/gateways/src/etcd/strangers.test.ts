@@ -21,9 +21,9 @@ function guarded(state: Partial<CoreUsers> = { enabled: true }): Core {
     throw invalid;
   };
   const users = {
-    ...state,
     objectionToReading: () => invalid,
     objectionToAdministration: () => invalid,
+    ...state,
     callerOf() {
       throw invalid;
     },
@@ -48,6 +48,20 @@ test('a member that has not yet come to its users again looks at who calls all t
   const caller = await client.GrpcClient.connect(behind.address);
   const range = caller.unary(client.RANGE, { ...client.RANGE.request.create(), key }, withToken);
   await expect(range).rejects.toMatchObject({ message: 'etcdserver: invalid auth token' });
+  caller.close();
+  await behind.close();
+});
+
+test('a watch fails with a retryable status while the member cannot check permissions', async () => {
+  const pending = new CoreError('unavailable', 'not caught up', { retryable: true });
+  const core = guarded({ enabled: false, isBehind: true, objectionToReading: () => pending });
+  const behind = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
+  const caller = await client.GrpcClient.connect(behind.address);
+  const end = await new Promise((ended, message) => {
+    const stream = caller.stream(client.WATCH, { message, ended }, withToken);
+    stream.send({ ...client.WATCH.request.create(), createRequest: { ...CREATION, key, rangeEnd: Buffer.alloc(0) } });
+  });
+  expect(end).toMatchObject({ code: 14 });
   caller.close();
   await behind.close();
 });

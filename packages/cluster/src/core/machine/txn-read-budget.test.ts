@@ -27,7 +27,10 @@ test('a transaction that returns too many keys gets an error, and all its writes
 });
 
 test('the outcome is not-applied if the transaction changed nothing', () => {
-  expect(withKeys(1000).try(txn([], manyRanges()))).toMatchObject({ code: 'request-too-large', outcome: 'not-applied' });
+  expect(withKeys(1000).try(txn([], manyRanges()))).toMatchObject({
+    code: 'request-too-large',
+    outcome: 'not-applied',
+  });
 });
 
 test('the key limit is the number of stored keys plus a fixed allowance', () => {

@@ -158,7 +158,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     if ((code & ~FORWARD) !== Operation.write) this.#keepsFrame = true;
     const forward = (code & FORWARD) !== 0;
     const { access } = this.#core;
-    if (access.enabled && !isOpenToAll(code & ~FORWARD)) {
+    if ((access.enabled || access.isPending) && !isOpenToAll(code & ~FORWARD)) {
       const objection = access.toAnything();
       if (objection !== undefined) return this.#refuseCaller(id, code & ~FORWARD, objection);
     }

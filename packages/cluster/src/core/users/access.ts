@@ -5,12 +5,16 @@ import type { RangeRequest } from '../../protocol/requests.ts';
 import { type Caller, ROOT, type Who } from '../../protocol/users.ts';
 import type { ReplicatedUsers } from '../machine/replicated-users.ts';
 
+const PENDING = 'this member cannot check permissions until it has caught up with the leader';
+
 /** What one caller may do, by what this member knows now. As long as names do not count, everything. */
 export class Access {
   readonly #users: () => ReplicatedUsers;
   readonly #who: Who;
+  readonly #isPending: () => boolean;
 
-  constructor(users: () => ReplicatedUsers, who: Who) {
+  constructor(users: () => ReplicatedUsers, who: Who, isPending: () => boolean) {
+    this.#isPending = isPending;
     this.#users = users;
     this.#who = who;
   }
@@ -25,6 +29,14 @@ export class Access {
     return this.#users().enabled;
   }
 
+  /**
+   * Whether this member's copy of the users cannot be trusted until it has caught up with the leader. Meanwhile every
+   * check fails with the retryable error `unavailable`, whatever `enabled` says.
+   */
+  get isPending(): boolean {
+    return this.#isPending();
+  }
+
   get #caller(): Caller | undefined {
     const who = this.#who;
     if (typeof who !== 'string') return who;
@@ -34,6 +46,7 @@ export class Access {
 
   /** To what any user may do. */
   toAnything(): CoreError | undefined {
+    if (this.isPending) return coreError('unavailable', { detail: PENDING });
     const users = this.#users();
     if (!users.enabled) return undefined;
     const caller = this.#caller;
@@ -65,8 +78,9 @@ export class Access {
 
   #unless(isAllowed: (users: ReplicatedUsers, caller: Caller) => boolean): CoreError | undefined {
     const users = this.#users();
-    if (!users.enabled) return undefined;
-    return this.toAnything() ?? (isAllowed(users, this.#caller!) ? undefined : coreError('permission-denied'));
+    const error = this.toAnything();
+    if (error !== undefined || !users.enabled) return error;
+    return isAllowed(users, this.#caller!) ? undefined : coreError('permission-denied');
   }
 
   /** The command as it goes into the log: with its caller, once that counts. Without one it will be refused there. */

@@ -78,7 +78,7 @@ export class CheckedCore implements Core {
     request: Extract<WriteRequest, { kind: K }>,
     options?: CallOptions,
   ): Promise<WriteResponseOf[K]> {
-    if (this.#parts.users.isBehind !== true) return this.#write(request, options);
+    if (!this.access.isPending) return this.#write(request, options);
     // It would go into the log without its caller, or with a password of before.
     return this.#core.barrier('look at the users', options).then(() => this.#write(request, options));
   }
@@ -96,6 +96,7 @@ export class CheckedCore implements Core {
   }
 
   async grantLease(request: Omit<LeaseGrantRequest, 'kind'>, options?: CallOptions): Promise<LeaseGrantResponse> {
+    if (this.access.isPending) await this.#catchUp(options);
     // Before what is wrong with the request, as etcd.
     permit(this.access.toAnything());
     return this.write({ kind: 'lease-grant', ...request }, options);
@@ -105,12 +106,14 @@ export class CheckedCore implements Core {
     leaseId: number,
     options?: CallOptions,
   ): Promise<{ readonly ttlSeconds: number; readonly revision: number }> {
+    if (this.access.isPending) await this.#catchUp(options);
     permit(this.access.toAnything());
     return this.#core.keepAlive(leaseId, options);
   }
 
   /** The names of a lease's keys are for those who may read them. */
   async leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus> {
+    if (this.access.isPending) await this.#catchUp(options);
     permit(this.access.toAnything());
     const status = await this.#core.leaseStatus(leaseId, options);
     if (status.keys.length > 0) await this.#catchUp(options);
@@ -119,6 +122,7 @@ export class CheckedCore implements Core {
   }
 
   async leases(options?: CallOptions & { serializable?: boolean }): Promise<readonly number[]> {
+    if (options?.serializable !== true && this.access.isPending) await this.#catchUp(options);
     permit(this.access.toAnything());
     return this.#core.leases(options);
   }
@@ -184,8 +188,8 @@ export class CheckedCore implements Core {
 
   /** What has been taken away a moment ago may not be known here yet; where a command is applied, that is certain without. */
   async #catchUp(options: CallOptions | undefined): Promise<void> {
-    const { authRevision, isBehind } = this.#parts.users;
-    if (authRevision > 1 || isBehind === true) await this.#core.barrier('look at the permissions', options);
+    if (this.access.isPending || this.#parts.users.authRevision > 1)
+      await this.#core.barrier('look at the permissions', options);
   }
 }
 

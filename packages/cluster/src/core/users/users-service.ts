@@ -172,8 +172,15 @@ export class UsersService implements UncheckedUsers {
   /** For the native server, which looks at the caller's access itself. */
   checked(who: Who): CheckedCore {
     const { core, env, machine } = this.#parts;
-    return new CheckedCore({ core, users: this, access: new Access(() => machine.users, who), tasks: env.tasks });
+    const access = new Access(() => machine.users, who, this.#isPending);
+    return new CheckedCore({ core, users: this, access, tasks: env.tasks });
   }
+
+  /**
+   * A member with a new disk can receive keys before the log entry that enables authentication. It has nothing to
+   * protect while it has no keys, so a new cluster does not refuse requests before its first election.
+   */
+  readonly #isPending = (): boolean => this.isBehind || (this.#parts.machine.revision > 1 && this.isUnknown);
 
   /** This process may read everything. */
   objectionToReading(): undefined {}
@@ -188,6 +195,7 @@ export class UsersService implements UncheckedUsers {
     change: UserChange,
     options: CallOptions | undefined,
   ): Promise<UsersResponse> {
+    if (access?.isPending === true) await this.#parts.core.barrier('check permissions', options);
     const objection = access?.toAdministration();
     if (objection !== undefined) throw objection;
     const { commonVersion, machine, core } = this.#parts;

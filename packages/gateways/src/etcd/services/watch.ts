@@ -67,6 +67,8 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   #create(request: pb.WatchCreateRequest): void {
     const watch = toCoreWatch(request);
     const objection = this.#objectionTo(watch);
+    // Clients reopen a failed stream, but give up on a canceled watcher.
+    if (objection?.retryable === true) return this.#stream.fail(objection);
     if (objection !== undefined) return this.#refuse(asStatusText(objection));
     if (isEmptyRange(watch)) return this.#refuse('mvcc: watcher range is empty');
     if (this.#watchers.size + this.#retired.size >= WATCHERS_MAX)
@@ -88,7 +90,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
 
   #objectionTo(watch: WatchRequest): CoreError | undefined {
     const objection = this.#core.users?.objectionToReading(watch);
-    if (objection !== undefined) this.#stream.refused?.(watch, objection);
+    if (objection !== undefined && !objection.retryable) this.#stream.refused?.(watch, objection);
     return objection;
   }
 
@@ -144,7 +146,8 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   #canceled(watcher: Watcher, revision: number, compactRevision: number | undefined, reason: string): void {
     this.#remove(watcher);
     // A permission may have been taken back.
-    this.#objectionTo(watcher.request);
+    const objection = this.#objectionTo(watcher.request);
+    if (objection?.retryable === true) return this.#stream.fail(objection);
     // Of a compacted start etcd says no more than the compact revision.
     if (compactRevision === undefined) {
       this.#send(this.#headers.at(revision), { watchId: watcher.id, canceled: true, cancelReason: reason });
