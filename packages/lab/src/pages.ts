@@ -1,10 +1,10 @@
-/** The pages of the site, in the order of their menu. Each has a script and a style sheet of its own beside what all share. */
+/** A page of the site. Each has its own script, and may add a style sheet to the shared one. */
 export interface SitePage {
-  /** Its file, without `.html`. */
+  /** The file name, without `.html`. */
   readonly name: string;
-  /** In the menu. */
+  /** The label in the navigation. */
   readonly title: string;
-  /** In the folder `src`: it has the `main.tsx` of the page, and perhaps a `style.css`. */
+  /** The folder under `src` with the page's `main.tsx` and optional `style.css`. */
   readonly folder: string;
 }
 

@@ -1,7 +1,10 @@
-/** The folder that holds the page: static files, for any server. They are built, so they are there whether this file is a source or was built itself. */
+/** The directory with the built lab and dashboard: static files that any web server can serve. */
 export const SITE: URL = new URL('../dist/site/', import.meta.url);
 
-/** The content security policy that the page is made for: nothing but its own files. It is in the page too, for servers that send none. */
+/**
+ * The site's content security policy, which allows only its own files. Each page repeats it in a meta tag, for servers
+ * that send no header.
+ */
 export const SITE_POLICY: string = [
   "default-src 'none'",
   "script-src 'self'",

@@ -2,15 +2,15 @@ import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
-import { Absence } from './cluster/absence.tsx';
-import { type ClusterStatus, nameOf } from './cluster/answers.ts';
+import { BackupView } from './backup/backup-view.tsx';
 import type { ClusterPoll } from './cluster/cluster-poll.ts';
-import { CopyView } from './copies/copy-view.tsx';
+import { type ClusterStatus, nameOf } from './cluster/status.ts';
+import { UnreachableBanner } from './cluster/unreachable-banner.tsx';
 import { DataView } from './data/data-view.tsx';
 import { KeysView } from './keys/keys-view.tsx';
 import { LeasesView } from './leases/leases-view.tsx';
 import { MembersView } from './members/members-view.tsx';
-import { formatPlace, type Place, type View } from './place.ts';
+import { formatRoute, type Route, type View } from './route.ts';
 import { WatchView } from './watches/watch-view.tsx';
 
 const TITLES: Readonly<Record<View, string>> = {
@@ -18,40 +18,40 @@ const TITLES: Readonly<Record<View, string>> = {
   keys: 'Keys',
   leases: 'Leases',
   watch: 'Events',
-  data: 'Shared data',
-  copy: 'Copy',
+  data: 'Replicated stores',
+  copy: 'Backup',
 };
 
-/** Views of what needs a leader to be up to date. */
-const OF_THE_CORE: readonly View[] = ['keys', 'leases', 'watch'];
+/** Views that can be stale while the cluster has no leader. */
+const NEED_A_LEADER: readonly View[] = ['keys', 'leases', 'watch'];
 
 interface Props {
   readonly cluster: ClusterPoll;
-  readonly place: Signal<Place>;
+  readonly route: Signal<Route>;
 }
 
-export function App({ cluster, place }: Props): JSX.Element {
+export function App({ cluster, route }: Props): JSX.Element {
   const isUnlocked = useSignal(false);
   const status = cluster.status.value;
-  const { view } = place.value;
+  const { view } = route.value;
   const mayWrite = isUnlocked.value && status?.readOnly === null;
   return (
     <>
       <header>
-        <h1>Quorate</h1>
+        <h1>Quorate dashboard</h1>
         <PagesMenu open="live" />
         {status !== undefined && <Source status={status} />}
-        {status !== undefined && <CopyLink hash={() => formatPlace(place.value)} />}
-        {status !== undefined && <Lock isUnlocked={isUnlocked} readOnly={status.readOnly} />}
+        {status !== undefined && <CopyLink hash={() => formatRoute(route.value)} />}
+        {status !== undefined && <EditSwitch isUnlocked={isUnlocked} readOnly={status.readOnly} />}
       </header>
-      <Absence cluster={cluster} hash={location.hash} />
+      <UnreachableBanner cluster={cluster} hash={location.hash} />
       {status !== undefined && (
         <>
           <nav class="tabs" aria-label="Views">
             {Object.entries(TITLES).map(([name, title]) => (
               <a
                 key={name}
-                href={formatPlace({ view: name as View, under: '' })}
+                href={formatRoute({ view: name as View, under: '' })}
                 aria-current={name === view ? 'page' : undefined}
               >
                 {title}
@@ -59,12 +59,12 @@ export function App({ cluster, place }: Props): JSX.Element {
             ))}
           </nav>
           <main class="live">
-            {status.leaderId === null && OF_THE_CORE.includes(view) && (
+            {status.leaderId === null && NEED_A_LEADER.includes(view) && (
               <p class="trouble" role="status">
-                This node knows of no leader: what it shows may be out of date, and it hears of no events.
+                This node has no leader. The data below may be stale, and no events arrive.
               </p>
             )}
-            <Open cluster={cluster} status={status} place={place.value} mayWrite={mayWrite} />
+            <Open cluster={cluster} status={status} route={route.value} mayWrite={mayWrite} />
           </main>
         </>
       )}
@@ -75,53 +75,59 @@ export function App({ cluster, place }: Props): JSX.Element {
 interface OpenProps {
   readonly cluster: ClusterPoll;
   readonly status: ClusterStatus;
-  readonly place: Place;
+  readonly route: Route;
   readonly mayWrite: boolean;
 }
 
-/** The view that is open. */
-function Open({ cluster, status, place, mayWrite }: OpenProps): JSX.Element {
-  switch (place.view) {
+/** Renders the view that the route selects. */
+function Open({ cluster, status, route, mayWrite }: OpenProps): JSX.Element {
+  switch (route.view) {
     case 'members':
       return (
         <MembersView
           status={status}
-          isOld={cluster.problem.value !== undefined}
-          happened={cluster.happened.value}
+          isStale={cluster.problem.value !== undefined}
+          activity={cluster.activity.value}
           mayWrite={mayWrite}
         />
       );
     case 'keys':
-      return <KeysView place={place} mayWrite={mayWrite} />;
+      return <KeysView route={route} mayWrite={mayWrite} />;
     case 'leases':
       return <LeasesView mayWrite={mayWrite} />;
     case 'watch':
-      return <WatchView key={place.under} place={place} />;
+      return <WatchView key={route.under} route={route} />;
     case 'data':
       return <DataView />;
     case 'copy':
-      return <CopyView status={status} />;
+      return <BackupView status={status} />;
   }
 }
 
-/** Whose word all of it is: behind a tunnel or a proxy the address does not tell. */
+/** Names the node that serves the dashboard, because the URL does not reveal it behind a tunnel or proxy. */
 function Source({ status: { members, answeredBy } }: { readonly status: ClusterStatus }): JSX.Element {
   return (
     <dl class="run">
       <div>
-        <dt>as seen by</dt>
+        <dt>served by</dt>
         <dd>{nameOf(members.find(({ id }) => id === answeredBy) ?? { id: answeredBy, name: '' })}</dd>
       </div>
     </dl>
   );
 }
 
-/** A look does no harm: whoever wants to change something says so first. */
-function Lock({ isUnlocked, readOnly }: { readonly isUnlocked: Signal<boolean>; readonly readOnly: string | null }) {
+/** The dashboard is read-only until the operator enables editing, which prevents accidental changes. */
+function EditSwitch({
+  isUnlocked,
+  readOnly,
+}: {
+  readonly isUnlocked: Signal<boolean>;
+  readonly readOnly: string | null;
+}) {
   const isOpen = isUnlocked.value && readOnly === null;
   return (
     <div class="lock">
-      <span title={readOnly ?? undefined}>{isOpen ? 'Changes are possible' : 'Read-only'}</span>
+      <span title={readOnly ?? undefined}>{isOpen ? 'Editing' : 'Read-only'}</span>
       {readOnly === null ? (
         <button
           type="button"
@@ -130,7 +136,7 @@ function Lock({ isUnlocked, readOnly }: { readonly isUnlocked: Signal<boolean>; 
             isUnlocked.value = !isUnlocked.value;
           }}
         >
-          {isOpen ? 'Lock' : 'Unlock'}
+          {isOpen ? 'Disable editing' : 'Enable editing'}
         </button>
       ) : (
         <details>

@@ -8,7 +8,7 @@ export interface Choice<K extends string> {
   readonly means: string;
 }
 
-/** What can be done to something in the picture. It closes with Escape. */
+/** A pop-up menu of actions on a node in the diagram. Escape closes it. */
 export function ChoiceMenu<K extends string>({
   name,
   choices,
@@ -34,7 +34,7 @@ export function ChoiceMenu<K extends string>({
       ref={menu}
       class="menu"
       role="menu"
-      aria-label={`What to do to ${name}`}
+      aria-label={`Actions for ${name}`}
       style={{ '--left': `${(100 * place.x) / WIDTH}%`, top: `${(100 * place.y) / HEIGHT}%` }}
       onKeyDown={(event) => {
         if (event.key === 'Escape') close();

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 
 const SAID_MS = 2000;
 
-/** `hash`: what the address must say to show what is seen now. */
+/** A button that copies a link to the current state. `hash` returns the URL fragment for that state. */
 export function CopyLink({ hash }: { hash(): string }): JSX.Element {
   const said = useSignal('');
   const copy = async (): Promise<void> => {
@@ -12,7 +12,7 @@ export function CopyLink({ hash }: { hash(): string }): JSX.Element {
       await navigator.clipboard.writeText(location.href);
       said.value = 'Copied';
     } catch {
-      said.value = 'The link is in the address bar';
+      said.value = 'Copy the link from the address bar';
     }
     setTimeout(() => {
       said.value = '';

@@ -4,7 +4,7 @@ import { useEffect, useRef } from 'preact/hooks';
 
 let sheet: CSSStyleSheet | undefined;
 
-/** The style is code, which the page's policy lets pass: it allows no styles in the HTML. */
+/** Uses a constructed style sheet, because the content security policy forbids inline styles. */
 function sheetOfHistories(): CSSStyleSheet {
   if (sheet === undefined) {
     sheet = new CSSStyleSheet();
@@ -13,16 +13,16 @@ function sheetOfHistories(): CSSStyleSheet {
   return sheet;
 }
 
-/** A history as `quorate check --html` draws it, in a root of its own: neither its styles nor the page's reach across. */
+/** Draws a history as `quorate check --html` does. A shadow root isolates its styles from those of the page. */
 export function HistoryPicture({
   html,
   first = '#first-error',
   choose,
 }: {
   readonly html: string;
-  /** What is to be in sight at the beginning, as a selector: otherwise the first error. */
+  /** A selector for the element to scroll to initially. Default: the first error. */
   readonly first?: string;
-  /** Is told the place of an operation that is clicked. */
+  /** Called with the index of a clicked operation. */
   choose?(operation: number): void;
 }): JSX.Element {
   const host = useRef<HTMLDivElement>(null);
@@ -37,11 +37,11 @@ export function HistoryPicture({
       if (box !== null) choose?.(Number(box.dataset['operation']));
     });
   }, [html]);
-  // Another history is another element: a shadow root cannot be taken away.
+  // The key forces a new element for each history, because a shadow root cannot be detached.
   return <div key={html} class="history" ref={host} />;
 }
 
-/** Only sideways: above the picture stands what it says. */
+/** Scrolls horizontally only, so that the verdict above the diagram stays visible. */
 function bringIntoSight(element: Element | null): void {
   const around = element?.closest('.scroll');
   if (!element || !around) return;

@@ -1,11 +1,11 @@
-/** The run that was last looked at in this tab, as the part of an address behind its `#`: the way back from another page leads there. */
+/** Remembers the URL fragment of this tab's last simulation run, so that the navigation returns to that run. */
 const KEY = 'quorate-run';
 
 export function keepRun(hash: string): void {
   try {
     sessionStorage.setItem(KEY, hash);
   } catch {
-    // A browser that stores nothing begins anew.
+    // Without session storage, the simulation starts a new run.
   }
 }
 

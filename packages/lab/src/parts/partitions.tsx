@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-/** Who keeps one partition, and who will once it has moved. */
+/** The current owners of a partition, and its owners after rebalancing. */
 export interface KeptBy {
   readonly owners: readonly string[];
   readonly next: readonly string[];
@@ -8,7 +8,7 @@ export interface KeptBy {
 
 const ROW = 10;
 
-/** Who keeps which partitions: a row for each process, a column for each partition. */
+/** Draws partition ownership, with one row per process and one bar per partition. */
 export function Partitions({
   names,
   parts,
@@ -16,7 +16,7 @@ export function Partitions({
 }: {
   readonly names: readonly string[];
   readonly parts: readonly KeptBy[];
-  /** One that is spoken of. */
+  /** The index of a partition to highlight. */
   readonly marked?: number;
 }): JSX.Element {
   return (
@@ -24,7 +24,7 @@ export function Partitions({
       <thead class="unseen">
         <tr>
           <th scope="col">Process</th>
-          <th scope="col">Where its partitions are</th>
+          <th scope="col">Position on the ring</th>
           <th scope="col">Partitions</th>
         </tr>
       </thead>

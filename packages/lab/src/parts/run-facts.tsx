@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 
-/** Which run is looked at. Its digest goes inside: that is drawn again as time goes by. */
+/** Shows the run's seed. The digest is passed as a child, so that only it re-renders as time advances. */
 export function RunFacts({
   seed,
   children,
@@ -20,17 +20,17 @@ export function RunFacts({
 }
 
 interface DigestProps {
-  /** Undefined while it is computed. */
+  /** Undefined while it is being computed. */
   readonly digest: string | undefined;
-  /** No step has been taken yet, so there is none to wait for. */
+  /** True before the first step, when there is no digest yet. */
   readonly isAtStart: boolean;
   readonly isPlaying: boolean;
 }
 
-/** Equal for everybody who sees the same. */
+/** Shows the hash of the run so far. Equal digests mean identical runs. */
 export function Digest({ digest = '…', isAtStart, isPlaying }: DigestProps): JSX.Element {
   return (
-    <div title="Stands for everything that has happened until now. Whoever opens the link sees the same digits.">
+    <div title="A hash of all events so far. Anyone who opens the link sees the same digest.">
       <dt>digest</dt>
       <dd class="digest" data-digest={isPlaying ? undefined : digest}>
         {isAtStart ? 'none yet' : digest}

@@ -1,8 +1,8 @@
-/** What this page asks its node for, and the node's reasons when it refuses. */
+/** HTTP requests from the dashboard to the node that serves it. */
 
-/** A call that had an answer: no. Of a change that may be less than the whole truth: see `failureOf`. */
-export class Refused extends Error {
-  override readonly name = 'Refused';
+/** The node responded with an error status. A write may still have been applied: see `describeWriteFailure`. */
+export class ResponseError extends Error {
+  override readonly name = 'ResponseError';
   readonly status: number;
   constructor(status: number, message: string) {
     super(message);
@@ -10,55 +10,56 @@ export class Refused extends Error {
   }
 }
 
-/** A call whose answer has not come, or not all of it. */
-class Unanswered extends Error {
-  override readonly name = 'Unanswered';
+/** The response is missing or incomplete. */
+class NoResponseError extends Error {
+  override readonly name = 'NoResponseError';
 }
 
-/** What a cluster says before it has begun with a change, although the same may succeed later. */
+/** etcd's message for a change that was rejected before it began, although its status is 503. */
 const NOT_BEGUN = /^unhealthy cluster/;
 
-/** In etcd's words. */
-const NO_ROOM = 'mvcc: database space exceeded';
+/** etcd's message for an exceeded storage quota. */
+const QUOTA_EXCEEDED = 'mvcc: database space exceeded';
 
-/** For whoever has asked for a change. One that has run out of time, or has lost its leader or its answer, may still take effect. */
-export function failureOf(error: Error): string {
-  if (error.message === NO_ROOM) return 'Not done: the cluster has no room left. See the alarm under Members.';
+/** Describes a failed write. After a timeout, a leader change or a lost response, the write may still take effect. */
+export function describeWriteFailure(error: Error): string {
+  if (error.message === QUOTA_EXCEEDED) return 'Failed: the storage quota is exceeded. See the alarm under Members.';
   const isOpen =
-    error instanceof Unanswered || (error instanceof Refused && error.status >= 500 && !NOT_BEGUN.test(error.message));
+    error instanceof NoResponseError ||
+    (error instanceof ResponseError && error.status >= 500 && !NOT_BEGUN.test(error.message));
   return isOpen
-    ? `It may have been done, or may still be: ${error.message}. Look before you rely on either.`
-    : `Not done: ${error.message}`;
+    ? `Outcome unknown: ${error.message}. The change may still take effect, so check before you retry.`
+    : `Failed: ${error.message}`;
 }
 
 const TIMEOUT_MS = 10_000;
 
-/** From the folder above the page's: wherever a proxy has put both. */
+/** The base URL of the node's API. It is relative, so that it works behind a proxy with a path prefix. */
 export const NODE = '..';
 
-async function answerOf(response: Response): Promise<unknown> {
-  // An answer that breaks off is none.
+async function parseResponse(response: Response): Promise<unknown> {
+  // A truncated body makes `json()` reject.
   if (response.ok) return response.json();
-  const { message = `it answers ${response.status}` } = await response.json().catch(() => ({}));
-  throw new Refused(response.status, String(message).replace(/^etcdserver: /, ''));
+  const { message = `HTTP status ${response.status}` } = await response.json().catch(() => ({}));
+  throw new ResponseError(response.status, String(message).replace(/^etcdserver: /, ''));
 }
 
 export async function read<T>(path: string, timeoutMs: number = TIMEOUT_MS): Promise<T> {
-  return (await answerOf(await fetch(`${NODE}/${path}`, { signal: AbortSignal.timeout(timeoutMs) }))) as T;
+  return (await parseResponse(await fetch(`${NODE}/${path}`, { signal: AbortSignal.timeout(timeoutMs) }))) as T;
 }
 
-/** A change that takes its time. */
+/** Sends a JSON body. The default timeout of 20 s allows for slow membership changes. */
 export async function post<T>(path: string, body: object, timeoutMs: number = 2 * TIMEOUT_MS): Promise<T> {
   const signal = AbortSignal.timeout(timeoutMs);
   try {
     const response = await fetch(`${NODE}/${path}`, { method: 'POST', body: JSON.stringify(body), signal });
-    return (await answerOf(response)) as T;
+    return (await parseResponse(response)) as T;
   } catch (error) {
-    throw error instanceof Refused ? error : new Unanswered('the node has not answered', { cause: error });
+    throw error instanceof ResponseError ? error : new NoResponseError('the node did not respond', { cause: error });
   }
 }
 
-/** One of etcd's calls, as JSON: keys and values in base64, large numbers as text, and nothing where there is nothing. */
+/** Calls etcd's JSON API, which encodes bytes as base64 and 64-bit numbers as strings, and omits empty fields. */
 export function call<T>(path: string, body: object): Promise<T> {
   return post(`v3/${path}`, body, TIMEOUT_MS);
 }

@@ -1,26 +1,26 @@
-/** Asks the node again and again how the cluster is, and goes on doing so when it does not answer. */
+/** Polls `/cluster`, and keeps polling while the node is unreachable. */
 import { type Signal, signal } from '@preact/signals';
-import { Refused, read } from '../calls/calls.ts';
-import { type Happening, happenings } from '../members/happenings.ts';
-import type { ClusterStatus } from './answers.ts';
+import { ResponseError, read } from '../calls/calls.ts';
+import { type Activity, activityBetween } from '../members/activity.ts';
+import type { ClusterStatus } from './status.ts';
 
 const EVERY_MS = 1000;
-/** While nobody looks at the page, or it came from where there is no cluster. */
-const SELDOM_MS = 15_000;
+/** The interval while the tab is hidden, or the page is served without a cluster. */
+const IDLE_EVERY_MS = 15_000;
 const TIMEOUT_MS = 4000;
-/** Older ones are forgotten: a page may be open for weeks. */
-const HAPPENINGS_MAX = 200;
+/** Limits the activity log, because a dashboard may stay open for weeks. */
+const ACTIVITY_MAX = 200;
 
-export interface Happened extends Happening {
+export interface TimedActivity extends Activity {
   readonly at: Date;
 }
 
 export class ClusterPoll {
   readonly status: Signal<ClusterStatus | undefined> = signal(undefined);
-  /** Since when the node has not answered, and why; undefined while it does. */
+  /** When and why the node became unreachable. Undefined while it responds. */
   readonly problem: Signal<{ readonly since: Date; readonly reason: string } | undefined> = signal(undefined);
-  /** The latest first. */
-  readonly happened: Signal<readonly Happened[]> = signal([]);
+  /** The activity log, newest first. */
+  readonly activity: Signal<readonly TimedActivity[]> = signal([]);
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isAsking = false;
 
@@ -31,7 +31,7 @@ export class ClusterPoll {
     void this.ask();
   }
 
-  /** At once, and from then on as before. */
+  /** Polls immediately, and schedules the next poll. */
   async ask(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
@@ -40,23 +40,23 @@ export class ClusterPoll {
     try {
       this.#take(await read<ClusterStatus>('cluster', TIMEOUT_MS));
     } catch (error) {
-      isElsewhere = error instanceof Refused && error.status === 404;
+      isElsewhere = error instanceof ResponseError && error.status === 404;
       this.problem.value = { since: this.problem.value?.since ?? new Date(), reason: (error as Error).message };
     }
     this.#isAsking = false;
     const isAlone = this.status.value === undefined && isElsewhere;
-    this.#timer = setTimeout(() => void this.ask(), document.hidden || isAlone ? SELDOM_MS : EVERY_MS);
+    this.#timer = setTimeout(() => void this.ask(), document.hidden || isAlone ? IDLE_EVERY_MS : EVERY_MS);
   }
 
   #take(status: ClusterStatus): void {
-    // Some servers answer everything with something.
-    if (!Array.isArray(status.members)) throw new Error('what answers is no node');
+    // A static file server may respond to unknown paths with status 200.
+    if (!Array.isArray(status.members)) throw new Error('the response did not come from a Quorate node');
     const before = this.status.value;
-    const found = before === undefined ? [] : happenings(before, status);
+    const found = before === undefined ? [] : activityBetween(before, status);
     if (found.length > 0) {
       const at = new Date();
       const added = found.map((one) => ({ ...one, at })).reverse();
-      this.happened.value = [...added, ...this.happened.value].slice(0, HAPPENINGS_MAX);
+      this.activity.value = [...added, ...this.activity.value].slice(0, ACTIVITY_MAX);
     }
     this.status.value = status;
     this.problem.value = undefined;

@@ -1,6 +1,6 @@
-import type { ClusterStatus, Member } from './answers.ts';
+import type { ClusterStatus, Member } from './status.ts';
 
-/** A member that is well and follows. Its id is the number in its name. */
+/** Builds a healthy follower whose id is the number in its name. */
 export function member(name: string, others: Partial<Member> = {}, said: Partial<Member['said']> = {}): Member {
   const id = Number(name.slice(1));
   return {
@@ -27,7 +27,7 @@ export function member(name: string, others: Partial<Member> = {}, said: Partial
   };
 }
 
-/** n1 answers, and leads. */
+/** Builds a `/cluster` response served by n1, which is also the leader. */
 export const clusterOf = (members: readonly Member[], others: Partial<ClusterStatus> = {}): ClusterStatus => ({
   answeredBy: 1,
   readOnly: null,

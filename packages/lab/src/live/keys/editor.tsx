@@ -1,21 +1,21 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { failureOf } from '../calls/calls.ts';
+import { describeWriteFailure } from '../calls/calls.ts';
 import { bytesOf, textOf } from '../calls/key.ts';
 import { type Entry, write } from './entry.ts';
 import { ValueText } from './value-text.tsx';
 
 interface Props {
   readonly entry: Entry;
-  /** What was typed is kept while it is false. */
+  /** While false, saving is disabled but the draft is kept. */
   readonly mayWrite: boolean;
   readonly done: () => void;
 }
 
-/** Changes a value, unless somebody else has done so since it was opened: then both are shown. */
+/** Edits a value with compare-and-swap. On a conflict, shows the other client's value next to the draft. */
 export function Editor({ entry, mayWrite, done }: Props): JSX.Element {
   const text = useSignal(textOf(entry.value) ?? '');
-  /** What the change is to replace. */
+  /** The version that the write expects to replace. */
   const seen = useSignal<Entry | undefined>(entry);
   const conflict = useSignal(false);
   const problem = useSignal<string | undefined>(undefined);
@@ -24,13 +24,13 @@ export function Editor({ entry, mayWrite, done }: Props): JSX.Element {
     try {
       const value = bytesOf(text.value);
       const outcome = await write(entry.key, value, seen.value);
-      // Who was faster may be an earlier try, whose answer was lost.
+      // The conflicting write may be our own earlier attempt, whose response was lost.
       if (outcome.done || outcome.theirs?.value === value) return done();
       seen.value = outcome.theirs;
       conflict.value = true;
       problem.value = undefined;
     } catch (error) {
-      problem.value = failureOf(error as Error);
+      problem.value = describeWriteFailure(error as Error);
     }
   };
   return (
@@ -38,10 +38,10 @@ export function Editor({ entry, mayWrite, done }: Props): JSX.Element {
       {conflict.value && (
         <div class="conflict" role="alert">
           <p>
-            <strong>Not saved: somebody else was faster.</strong>{' '}
+            <strong>Not saved: another client changed this key.</strong>{' '}
             {seen.value === undefined
-              ? 'The key is gone. Yours would create it again, without a lease.'
-              : `In revision ${seen.value.modRevision} it became:`}
+              ? 'It was deleted. Saving recreates it without a lease.'
+              : `Its value as of revision ${seen.value.modRevision}:`}
           </p>
           {seen.value !== undefined && <ValueText value={seen.value.value} />}
         </div>
@@ -64,10 +64,10 @@ export function Editor({ entry, mayWrite, done }: Props): JSX.Element {
       )}
       <div class="actions">
         <button type="submit" class="main" disabled={!mayWrite}>
-          {conflict.value ? 'Replace theirs by mine' : 'Save'}
+          {conflict.value ? 'Overwrite with my value' : 'Save'}
         </button>
         <button type="button" onClick={done}>
-          {conflict.value ? 'Keep theirs' : 'Cancel'}
+          {conflict.value ? 'Discard my value' : 'Cancel'}
         </button>
       </div>
     </form>

@@ -1,56 +1,56 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { useReadAgain } from '../again.ts';
-import { Ask } from '../ask.tsx';
 import { type Key, readable, textOf } from '../calls/key.ts';
-import { formatPlace, type Place } from '../place.ts';
-import { BringBack } from './bring-back.tsx';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { formatRoute, type Route } from '../route.ts';
+import { usePolling } from '../use-polling.ts';
 import { Editor } from './editor.tsx';
 import { type Entry, readEntry, remove } from './entry.ts';
 import { HistoryView } from './history-view.tsx';
+import { RestoreButton } from './restore-button.tsx';
 import { useSeen } from './seen.ts';
 import { ValueText } from './value-text.tsx';
 
 const EVERY_MS = 2000;
 
 interface Props {
-  readonly place: Place;
+  readonly route: Route;
   readonly open: Key;
   readonly mayWrite: boolean;
-  /** It was changed from here. */
+  /** Called after this view has changed the key. */
   readonly changed: () => void;
 }
 
-/** One key: its value, its history, and changes of it. */
-export function EntryView({ place, open, mayWrite, changed }: Props): JSX.Element {
-  const { revision = 0 } = place;
-  const { shown, again } = useReadAgain(`${revision} ${open}`, EVERY_MS, async () => ({
+/** Shows one key with its value, metadata and history, and the actions on it. */
+export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Element {
+  const { revision = 0 } = route;
+  const { shown, refresh } = usePolling(`${revision} ${open}`, EVERY_MS, async () => ({
     entry: await readEntry(open, revision),
   }));
   const section = useRef<HTMLElement>(null);
   const editing = useSignal<Entry | undefined>(undefined);
   const { value: found, problem } = shown.value;
   const isRead = found !== undefined;
-  // On a phone it is above the list that one has just touched.
+  // On a phone the panel opens above the list, so it may be out of view.
   useEffect(() => {
     if (isRead && (section.current?.getBoundingClientRect().top ?? 0) < 0) section.current?.scrollIntoView();
   }, [isRead]);
-  const { open: _, ...list } = place;
+  const { open: _, ...list } = route;
   const entry = found?.entry;
   const done = (): void => {
     editing.value = undefined;
-    again();
+    refresh();
     changed();
   };
   const toPresent = (): void => {
-    location.hash = formatPlace({ view: 'keys', under: place.under, open });
+    location.hash = formatRoute({ view: 'keys', under: route.under, open });
   };
   return (
     <section ref={section} class="card entry" aria-label="Key">
       <header>
         <h2>{readable(open)}</h2>
-        <a class="close" href={formatPlace(list)}>
+        <a class="close" href={formatRoute(list)}>
           Close
         </a>
       </header>
@@ -61,7 +61,7 @@ export function EntryView({ place, open, mayWrite, changed }: Props): JSX.Elemen
       )}
       {found !== undefined && entry === undefined && editing.value === undefined && (
         <p class="hint">
-          {revision === 0 ? 'There is no such key any more.' : `It was not there in revision ${revision}.`}
+          {revision === 0 ? 'This key does not exist.' : `This key did not exist at revision ${revision}.`}
         </p>
       )}
       {editing.value !== undefined ? (
@@ -70,7 +70,7 @@ export function EntryView({ place, open, mayWrite, changed }: Props): JSX.Elemen
         entry !== undefined && (
           <>
             <ValueText value={entry.value} />
-            {mayWrite && revision > 0 && <BringBack version={entry} present={undefined} done={toPresent} />}
+            {mayWrite && revision > 0 && <RestoreButton version={entry} present={undefined} done={toPresent} />}
             {mayWrite && revision === 0 && (
               <Actions
                 entry={entry}
@@ -83,44 +83,39 @@ export function EntryView({ place, open, mayWrite, changed }: Props): JSX.Elemen
           </>
         )
       )}
-      {entry !== undefined && <Facts entry={entry} />}
+      {entry !== undefined && <Metadata entry={entry} />}
       {entry !== undefined && <HistoryView entry={entry} mayWrite={mayWrite && revision === 0} done={done} />}
     </section>
   );
 }
 
-function Facts({ entry }: { readonly entry: Entry }): JSX.Element {
+function Metadata({ entry }: { readonly entry: Entry }): JSX.Element {
   return (
     <dl class="facts">
       <div>
-        <dt>changed in revision</dt>
+        <dt>modified at revision</dt>
         <dd>
-          {entry.modRevision}, for the {ordinal(entry.version)} time
+          {entry.modRevision} (version {entry.version})
         </dd>
       </div>
       <div>
         <dt>lease</dt>
         <dd>
           {entry.lease === 0 ? (
-            'none: it stays until it is deleted'
+            'none (the key does not expire)'
           ) : (
             <>
-              <a href="#leases">{entry.leaseHex}</a>: it goes with it
+              <a href="#leases">{entry.leaseHex}</a> (the key is deleted when the lease expires)
             </>
           )}
         </dd>
       </div>
       <div>
         <dt>written by</dt>
-        <dd>{entry.lease === 0 ? 'not recorded' : 'whoever keeps the lease'}</dd>
+        <dd>{entry.lease === 0 ? 'not recorded' : 'the lease holder'}</dd>
       </div>
     </dl>
   );
-}
-
-function ordinal(count: number): string {
-  const ending = /1[1-3]$/.test(String(count)) ? 'th' : (['th', 'st', 'nd', 'rd'][count % 10] ?? 'th');
-  return `${count}${ending}`;
 }
 
 function Actions({
@@ -132,29 +127,29 @@ function Actions({
   readonly edit: () => void;
   readonly done: () => void;
 }) {
-  const isAsked = useSignal(false);
-  const seen = useSeen(entry, isAsked);
+  const isConfirming = useSignal(false);
+  const seen = useSeen(entry, isConfirming);
   const isText = textOf(entry.value) !== undefined && !entry.value.includes('\r');
   const confirm = async (): Promise<void> => {
     const outcome = await remove(seen.current);
     done();
     if (outcome.done) return;
     seen.current = outcome.theirs ?? entry;
-    throw new Error('somebody has changed it meanwhile. What you see now is what is there');
+    throw new Error('another client changed the key in the meantime. Its current value is shown above');
   };
   return (
     <div class="actions">
       <button type="button" disabled={!isText} onClick={edit}>
         Edit
       </button>
-      <Ask
-        isAsked={isAsked}
+      <ConfirmButton
+        isConfirming={isConfirming}
         title="Delete…"
-        what="It goes for all clients. Its earlier versions stay readable until they are compacted."
-        yes="Delete it"
+        what="Deletes the key for all clients. Earlier versions stay readable until they are compacted."
+        yes="Delete key"
         act={confirm}
       />
-      {!isText && <p class="hint">What is no plain text cannot be edited here: use a client.</p>}
+      {!isText && <p class="hint">Only plain text can be edited here. Use a client to change this value.</p>}
     </div>
   );
 }

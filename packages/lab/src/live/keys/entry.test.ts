@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { entryOf, guarded } from './entry.ts';
-import { wayTo } from './level.ts';
+import { breadcrumbsTo } from './level.ts';
 
-test('a change holds only for the key as it was seen, and otherwise asks what is there now', () => {
+test('a guarded change compares the revision, and reads the key on a conflict', () => {
   const seen = entryOf({ key: 'YQ==', mod_revision: '12', version: '2' });
   expect(seen).toEqual({ key: 'a', value: '', createRevision: 0, modRevision: 12, version: 2, lease: 0 });
   const compare = { key: 'YQ==', target: 'MOD', result: 'EQUAL' };
@@ -12,12 +12,12 @@ test('a change holds only for the key as it was seen, and otherwise asks what is
     success: [{ x: 1 }],
     failure,
   });
-  // A key that was not there must not be there.
+  // A key that was absent must still be absent.
   expect(guarded('a', undefined, {})).toMatchObject({ compare: [{ ...compare, mod_revision: '0' }] });
 });
 
-test('the way to a place goes through its folders', () => {
-  expect(wayTo('')).toEqual(['']);
-  expect(wayTo('/a/b/')).toEqual(['', '/', '/a/', '/a/b/']);
-  expect(wayTo('a/b')).toEqual(['', 'a/', 'a/b']);
+test('breadcrumbs include every parent folder', () => {
+  expect(breadcrumbsTo('')).toEqual(['']);
+  expect(breadcrumbsTo('/a/b/')).toEqual(['', '/', '/a/', '/a/b/']);
+  expect(breadcrumbsTo('a/b')).toEqual(['', 'a/', 'a/b']);
 });

@@ -1,4 +1,4 @@
-/** A key with its value, and changes of it that somebody else's change stops. */
+/** Reads keys, and changes them with compare-and-swap. */
 import { call } from '../calls/calls.ts';
 import { fromBase64, type Key, toBase64 } from '../calls/key.ts';
 
@@ -7,15 +7,15 @@ export interface Entry {
   readonly value: Key;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Changes since it was created, that one included. */
+  /** The number of writes since the key was created, including the first. */
   readonly version: number;
-  /** 0 for none. */
+  /** The lease id, or 0 if the key has no lease. */
   readonly lease: number;
-  /** As etcdctl shows it. */
+  /** The lease id in hex, as etcdctl shows it. */
   readonly leaseHex?: string;
 }
 
-/** As etcd's JSON has it: what is empty or 0 is left out. */
+/** A key in etcd's JSON encoding, which omits empty and zero fields. */
 export interface EntryJson {
   readonly key?: string;
   readonly value?: string;
@@ -43,7 +43,7 @@ export function entryOf(json: EntryJson): Entry {
 
 const firstOf = ({ kvs = [] }: RangeJson): Entry | undefined => (kvs[0] === undefined ? undefined : entryOf(kvs[0]));
 
-/** Undefined when there was no such key at that revision; at present without one. */
+/** Reads a key at a revision (0 for the latest). Returns undefined if it did not exist. */
 export async function readEntry(key: Key, revision = 0): Promise<Entry | undefined> {
   return firstOf(await call<RangeJson>('kv/range', { key: toBase64(key), revision, serializable: revision > 0 }));
 }
@@ -53,10 +53,12 @@ interface TxnJson {
   readonly responses?: readonly { readonly response_range?: RangeJson }[];
 }
 
-/** What became of a change: done, or somebody else was first, with what is there now. */
+/** The result of a compare-and-swap. After a conflict, `theirs` is the current entry. */
 export type Outcome = { readonly done: true } | { readonly done: false; readonly theirs: Entry | undefined };
 
-/** Holds only as long as the key is as it was seen: `seen` undefined stands for a key that was not there. */
+/**
+ * Builds a transaction that applies `change` only if the key still matches `seen` (undefined: the key must not exist).
+ */
 export function guarded(key: Key, seen: Entry | undefined, change: object): object {
   const name = toBase64(key);
   return {
@@ -71,7 +73,7 @@ async function change(key: Key, seen: Entry | undefined, what: object): Promise<
   return succeeded === true ? { done: true } : { done: false, theirs: firstOf(responses[0]?.response_range ?? {}) };
 }
 
-/** A key keeps the lease that it has. */
+/** Writes a value if the key still matches `seen`. An existing key keeps its lease. */
 export function write(key: Key, value: Key, seen: Entry | undefined): Promise<Outcome> {
   const put = { key: toBase64(key), value: toBase64(value), ignore_lease: seen !== undefined };
   return change(key, seen, { request_put: put });

@@ -1,31 +1,31 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { BringBack } from './bring-back.tsx';
 import type { Entry } from './entry.ts';
-import { goBack, type History } from './history.ts';
+import { type History, loadOlderVersions } from './history.ts';
+import { RestoreButton } from './restore-button.tsx';
 import { ValueText } from './value-text.tsx';
 
 const NONE: History = { versions: [], end: undefined };
-/** A key that changes all the time has more than anybody reads. */
+/** Limits the list for keys that change constantly. */
 const VERSIONS_MAX = 100;
 
 interface Props {
   readonly entry: Entry;
   readonly mayWrite: boolean;
-  /** It was changed from here. */
+  /** Called after an earlier version has been restored. */
   readonly done: () => void;
 }
 
-/** What the key was before, as far as history goes. */
+/** Lists earlier versions of a key, back to its creation or the last compaction. */
 export function HistoryView({ entry, mayWrite, done }: Props): JSX.Element {
   const history = useSignal(NONE);
-  /** The key may go on changing while its history is read. */
+  /** The version where the list starts. It is pinned because the key may change while its history is read. */
   const start = useSignal(entry);
   const problem = useSignal<string | undefined>(undefined);
   const back = async (): Promise<void> => {
     try {
       if (history.value.versions.length === 0) start.value = entry;
-      history.value = await goBack(start.value, history.value);
+      history.value = await loadOlderVersions(start.value, history.value);
       problem.value = undefined;
     } catch (error) {
       problem.value = (error as Error).message;
@@ -37,7 +37,7 @@ export function HistoryView({ entry, mayWrite, done }: Props): JSX.Element {
       {versions.length > 0 && <h3>Before revision {start.value.modRevision}</h3>}
       {versions.length > 0 && start.value.modRevision !== entry.modRevision && (
         <p class="hint">
-          It has changed since.{' '}
+          The key has changed since then.{' '}
           <button
             type="button"
             onClick={() => {
@@ -45,7 +45,7 @@ export function HistoryView({ entry, mayWrite, done }: Props): JSX.Element {
               void back();
             }}
           >
-            Start again
+            Reload history
           </button>
         </p>
       )}
@@ -54,7 +54,7 @@ export function HistoryView({ entry, mayWrite, done }: Props): JSX.Element {
           <li key={version.modRevision}>
             <span class="when">revision {version.modRevision}</span>
             <ValueText value={version.value} />
-            {mayWrite && <BringBack version={version} present={entry} done={done} />}
+            {mayWrite && <RestoreButton version={version} present={entry} done={done} />}
           </li>
         ))}
       </ol>

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Refused } from '../calls/calls.ts';
+import { ResponseError } from '../calls/calls.ts';
 import type { Entry } from './entry.ts';
-import { goBack } from './history.ts';
+import { loadOlderVersions } from './history.ts';
 
-/** Changed in revisions 10, 20, 30, … */
+/** A version of a key that was written at revisions 10, 20, 30 and so on. */
 const version = (number: number): Entry => ({
   key: 'a',
   value: `${number}`,
@@ -15,24 +15,24 @@ const version = (number: number): Entry => ({
 const readAt = async (_key: string, revision: number): Promise<Entry> => version(Math.floor(revision / 10));
 const NONE = { versions: [], end: undefined };
 
-test('a key is followed back to its creation, some versions at a time', async () => {
-  const first = await goBack(version(13), NONE, readAt);
+test('history is loaded in batches, back to the creation of the key', async () => {
+  const first = await loadOlderVersions(version(13), NONE, readAt);
   expect(first.versions.map(({ value }) => value)).toEqual(['12', '11', '10', '9', '8', '7', '6', '5', '4', '3']);
   expect(first.end).toBeUndefined();
-  const rest = await goBack(version(13), first, readAt);
-  expect([rest.versions.length, rest.end]).toEqual([12, 'Created in revision 10.']);
+  const rest = await loadOlderVersions(version(13), first, readAt);
+  expect([rest.versions.length, rest.end]).toEqual([12, 'Created at revision 10.']);
 });
 
-test('or as far as history was kept', async () => {
+test('history ends at the last compaction', async () => {
   const compacted = async (key: string, revision: number): Promise<Entry> => {
-    if (revision < 40) throw new Refused(400, 'compacted');
+    if (revision < 40) throw new ResponseError(400, 'compacted');
     return readAt(key, revision);
   };
-  const { versions, end } = await goBack(version(6), NONE, compacted);
-  expect([versions.map(({ value }) => value), end]).toEqual([['5', '4'], 'What was before has been compacted.']);
+  const { versions, end } = await loadOlderVersions(version(6), NONE, compacted);
+  expect([versions.map(({ value }) => value), end]).toEqual([['5', '4'], 'Older versions have been compacted.']);
 });
 
-test('a node that cannot answer now is not taken for history that is gone', async () => {
-  const away = (): Promise<Entry> => Promise.reject(new Refused(502, 'it answers 502'));
-  await expect(goBack(version(6), NONE, away)).rejects.toThrow('it answers 502');
+test('an unavailable node is not mistaken for compacted history', async () => {
+  const away = (): Promise<Entry> => Promise.reject(new ResponseError(502, 'HTTP status 502'));
+  await expect(loadOlderVersions(version(6), NONE, away)).rejects.toThrow('HTTP status 502');
 });

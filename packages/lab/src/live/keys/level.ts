@@ -1,21 +1,21 @@
-/** One level of the keys, a page at a time, as the node's `/keys` has it. */
+/** Reads one page of one folder from `/keys`. */
 import { post } from '../calls/calls.ts';
 import { fromBase64, type Key, toBase64Url } from '../calls/key.ts';
-import type { Place } from '../place.ts';
+import type { Route } from '../route.ts';
 
 export interface KeyRow {
   readonly kind: 'key';
   readonly key: Key;
   readonly modRevision: number;
   readonly version: number;
-  /** A text where a number cannot hold it. */
+  /** The lease id. Ids beyond the safe integer range are strings. */
   readonly lease: number | string;
 }
 
 export interface FolderRow {
   readonly kind: 'folder';
   readonly prefix: Key;
-  /** Of all keys below. */
+  /** The number of keys in the folder and its subfolders. */
   readonly count: number;
 }
 
@@ -23,11 +23,11 @@ export interface Level {
   readonly revision: number;
   readonly count: number;
   readonly rows: readonly (KeyRow | FolderRow)[];
-  /** Where the next page begins. */
+  /** The first key of the next page. */
   readonly next: Key | undefined;
 }
 
-export async function readLevel({ under, from, revision }: Place): Promise<Level> {
+export async function readLevel({ under, from, revision }: Route): Promise<Level> {
   const level = await post<Level & { readonly next: string | null }>('keys', {
     under: toBase64Url(under),
     ...(from === undefined ? {} : { from: toBase64Url(from) }),
@@ -42,8 +42,8 @@ export async function readLevel({ under, from, revision }: Place): Promise<Level
   };
 }
 
-/** The folders on the way to what the shown keys begin with. */
-export function wayTo(under: Key): readonly Key[] {
+/** Returns the prefixes from the root to `under`, for breadcrumbs. */
+export function breadcrumbsTo(under: Key): readonly Key[] {
   const way: Key[] = [''];
   for (let at = under.indexOf('/'); at >= 0; at = under.indexOf('/', at + 1)) way.push(under.slice(0, at + 1));
   if (way.at(-1) !== under) way.push(under);

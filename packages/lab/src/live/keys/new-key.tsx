@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { failureOf } from '../calls/calls.ts';
+import { describeWriteFailure } from '../calls/calls.ts';
 import { bytesOf, type Key, readable, textOf } from '../calls/key.ts';
-import { formatPlace } from '../place.ts';
+import { formatRoute } from '../route.ts';
 import { write } from './entry.ts';
 
 export function NewKey({ under, done }: { readonly under: Key; readonly done: () => void }): JSX.Element {
@@ -16,14 +16,14 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
     try {
       const outcome = await write(key, bytesOf(value.value), undefined);
       if (!outcome.done) {
-        problem.value = `${readable(key)} is there already: open it to change it.`;
+        problem.value = `${readable(key)} already exists. Open it to change its value.`;
         return;
       }
       isOpen.value = false;
       done();
-      location.hash = formatPlace({ view: 'keys', under, open: key });
+      location.hash = formatRoute({ view: 'keys', under, open: key });
     } catch (error) {
-      problem.value = failureOf(error as Error);
+      problem.value = describeWriteFailure(error as Error);
     }
   };
   if (!isOpen.value) {

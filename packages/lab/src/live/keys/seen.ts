@@ -1,9 +1,12 @@
 import type { Signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 
-/** What was shown when a question was asked. The view goes on following the key, but a yes is meant for that. */
-export function useSeen<T>(shown: T, isAsked: Signal<boolean>): { current: T } {
+/**
+ * Freezes `shown` while a confirmation is open, so that the user confirms the version they saw, even if polling finds a
+ * newer one.
+ */
+export function useSeen<T>(shown: T, isConfirming: Signal<boolean>): { current: T } {
   const seen = useRef(shown);
-  if (!isAsked.value) seen.current = shown;
+  if (!isConfirming.value) seen.current = shown;
   return seen;
 }

@@ -1,10 +1,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useReadAgain } from '../again.ts';
-import { Ask } from '../ask.tsx';
 import { call, read } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
-import { formatPlace } from '../place.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { formatRoute } from '../route.ts';
+import { usePolling } from '../use-polling.ts';
 
 interface Lease {
   /** A text where a number cannot hold it. */
@@ -28,7 +28,7 @@ const ASKED_MAX = 500;
 
 /** What goes away next, and with which keys. */
 export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.Element {
-  const { shown, again } = useReadAgain('leases', EVERY_MS, () => read<Leases>('leases'));
+  const { shown, refresh } = usePolling('leases', EVERY_MS, () => read<Leases>('leases'));
   const { value, problem } = shown.value;
   const shownCount = Math.min(SHOWN_MAX, value?.leases.length ?? 0);
   return (
@@ -46,7 +46,7 @@ export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.El
       <ul class="leases">
         {value?.leases.slice(0, SHOWN_MAX).map((lease) => (
           <li key={lease.id}>
-            <LeaseRow lease={lease} mayWrite={mayWrite} done={again} />
+            <LeaseRow lease={lease} mayWrite={mayWrite} done={refresh} />
           </li>
         ))}
       </ul>
@@ -68,7 +68,7 @@ interface RowProps {
 
 function LeaseRow({ lease, mayWrite, done }: RowProps): JSX.Element {
   const { id, remainingSeconds, grantedSeconds, keyCount } = lease;
-  const isAsked = useSignal(false);
+  const isConfirming = useSignal(false);
   const keys = lease.keys.map(fromBase64);
   const howMany = keyCount === 1 ? 'its key' : `its ${keyCount} keys`;
   return (
@@ -80,7 +80,7 @@ function LeaseRow({ lease, mayWrite, done }: RowProps): JSX.Element {
       <p class="lease-keys">
         {keyCount === 0 && <span class="hint">no keys</span>}
         {keys.map((key) => (
-          <a key={key} href={formatPlace({ view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key })}>
+          <a key={key} href={formatRoute({ view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key })}>
             {readable(key)}
           </a>
         ))}
@@ -90,8 +90,8 @@ function LeaseRow({ lease, mayWrite, done }: RowProps): JSX.Element {
         {id}
       </p>
       {mayWrite && (
-        <Ask
-          isAsked={isAsked}
+        <ConfirmButton
+          isConfirming={isConfirming}
           title="End it…"
           what={`Ends the lease now${keyCount === 0 ? '' : `, and deletes ${howMany}`}. Whoever holds it hears of it, and may take a new one.`}
           yes="End it"

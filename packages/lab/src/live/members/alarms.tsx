@@ -1,20 +1,20 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { Ask } from '../ask.tsx';
 import { call } from '../calls/calls.ts';
-import { type ClusterStatus, nameOf } from '../cluster/answers.ts';
+import { type ClusterStatus, nameOf } from '../cluster/status.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
 
 type Raised = ClusterStatus['alarms'][number];
 
-/** By the names that the cluster has for them. */
+/** Descriptions of the alarms, keyed by the name that `/cluster` reports. */
 const KNOWN: Readonly<Record<string, { readonly etcd: string; readonly text: string }>> = {
   'no-space': {
     etcd: 'NOSPACE',
-    text: 'has no room left, so nothing is written but deletions. Delete keys, compact, or raise the quota; then end the alarm.',
+    text: 'has exceeded its storage quota, so only deletions are accepted. Delete keys, compact, or raise the quota. Then disarm the alarm.',
   },
   corrupt: {
     etcd: 'CORRUPT',
-    text: 'has other data than the others, so nothing is written. Replace it; then end the alarm.',
+    text: 'has data that differs from the other members, so writes are refused. Replace the member, then disarm the alarm.',
   },
 };
 
@@ -23,7 +23,7 @@ interface Props {
   readonly mayWrite: boolean;
 }
 
-/** What stops writes until an operator has looked. */
+/** Lists the active alarms. An alarm blocks writes until an operator disarms it. */
 export function Alarms({ status, mayWrite }: Props): JSX.Element {
   return (
     <>
@@ -35,7 +35,7 @@ export function Alarms({ status, mayWrite }: Props): JSX.Element {
 }
 
 function OneAlarm({ raised, status, mayWrite }: Props & { readonly raised: Raised }): JSX.Element {
-  const isAsked = useSignal(false);
+  const isConfirming = useSignal(false);
   const { alarm, memberId } = raised;
   const known = KNOWN[alarm];
   const member = status.members.find(({ id }) => id === memberId);
@@ -46,11 +46,11 @@ function OneAlarm({ raised, status, mayWrite }: Props & { readonly raised: Raise
         <strong>Alarm:</strong> {name} {known?.text ?? `has raised ${alarm}`}
       </p>
       {mayWrite && known !== undefined && (
-        <Ask
-          isAsked={isAsked}
-          title="End the alarm…"
-          what="Writes are served again. If the reason is still there, the alarm comes back."
-          yes="End it"
+        <ConfirmButton
+          isConfirming={isConfirming}
+          title="Disarm…"
+          what="The cluster accepts writes again. If the cause remains, the alarm is raised again."
+          yes="Disarm alarm"
           act={async () => {
             await call('maintenance/alarm', { action: 'DEACTIVATE', memberID: String(memberId), alarm: known.etcd });
           }}

@@ -1,65 +1,65 @@
 import { expect, test } from 'vitest';
 import { clusterOf, member } from '../cluster/cluster.fixture.ts';
-import { addition, isStillJoining, leading, removal, startCommand } from './changes.ts';
+import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
 const gone = member('n3', { problem: 'gone' });
 
-test('a removal says what is left, and is refused when that could not go on', () => {
+test('a removal states the remaining fault tolerance, and is refused if it would lose the quorum', () => {
   const removed = (which = n3, all = [n1, n2, n3]) => removal(which, clusterOf(all));
   expect(removed()).toEqual({
-    what: expect.stringContaining('2 members remain, of which both must run.'),
+    what: expect.stringContaining('2 voting members remain, of which both must run.'),
     refused: undefined,
   });
   expect(removed(gone, [n1, n2, gone]).refused).toBeUndefined();
-  expect(removed(n2, [n1, n2, gone]).refused).toBe('Nothing could be written afterwards: n3 does not answer.');
-  expect(removed(n1, [n1]).refused).toBe('It is the only member.');
+  expect(removed(n2, [n1, n2, gone]).refused).toBe('The cluster would lose its quorum: n3 is unreachable.');
+  expect(removed(n1, [n1]).refused).toBe('The only voting member cannot be removed.');
   const five = [n1, n2, n3, member('n4'), member('n5')];
-  expect(removed(n3, five).what).toContain('4 members remain, of which 1 may be away.');
+  expect(removed(n3, five).what).toContain('4 voting members remain, of which 1 may fail.');
 });
 
-test('who is behind or away is not made the leader', () => {
+test('leadership is not transferred to an unhealthy member', () => {
   const cluster = clusterOf([n1, n2, gone]);
-  expect(leading(n2, cluster)).toEqual({
-    what: expect.stringMatching(/^n2 takes the lead from n1\./),
+  expect(leadershipTransfer(n2, cluster)).toEqual({
+    what: expect.stringMatching(/^Transfers leadership from n1 to n2\./),
     refused: undefined,
   });
-  expect(leading(gone, cluster).refused).toBe('n3 does not answer');
+  expect(leadershipTransfer(gone, cluster).refused).toBe('n3 is unreachable');
 });
 
-test('a new member is started by a command that finds the others', () => {
+test('the start command of a new member lists the existing members', () => {
   expect(startCommand('n4', '127.0.0.1:7440', clusterOf([n1, n2]))).toBe(
     'quorate serve --name n4 --host 127.0.0.1 --port 7440 --http-port 7441 --etcd-port 7442 --data-dir DIRECTORY --join 127.0.0.1:7410,127.0.0.1:7420',
   );
   expect(startCommand('d', '[fd00::4]:7410', clusterOf([n1]))).toContain('--host fd00::4 --insecure --port 7410');
 });
 
-test('the command is of no use once the member has its vote, or was removed', () => {
+test('the start command is hidden once the learner is promoted or removed', () => {
   const isShown = (...more: ReturnType<typeof member>[]) => isStillJoining('n4', clusterOf([n1, ...more]));
   expect([isShown(member('n4', { isLearner: true })), isShown(member('n4')), isShown()]).toEqual([true, false, false]);
 });
 
-test('the command can be pasted into a shell, whatever the name is', () => {
+test('the start command quotes the name for the shell', () => {
   expect(startCommand("anna's $HOME", '127.0.0.1:7440', clusterOf([n1]))).toContain("--name 'anna'\\''s $HOME' --host");
 });
 
-test('where nodes speak TLS, a new member is started with certificates', () => {
+test('the start command includes --tls if the peers use TLS', () => {
   const cluster = clusterOf([n1], { hasSecurePeers: true });
   for (const host of ['127.0.0.1', '10.0.0.4'])
     expect(startCommand('d', `${host}:7410`, cluster)).toContain(`--host ${host} --tls DIRECTORY --port 7410`);
 });
 
-test('a name or an address that a member has is refused for a new one', () => {
+test('a new member cannot reuse a name or an address', () => {
   const refused = (name: string, address: string) => addition(name, address, clusterOf([n1, n2])).refused;
-  expect(refused('n2', '127.0.0.1:7440')).toMatch(/^There is a member n2 already/);
-  expect(refused('n4', n2.peerAddress)).toMatch(/^n2 is at that address/);
-  expect(refused('', '127.0.0.1:7440')).toBe('It needs a name and an address.');
+  expect(refused('n2', '127.0.0.1:7440')).toMatch(/^A member named n2 already exists/);
+  expect(refused('n4', n2.peerAddress)).toMatch(/^n2 already uses that address/);
+  expect(refused('', '127.0.0.1:7440')).toBe('Enter a name and an address.');
   expect(refused('n4', '127.0.0.1:7440')).toBeUndefined();
 });
 
-test('who removes the member that serves the page is told so', () => {
+test('removing the member that serves the dashboard shows a warning', () => {
   const isTold = [n1, n2].map((each) =>
-    removal(each, clusterOf([n1, n2, n3])).what.includes('This page comes from it'),
+    removal(each, clusterOf([n1, n2, n3])).what.includes('It serves this dashboard'),
   );
   expect(isTold).toEqual([true, false]);
 });

@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { Ask } from '../ask.tsx';
 import { post } from '../calls/calls.ts';
-import { type ClusterStatus, type Member, nameOf } from '../cluster/answers.ts';
-import { addition, isStillJoining, leading, removal, startCommand } from './changes.ts';
+import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
 
 interface Props {
   readonly member: Member;
@@ -21,28 +21,28 @@ export function MemberActions({ member, status }: Props): JSX.Element {
   return (
     <div class="actions">
       {id !== status.leaderId && !member.isLearner && !(isOpen && !isLeading.value) && (
-        <Ask
-          isAsked={isLeading}
-          title="Make it lead…"
-          yes="Make it lead"
-          {...leading(member, status)}
+        <ConfirmButton
+          isConfirming={isLeading}
+          title="Make leader…"
+          yes="Transfer leadership"
+          {...leadershipTransfer(member, status)}
           act={change({ change: 'lead', id })}
         />
       )}
       {member.isLearner && !(isOpen && !isVoting.value) && (
-        <Ask
-          isAsked={isVoting}
-          title="Give it a vote…"
-          what={`${nameOf(member)} counts towards the majority from then on. It gets its vote by itself when it has the data, unless it was told to go on learning.`}
-          yes="Give it a vote"
+        <ConfirmButton
+          isConfirming={isVoting}
+          title="Promote…"
+          what={`Makes ${nameOf(member)} a voting member, which counts towards the quorum. A learner is promoted automatically once it has caught up, unless it was started as a permanent learner.`}
+          yes="Promote learner"
           act={change({ change: 'promote', id })}
         />
       )}
       {!(isOpen && !isRemoving.value) && (
-        <Ask
-          isAsked={isRemoving}
+        <ConfirmButton
+          isConfirming={isRemoving}
           title="Remove…"
-          yes="Remove it for good"
+          yes="Remove member"
           {...removal(member, status)}
           act={change({ change: 'remove', id })}
         />
@@ -51,16 +51,16 @@ export function MemberActions({ member, status }: Props): JSX.Element {
   );
 }
 
-/** Makes room for a member, and says how to start it. */
+/** Adds a learner to the cluster, and shows the command that starts it. */
 export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.Element {
-  const isAsked = useSignal(false);
+  const isConfirming = useSignal(false);
   const name = useSignal('');
   const address = useSignal('');
   const added = useSignal<{ readonly name: string; readonly command: string } | undefined>(undefined);
   const given = { name: name.value.trim(), address: address.value.trim() };
   return (
-    <section class="card add-member" aria-label="New member">
-      <h2>New member</h2>
+    <section class="card add-member" aria-label="Add a member">
+      <h2>Add a member</h2>
       <div class="search">
         <label>
           <span>Name</span>
@@ -74,7 +74,7 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
           />
         </label>
         <label>
-          <span>Address that the others will find it at</span>
+          <span>Peer address</span>
           <input
             type="text"
             value={address.value}
@@ -86,10 +86,10 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
           />
         </label>
       </div>
-      <Ask
-        isAsked={isAsked}
+      <ConfirmButton
+        isConfirming={isConfirming}
         title="Add…"
-        yes="Add it"
+        yes="Add member"
         {...addition(given.name, given.address, status)}
         act={async () => {
           const command = startCommand(given.name, given.address, status);
@@ -99,7 +99,7 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
       />
       {added.value !== undefined && isStillJoining(added.value.name, status) && (
         <>
-          <p>Start it on its machine:</p>
+          <p>Run this on the new member’s host:</p>
           <pre class="value">{added.value.command}</pre>
         </>
       )}

@@ -1,58 +1,58 @@
 import type { JSX } from 'preact';
-import { type ClusterStatus, type Member, nameOf } from '../cluster/answers.ts';
-import type { Happened } from '../cluster/cluster-poll.ts';
-import { inBytes } from '../cluster/sizes.ts';
+import type { TimedActivity } from '../cluster/cluster-poll.ts';
+import { formatBytes } from '../cluster/sizes.ts';
+import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
 import { Alarms } from './alarms.tsx';
 import { AddMember, MemberActions } from './member-actions.tsx';
 import { type Advice, clusterAdvice, restartAdvice } from './restart.ts';
 
 interface Props {
   readonly status: ClusterStatus;
-  /** What is shown was true once, and nobody knows whether it still is. */
-  readonly isOld: boolean;
-  readonly happened: readonly Happened[];
+  /** True while the node is unreachable, so that `status` may be out of date. */
+  readonly isStale: boolean;
+  readonly activity: readonly TimedActivity[];
   readonly mayWrite: boolean;
 }
 
 const UNKNOWN: Advice = {
   isSafe: false,
-  reason: 'That was the last that was heard: restart nothing before it is known how it is now.',
+  reason: 'This status is stale. Do not restart a member until the current status is known.',
 };
 
-/** Who is there, who leads, who lags, and whether one of them may be restarted. */
-export function MembersView({ status, isOld, happened, mayWrite: isUnlocked }: Props): JSX.Element {
-  // Nobody decides by what was.
-  const mayWrite = isUnlocked && !isOld;
-  const advice = isOld ? UNKNOWN : clusterAdvice(status);
+/** Shows each member's role, term, lag and load, and whether it is safe to restart. */
+export function MembersView({ status, isStale, activity, mayWrite: isUnlocked }: Props): JSX.Element {
+  // Membership changes must not be based on a stale status.
+  const mayWrite = isUnlocked && !isStale;
+  const advice = isStale ? UNKNOWN : clusterAdvice(status);
   const leader = status.members.find(({ id }) => id === status.leaderId);
   return (
     <>
-      <section class="card state" aria-label="State of the cluster" aria-live="polite">
+      <section class="card state" aria-label="Cluster status" aria-live="polite">
         <p class={`verdict ${leader === undefined ? 'broken' : 'kept'}`}>
           <strong>
             {leader === undefined
-              ? isOld
-                ? 'Nobody led.'
-                : 'Nobody leads.'
-              : `${nameOf(leader)} ${isOld ? 'led' : 'leads'} ${count(status)}.`}
+              ? isStale
+                ? 'The cluster had no leader.'
+                : 'The cluster has no leader.'
+              : `${nameOf(leader)} ${isStale ? 'led' : 'leads'} ${count(status)}.`}
           </strong>
         </p>
         <p class={`advice ${advice.isSafe ? '' : 'unsafe'}`}>{advice.reason}</p>
-        <p class="advice">{changesOfLead(status)}</p>
+        <p class="advice">{describeLeaderChanges(status)}</p>
         <Alarms status={status} mayWrite={mayWrite} />
       </section>
       <ul class="members" aria-label="Members">
         {[...status.members].sort(byName).map((member) => (
-          <MemberCard key={member.id} member={member} status={status} isOld={isOld} mayWrite={mayWrite} />
+          <MemberCard key={member.id} member={member} status={status} isStale={isStale} mayWrite={mayWrite} />
         ))}
       </ul>
       {mayWrite && <AddMember status={status} />}
       <section class="card">
-        <h2>Since this page was opened</h2>
-        {happened.length === 0 && <p class="hint">Nothing has changed.</p>}
+        <h2>Activity since you opened this page</h2>
+        {activity.length === 0 && <p class="hint">No changes yet.</p>}
         <ol class="told" aria-live="polite">
-          {happened.map(({ at, text, about }, index) => (
-            <li key={happened.length - index} class={about}>
+          {activity.map(({ at, text, about }, index) => (
+            <li key={activity.length - index} class={about}>
               <time dateTime={at.toISOString()}>{at.toLocaleTimeString()}</time>
               <span>{text}</span>
             </li>
@@ -63,43 +63,46 @@ export function MembersView({ status, isOld, happened, mayWrite: isUnlocked }: P
   );
 }
 
-/** `n10` after `n9`. */
+/** Sorts numerically, so that `n10` follows `n9`. */
 const byName = (one: Member, other: Member): number =>
   nameOf(one).localeCompare(nameOf(other), undefined, { numeric: true });
 
-/** As the member saw it that has seen most. */
-function changesOfLead({ members }: ClusterStatus): string {
+/** Describes the leader changes, as counted by the member that has seen the most. */
+function describeLeaderChanges({ members }: ClusterStatus): string {
   const seen = members.filter(({ said }) => (said?.leaderChanges ?? 0) > 1);
   const witness = seen.sort((one, other) => other.said!.leaderChanges! - one.said!.leaderChanges!)[0];
   if (witness === undefined) return '';
   const times = witness.said!.leaderChanges! - 1;
-  return `The lead has changed ${times === 1 ? 'once' : `${times} times`} since ${nameOf(witness)} was started.`;
+  return `The leader has changed ${times === 1 ? 'once' : `${times} times`} since ${nameOf(witness)} started.`;
 }
 
-const count = ({ members }: ClusterStatus): string =>
-  members.length === 1 ? 'alone' : `a cluster of ${members.length}`;
+const count = ({ members }: ClusterStatus): string => (members.length === 1 ? 'alone' : `${members.length} members`);
 
 interface CardProps {
   readonly member: Member;
   readonly status: ClusterStatus;
-  readonly isOld: boolean;
+  readonly isStale: boolean;
   readonly mayWrite: boolean;
 }
 
-function MemberCard({ member, status, isOld, mayWrite }: CardProps): JSX.Element {
+function MemberCard({ member, status, isStale, mayWrite }: CardProps): JSX.Element {
   const { said, problem, lag } = member;
-  const isAway = said === null || problem !== null;
+  const isUnreachable = said === null || problem !== null;
   const leads = member.id === status.leaderId;
-  const role = isAway
-    ? 'does not answer'
+  const role = isUnreachable
+    ? 'unreachable'
     : leads
       ? 'leads'
       : said.role === 'leader'
-        ? 'thinks that it leads'
+        ? 'stale leader'
         : ROLES[said.role];
-  const advice = isOld ? undefined : restartAdvice(member.id, status);
+  const advice = isStale ? undefined : restartAdvice(member.id, status);
   return (
-    <li class={`card member ${isAway ? 'away' : leads ? 'leads' : ''}`} data-member={nameOf(member)} data-role={role}>
+    <li
+      class={`card member ${isUnreachable ? 'away' : leads ? 'leads' : ''}`}
+      data-member={nameOf(member)}
+      data-role={role}
+    >
       <h2>
         {nameOf(member)} <span class="role">{role ?? said?.role}</span>
       </h2>
@@ -115,9 +118,9 @@ function MemberCard({ member, status, isOld, mayWrite }: CardProps): JSX.Element
                   ? '1 entry'
                   : `${lag} entries`}
         </Row>
-        <Row name="restart now">
+        <Row name="Safe to restart">
           {advice === undefined ? (
-            'not known now'
+            'unknown'
           ) : (
             <>
               <span class={advice.isSafe ? 'safe' : 'unsafe'}>{advice.isSafe ? 'yes' : 'no'}</span>: {advice.reason}
@@ -125,9 +128,9 @@ function MemberCard({ member, status, isOld, mayWrite }: CardProps): JSX.Element
           )}
         </Row>
         <Row name="data">
-          {said === null ? 'not known' : `${inBytes(said.sizeBytes)} of ${inBytes(said.quotaBytes)}`}
+          {said === null ? 'unknown' : `${formatBytes(said.sizeBytes)} of ${formatBytes(said.quotaBytes)}`}
         </Row>
-        <Row name="version">{said?.version ?? 'not known'}</Row>
+        <Row name="version">{said?.version ?? 'unknown'}</Row>
         <Row name="address">{member.peerAddress}</Row>
       </dl>
       {mayWrite && <MemberActions member={member} status={status} />}

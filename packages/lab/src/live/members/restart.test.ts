@@ -1,24 +1,24 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterStatus } from '../cluster/answers.ts';
 import { clusterOf, member } from '../cluster/cluster.fixture.ts';
+import type { ClusterStatus } from '../cluster/status.ts';
 import { clusterAdvice, restartAdvice } from './restart.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
 const safe = (cluster: ClusterStatus): boolean[] => cluster.members.map(({ id }) => restartAdvice(id, cluster).isSafe);
 
-test('of three members that are well each can be restarted', () => {
+test('any of three healthy members is safe to restart', () => {
   const cluster = clusterOf([n1, n2, n3]);
   expect(safe(cluster)).toEqual([true, true, true]);
   expect(clusterAdvice(cluster).isSafe).toBe(true);
 });
 
-describe('while one cannot stand in, the others must stay', () => {
+describe('while one of three members is unhealthy, the other two are not safe to restart', () => {
   test.each([
-    [member('n3', { problem: 'nothing listens there' }), 'n3 does not answer'],
-    [member('n3', { said: null }), 'n3 does not answer'],
-    [member('n3', {}, { damaged: true }), 'n3 is repairing its data'],
-    [member('n3', { lag: 100_000 }), 'n3 is 100000 entries behind'],
-    [member('n3', {}, { term: 2 }), 'n3 has not heard of the leader yet'],
+    [member('n3', { problem: 'nothing listens there' }), 'n3 is unreachable'],
+    [member('n3', { said: null }), 'n3 is unreachable'],
+    [member('n3', {}, { damaged: true }), 'n3 is repairing its log'],
+    [member('n3', { lag: 100_000 }), 'n3 is 100000 log entries behind'],
+    [member('n3', {}, { term: 2 }), 'n3 is not in the current term yet'],
   ])('%#: %s', (weak, reason) => {
     const cluster = clusterOf([n1, n2, weak]);
     expect(safe(cluster)).toEqual([false, false, true]);
@@ -26,26 +26,26 @@ describe('while one cannot stand in, the others must stay', () => {
   });
 });
 
-test('of five members one may be away already', () => {
+test('five members tolerate a restart while one is already down', () => {
   const gone = member('n5', { problem: 'gone' });
   expect(safe(clusterOf([n1, n2, n3, member('n4'), gone]))).toEqual([true, true, true, true, true]);
 });
 
-test('one or two members are all needed, and one that learns never is', () => {
+test('a cluster of one or two needs all its voters, but never a learner', () => {
   expect(safe(clusterOf([n1]))).toEqual([false]);
   expect(safe(clusterOf([n1, n2, member('n3', { isLearner: true })]))).toEqual([false, false, true]);
 });
 
-test('without a leader nothing is restarted, and who is missing is named', () => {
+test('without a leader no restart is safe, and the unreachable members are named', () => {
   const gone = [member('n2', { problem: 'gone' }), member('n3', { said: null })];
   const cluster = clusterOf([n1, ...gone], { leaderId: null });
   expect(safe(cluster)).toEqual([false, false, false]);
   expect(clusterAdvice(cluster).reason).toContain('n2 and n3 cannot be reached');
 });
 
-test('nobody is told to wait for members that are down, or that all is down when his node may be cut off', () => {
+test('without a leader, the advice is to start stopped members and to consider a partition', () => {
   const cluster = clusterOf([n1, member('n2', { problem: 'gone' }), member('n3', { said: null })], { leaderId: null });
-  expect(restartAdvice(2, cluster).reason).toBe('nobody leads: if it is down, start it');
-  expect(clusterAdvice(cluster).reason).toContain('only this node is cut off');
-  expect(clusterAdvice(clusterOf([n1, n2, n3], { leaderId: null })).reason).not.toContain('cut off');
+  expect(restartAdvice(2, cluster).reason).toBe('there is no leader; if it is down, start it');
+  expect(clusterAdvice(cluster).reason).toContain('only this node is partitioned');
+  expect(clusterAdvice(clusterOf([n1, n2, n3], { leaderId: null })).reason).not.toContain('partitioned');
 });

@@ -1,30 +1,30 @@
-/** The question that operators ask most: may this machine be restarted now? */
-import { type ClusterStatus, type Member, nameOf } from '../cluster/answers.ts';
+/** Whether a restart is safe now, and why. */
+import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
 
 export interface Advice {
   readonly isSafe: boolean;
   readonly reason: string;
 }
 
-/** Entries that a follower may lack under a heavy load without being behind. */
+/** The lag, in log entries, that is still normal for a follower under heavy load. */
 const LAG_MAX = 5000;
 
-const isAway = ({ said, problem }: Member): boolean => said === null || problem !== null;
+const isUnreachable = ({ said, problem }: Member): boolean => said === null || problem !== null;
 
-/** Why this member cannot stand in for another one; undefined when it can. */
-export function weakness(member: Member, cluster: ClusterStatus): string | undefined {
-  if (member.said === null || isAway(member)) return `${nameOf(member)} does not answer`;
-  if (member.said.damaged) return `${nameOf(member)} is repairing its data`;
-  if (member.said.term !== cluster.term) return `${nameOf(member)} has not heard of the leader yet`;
-  if (member.lag !== null && member.lag > LAG_MAX) return `${nameOf(member)} is ${member.lag} entries behind`;
+/** Returns why a member cannot be counted on for the quorum, or undefined if it is healthy. */
+export function healthProblem(member: Member, cluster: ClusterStatus): string | undefined {
+  if (member.said === null || isUnreachable(member)) return `${nameOf(member)} is unreachable`;
+  if (member.said.damaged) return `${nameOf(member)} is repairing its log`;
+  if (member.said.term !== cluster.term) return `${nameOf(member)} is not in the current term yet`;
+  if (member.lag !== null && member.lag > LAG_MAX) return `${nameOf(member)} is ${member.lag} log entries behind`;
   return undefined;
 }
 
-/** Whether the cluster goes on while this member is away. */
+/** Decides whether the cluster keeps its quorum while this member restarts. */
 export function restartAdvice(id: number, cluster: ClusterStatus): Advice {
   const voters = cluster.members.filter(({ isLearner }) => !isLearner);
   const member = cluster.members.find((one) => one.id === id)!;
-  if (member.isLearner) return { isSafe: true, reason: 'it has no vote: nobody waits for it' };
+  if (member.isLearner) return { isSafe: true, reason: 'a learner does not count towards the quorum' };
   const majority = Math.floor(voters.length / 2) + 1;
   const others = voters.filter((voter) => voter.id !== id);
   if (others.length < majority) {
@@ -32,36 +32,44 @@ export function restartAdvice(id: number, cluster: ClusterStatus): Advice {
     return { isSafe: false, reason: `${needed} needed for every write` };
   }
   if (cluster.leaderId === null) {
-    const wait = isAway(member) ? 'if it is down, start it' : 'wait until somebody does';
-    return { isSafe: false, reason: `nobody leads: ${wait}` };
+    const wait = isUnreachable(member) ? 'if it is down, start it' : 'wait for the election';
+    return { isSafe: false, reason: `there is no leader; ${wait}` };
   }
-  const weak = others.flatMap((other) => weakness(other, cluster) ?? []);
+  const weak = others.flatMap((other) => healthProblem(other, cluster) ?? []);
   if (others.length - weak.length < majority) {
-    return { isSafe: false, reason: `${weak.join(', and ')}: without another one nothing can be written` };
+    return { isSafe: false, reason: `${weak.join(', and ')}, so stopping another member would lose the quorum` };
   }
-  if (id !== cluster.leaderId) return { isSafe: true, reason: 'the others go on without it' };
-  return { isSafe: true, reason: 'another one takes the lead; writes may wait for a moment' };
+  if (id !== cluster.leaderId) return { isSafe: true, reason: 'the other members form a quorum' };
+  return { isSafe: true, reason: 'a new leader is elected, and writes pause briefly' };
 }
 
-/** For all: what stands above everything else. */
+/** Summarises the restart advice for the whole cluster. */
 export function clusterAdvice(cluster: ClusterStatus): Advice {
-  const away = cluster.members.filter(isAway);
+  const away = cluster.members.filter(isUnreachable);
   const voters = cluster.members.filter(({ isLearner }) => !isLearner);
   if (cluster.leaderId === null) {
     const missing =
-      away.length === 0 ? 'an election is under way' : `${away.map(nameOf).join(' and ')} cannot be reached`;
-    const mayGoOn = voters.filter(isAway).length > voters.length / 2;
-    const elsewhere = mayGoOn ? ' If they run, and only this node is cut off, they go on: see their pages.' : '';
-    return { isSafe: false, reason: `Nobody leads, so nothing can be written: ${missing}.${elsewhere}` };
+      away.length === 0 ? 'an election is in progress' : `${away.map(nameOf).join(' and ')} cannot be reached`;
+    const mayGoOn = voters.filter(isUnreachable).length > voters.length / 2;
+    const elsewhere = mayGoOn
+      ? ' If only this node is partitioned from them, they still accept writes. Check their dashboards.'
+      : '';
+    return { isSafe: false, reason: `Writes are unavailable without a leader: ${missing}.${elsewhere}` };
   }
   if (voters.length === 1)
-    return { isSafe: false, reason: 'It is the only member that writes need: while it restarts, they wait.' };
-  if (voters.length === 2) return { isSafe: false, reason: 'Writes need both members: while one restarts, they wait.' };
+    return { isSafe: false, reason: 'The cluster has one voting member, so writes pause while it restarts.' };
+  if (voters.length === 2)
+    return { isSafe: false, reason: 'The quorum needs both voting members, so writes pause while either restarts.' };
   const advice = cluster.members.map(({ id }) => restartAdvice(id, cluster));
   const refused = advice.find(({ isSafe }) => !isSafe);
   if (refused === undefined) {
-    return { isSafe: true, reason: 'Any one member can be restarted now. Wait until it is back before the next one.' };
+    return {
+      isSafe: true,
+      reason: 'Any one member can be restarted now. Wait until it has rejoined before you restart the next.',
+    };
   }
-  const some = advice.some(({ isSafe }) => isSafe) ? 'Not every member can be restarted now' : 'Restart no member now';
+  const some = advice.some(({ isSafe }) => isSafe)
+    ? 'Not every member is safe to restart'
+    : 'No member is safe to restart';
   return { isSafe: false, reason: `${some}: ${refused.reason}.` };
 }

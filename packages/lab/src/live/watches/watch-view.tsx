@@ -1,14 +1,14 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { readable, typed } from '../calls/key.ts';
-import { formatPlace, type Place } from '../place.ts';
-import { type Connection, EVENTS_MAX, type SeenEvent, Watching } from './watching.ts';
+import { parseTypedKey, readable } from '../calls/key.ts';
+import { formatRoute, type Route } from '../route.ts';
+import { type Connection, EVENTS_MAX, PrefixWatch, type SeenEvent } from './prefix-watch.ts';
 
-/** What happens to the keys, while it happens. */
-export function WatchView({ place }: { readonly place: Place }): JSX.Element {
-  const { under } = place;
-  const watching = useMemo(() => new Watching(under), [under]);
+/** Shows puts and deletions as they happen. */
+export function WatchView({ route }: { readonly route: Route }): JSX.Element {
+  const { under } = route;
+  const watching = useMemo(() => new PrefixWatch(under), [under]);
   useEffect(() => {
     const follow = (): void => (document.hidden ? watching.rest() : watching.wake());
     document.addEventListener('visibilitychange', follow);
@@ -19,7 +19,7 @@ export function WatchView({ place }: { readonly place: Place }): JSX.Element {
       watching[Symbol.dispose]();
     };
   }, [watching]);
-  /** Whoever reads wants the list to stand still; it is listened all the same. */
+  /** The frozen list while the view is paused. The watch keeps running. */
   const held = useSignal<readonly SeenEvent[] | undefined>(undefined);
   const events = held.value ?? watching.events.value;
   const text = useSignal(readable(under));
@@ -29,11 +29,11 @@ export function WatchView({ place }: { readonly place: Place }): JSX.Element {
         class="search events-of"
         onSubmit={(event) => {
           event.preventDefault();
-          location.hash = formatPlace({ view: 'watch', under: typed(text.value) });
+          location.hash = formatRoute({ view: 'watch', under: parseTypedKey(text.value) });
         }}
       >
         <label>
-          <span>Events of keys that begin with</span>
+          <span>Key prefix</span>
           <input
             type="search"
             value={text.value}
@@ -45,59 +45,59 @@ export function WatchView({ place }: { readonly place: Place }): JSX.Element {
             }}
           />
         </label>
-        <button type="submit">Listen</button>
+        <button type="submit">Watch</button>
         <button
           type="button"
           onClick={() => {
             held.value = held.value === undefined ? watching.events.value : undefined;
           }}
         >
-          {held.value === undefined ? 'Hold' : 'Go on'}
+          {held.value === undefined ? 'Pause' : 'Resume'}
         </button>
       </form>
       <ConnectionState connection={watching.connection.value} />
       {watching.isIncomplete.value && (
-        <p class="trouble">Events may have been missed: history was compacted before the connection was back.</p>
+        <p class="trouble">Events may be missing: the history was compacted while the watch was disconnected.</p>
       )}
       {watching.wentBackTo.value !== undefined && (
         <p class="trouble">
-          The cluster has gone back to revision {watching.wentBackTo.value}: it was restored, or made anew. Events that
-          were heard before may be undone.
+          The cluster went back to revision {watching.wentBackTo.value}, because it was restored or recreated. Earlier
+          events in this list may no longer apply.
         </p>
       )}
-      {events.length === 0 && <p class="hint">Nothing has happened yet.</p>}
+      {events.length === 0 && <p class="hint">No events yet.</p>}
       <ol class="rows events">
         {events.map((event) => (
           <li key={event.number}>
-            <a href={formatPlace(placeOf(event))}>
+            <a href={formatRoute(routeOf(event))}>
               <span class={`kind ${event.type}`}>{event.type === 'put' ? 'put' : 'deleted'}</span>
               <span class="name">{readable(event.key)}</span>
               <span class="name said">
                 {readable(event.value)}
-                {event.isCut ? '…' : ''}
+                {event.isTruncated ? '…' : ''}
               </span>
               <span class="more">revision {event.revision}</span>
             </a>
           </li>
         ))}
       </ol>
-      {(events[0]?.number ?? 0) > EVENTS_MAX && <p class="hint">Only the latest {EVENTS_MAX} are kept here.</p>}
+      {(events[0]?.number ?? 0) > EVENTS_MAX && <p class="hint">Only the latest {EVENTS_MAX} events are shown.</p>}
     </section>
   );
 }
 
-/** A deleted key as it was last. */
-function placeOf({ key, type, revision }: SeenEvent): Place {
-  const place: Place = { view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key };
-  return type === 'put' ? place : { ...place, revision: revision - 1 };
+/** Returns the route to an event's key. A deleted key opens at the revision before its deletion. */
+function routeOf({ key, type, revision }: SeenEvent): Route {
+  const route: Route = { view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key };
+  return type === 'put' ? route : { ...route, revision: revision - 1 };
 }
 
 function ConnectionState({ connection }: { readonly connection: Connection }): JSX.Element {
   const since = connection.since.toLocaleTimeString();
   const words = {
     connecting: 'Connecting…',
-    listening: `Listening since ${since}.`,
-    broken: `Not listening since ${since}: ${connection.reason}. It is tried again, and what was missed is fetched then.`,
+    listening: `Watching since ${since}.`,
+    broken: `Disconnected since ${since}: ${connection.reason}. The watch reconnects and fetches the missed events.`,
   };
   return (
     <p class={`connection ${connection.kind}`} role="status">

@@ -1,15 +1,15 @@
 import type { JSX } from 'preact';
-import { type ClusterStatus, nameOf } from './answers.ts';
 import type { ClusterPoll } from './cluster-poll.ts';
+import { type ClusterStatus, nameOf } from './status.ts';
 
 interface Props {
   readonly cluster: ClusterPoll;
-  /** What is open. */
+  /** The current route, which is appended to the links to other members. */
   readonly hash: string;
 }
 
-/** Says that the node behind the page has gone, and where else the page can be opened. */
-export function Absence({ cluster, hash }: Props): JSX.Element | null {
+/** Reports that the node serving the dashboard is unreachable, and links to the dashboards of the other members. */
+export function UnreachableBanner({ cluster, hash }: Props): JSX.Element | null {
   const problem = cluster.problem.value;
   if (problem === undefined) return null;
   const status = cluster.status.value;
@@ -19,13 +19,15 @@ export function Absence({ cluster, hash }: Props): JSX.Element | null {
   return (
     <div class="problem" role="alert">
       <p>
-        <strong>{own === undefined ? 'The node' : nameOf(own)}, from which this page came, does not answer</strong>{' '}
-        since {problem.since.toLocaleTimeString()}. What you see is what was known then. The page goes on by itself when
-        the node is back.
+        <strong>
+          {own === undefined ? 'The node' : nameOf(own)}, which serves this dashboard, has been unreachable
+        </strong>{' '}
+        since {problem.since.toLocaleTimeString()}. The data below is from that time. The dashboard reconnects
+        automatically.
       </p>
       {others.length > 0 && (
         <p class="others">
-          The others have the same page:
+          Open the dashboard on another member:
           {others.map(({ name, url }) => (
             <a key={url} href={`${url}${hash}`}>
               {name}
@@ -37,7 +39,7 @@ export function Absence({ cluster, hash }: Props): JSX.Element | null {
   );
 }
 
-/** Only addresses of the web: whatever else a member may call its own is no link. */
+/** Lists the dashboards of the other members. Only HTTP and HTTPS URLs become links, because members report them. */
 export function otherPages({ members, answeredBy }: ClusterStatus): { readonly name: string; readonly url: string }[] {
   return members.flatMap((member) => {
     const url = member.said?.pagesUrl;
@@ -50,9 +52,9 @@ function NoCluster(): JSX.Element {
   return (
     <div class="problem" role="alert">
       <p>
-        <strong>No cluster answers here.</strong> This page shows the one that it was opened from:{' '}
-        <code>npx quorate dev</code> starts a cluster on this machine, and prints the link. The{' '}
-        <a href="./">simulation</a> needs none.
+        <strong>No cluster found at this address.</strong> The dashboard shows the cluster of the node that serves it.{' '}
+        <code>npx quorate dev</code> starts a local cluster and prints its dashboard's address. The{' '}
+        <a href="./">Raft simulation</a> works without a cluster.
       </p>
     </div>
   );

@@ -1,23 +1,24 @@
-/** For views that show what may change at any time. */
+/** The latest result of a polled request. */
 import { type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 
-export interface Shown<T> {
-  /** The last answer, for as long as there is no newer one. */
+export interface Polled<T> {
+  /** The last successful response. It is kept when a later request fails. */
   readonly value: T | undefined;
   readonly problem: string | undefined;
 }
 
 /**
- * Reads at once and then every so often, as long as the view is open and the page is looked at. What belongs to another `subject` is not shown. `again` reads
- * at once.
+ * Calls `read` immediately and then every `everyMs`, while the component is mounted and the tab is visible.
+ *
+ * The result is cleared when `subject` changes. The returned `refresh` polls immediately.
  */
-export function useReadAgain<T>(
+export function usePolling<T>(
   subject: string,
   everyMs: number,
   read: () => Promise<T>,
-): { readonly shown: Signal<Shown<T>>; readonly again: () => void } {
-  const shown = useSignal<Shown<T>>({ value: undefined, problem: undefined });
+): { readonly shown: Signal<Polled<T>>; readonly refresh: () => void } {
+  const shown = useSignal<Polled<T>>({ value: undefined, problem: undefined });
   const wanted = useSignal(0);
   const round = wanted.value;
   const last = useSignal(subject);
@@ -43,8 +44,8 @@ export function useReadAgain<T>(
       clearTimeout(timer);
     };
   }, [subject, round]);
-  const again = (): void => {
+  const refresh = (): void => {
     wanted.value += 1;
   };
-  return { shown, again };
+  return { shown, refresh };
 }

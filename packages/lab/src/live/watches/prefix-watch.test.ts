@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { EVENTS_MAX, type OpenWatch, Watching } from './watching.ts';
+import { EVENTS_MAX, type OpenWatch, PrefixWatch } from './prefix-watch.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -16,7 +16,7 @@ const put = (revision: number, value = 'x'): string =>
     },
   });
 
-/** Gives each connection its lines, and ends it; the last one stays open. */
+/** Fakes a series of connections, each of which yields its lines and closes. The last one stays open. */
 function connections(...all: readonly (readonly string[])[]): { readonly open: OpenWatch; readonly asked: string[] } {
   const asked: string[] = [];
   const open: OpenWatch = async (body, signal) => {
@@ -31,12 +31,12 @@ function connections(...all: readonly (readonly string[])[]): { readonly open: O
   return { open, asked };
 }
 
-test('after a broken connection it goes on where it was, and says so meanwhile', async () => {
+test('the watch reports a disconnect, and resumes at the next revision', async () => {
   const { open, asked } = connections([put(7), put(8)], [put(12)]);
-  const watching = new Watching('', open);
+  const watching = new PrefixWatch('', open);
   const ended = watching.run();
   await vi.advanceTimersByTimeAsync(300);
-  expect(watching.connection.value).toMatchObject({ kind: 'broken', reason: 'the connection has ended' });
+  expect(watching.connection.value).toMatchObject({ kind: 'broken', reason: 'the connection was closed' });
   await vi.advanceTimersByTimeAsync(1000);
   expect(watching.connection.value.kind).toBe('listening');
   expect(watching.events.value.map(({ number, key }) => [number, key])).toEqual([
@@ -49,23 +49,23 @@ test('after a broken connection it goes on where it was, and says so meanwhile',
   await ended;
 });
 
-test('events that were compacted meanwhile are said to be missing', async () => {
+test('events lost to compaction are reported', async () => {
   const canceled = JSON.stringify({ result: { header: {}, canceled: true, compact_revision: '40' } });
   const { open, asked } = connections([put(7)], [canceled], [put(41)]);
-  const watching = new Watching('a', open);
+  const watching = new PrefixWatch('a', open);
   void watching.run();
   await vi.advanceTimersByTimeAsync(3000);
   expect([asked, watching.isIncomplete.value, watching.events.value.length]).toEqual([['0', '8', '40'], true, 2]);
   watching[Symbol.dispose]();
 });
 
-test('however much happens, it keeps the latest events, and the beginnings of their values', async () => {
+test('only the latest events are kept, with truncated values', async () => {
   const lines = Array.from({ length: 5000 }, (_, i) => put(i + 1, 'y'.repeat(1000)));
-  const watching = new Watching('', connections(lines).open);
+  const watching = new PrefixWatch('', connections(lines).open);
   void watching.run();
   await vi.advanceTimersByTimeAsync(1000);
   const events = watching.events.value;
-  expect([events.length, events[0]?.number, events[0]?.value.length, events[0]?.isCut]).toEqual([
+  expect([events.length, events[0]?.number, events[0]?.value.length, events[0]?.isTruncated]).toEqual([
     EVENTS_MAX,
     5000,
     300,
@@ -77,9 +77,9 @@ test('however much happens, it keeps the latest events, and the beginnings of th
 const created = (revision: number): string =>
   JSON.stringify({ result: { header: { revision: String(revision) }, created: true } });
 
-test('a connection that breaks before what was missed has come is asked for that again', async () => {
+test('a disconnect during the replay of missed events resumes at the same revision', async () => {
   const { open, asked } = connections([created(6)], [created(50)], [created(50), put(7)], []);
-  const watching = new Watching('', open);
+  const watching = new PrefixWatch('', open);
   void watching.run();
   await vi.advanceTimersByTimeAsync(3000);
   expect(asked).toEqual(['0', '7', '7', '8']);
@@ -87,21 +87,21 @@ test('a connection that breaks before what was missed has come is asked for that
 });
 
 test.each([
-  ['a cluster that was restored is listened to from where it is', 3, ['0', '21', '4'], 3],
-  ['a node that is only behind is waited for', 20, ['0', '21', '21'], undefined],
+  ['the watch follows a restored cluster from its new revision', 3, ['0', '21', '4'], 3],
+  ['the watch waits for a lagging node', 20, ['0', '21', '21'], undefined],
 ])('%s', async (_, revision, wanted, wentBackTo) => {
   const { open, asked } = connections([put(20)], [created(3)], []);
-  const watching = new Watching('', open, async () => revision);
+  const watching = new PrefixWatch('', open, async () => revision);
   void watching.run();
   await vi.advanceTimersByTimeAsync(3000);
   expect([asked, watching.wentBackTo.value]).toEqual([wanted, wentBackTo]);
   watching[Symbol.dispose]();
 });
 
-test('while it rests it holds no connection, and afterwards goes on where it was', async () => {
+test('a suspended watch holds no connection, and resumes at the next revision', async () => {
   const { open, asked } = connections([put(7)]);
   const signals: AbortSignal[] = [];
-  const watching = new Watching('', (body, signal) => {
+  const watching = new PrefixWatch('', (body, signal) => {
     signals.push(signal);
     return open(body, signal);
   });

@@ -1,32 +1,32 @@
-/** What of the page is open, as the part of its address behind the `#`: so it can be sent to somebody, and the browser's way back leads back. */
+/** The dashboard's state is kept in the URL fragment, so that links can be shared and the back button works. */
 import { type Signal, signal } from '@preact/signals';
 import { bytesOf, type Key } from './calls/key.ts';
 
 export const VIEWS = ['members', 'keys', 'leases', 'watch', 'data', 'copy'] as const;
 export type View = (typeof VIEWS)[number];
 
-export interface Place {
+export interface Route {
   readonly view: View;
-  /** What the keys that are shown begin with. */
+  /** The prefix of the keys to show. */
   readonly under: Key;
-  /** The first key of the page that is shown. */
+  /** The first key of the current page of the list. */
   readonly from?: Key;
-  /** The key that is looked at. */
+  /** The selected key. */
   readonly open?: Key;
-  /** The state as of then, instead of the present. */
+  /** The revision to show. Default: the latest. */
   readonly revision?: number;
 }
 
 const encoded = (key: Key): string =>
   key.replace(/[^\w.~/:-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
 
-/** Whoever types an address writes characters, not bytes. */
+/** Decodes `%xx` escapes as bytes, and encodes characters that the user typed as UTF-8. */
 const decoded = (text: string): Key =>
   text.replace(/%([\da-f]{2})|[^%]+|%/gi, (part, byte: string | undefined) =>
     byte === undefined ? bytesOf(part) : String.fromCharCode(Number.parseInt(byte, 16)),
   );
 
-export function formatPlace({ view, under, from, open, revision }: Place): string {
+export function formatRoute({ view, under, from, open, revision }: Route): string {
   const parts: string[] = [view];
   if (under !== '') parts.push(`under=${encoded(under)}`);
   if (from !== undefined) parts.push(`from=${encoded(from)}`);
@@ -35,8 +35,8 @@ export function formatPlace({ view, under, from, open, revision }: Place): strin
   return `#${parts.join('&')}`;
 }
 
-/** What it does not understand is left out. */
-export function readPlace(hash: string): Place {
+/** Parses a URL fragment. Unknown parts are ignored. */
+export function parseRoute(hash: string): Route {
   const [first = '', ...parts] = hash.replace(/^#/, '').split('&');
   const given = new Map(parts.map((part) => [part.slice(0, part.indexOf('=')), part.slice(part.indexOf('=') + 1)]));
   const [from, open, revision] = [given.get('from'), given.get('open'), Number(given.get('revision'))];
@@ -49,11 +49,11 @@ export function readPlace(hash: string): Place {
   };
 }
 
-/** Follows the address. */
-export function placeOfPage(): Signal<Place> {
-  const place = signal(readPlace(location.hash));
+/** Returns a signal that tracks the page's URL fragment. */
+export function currentRoute(): Signal<Route> {
+  const route = signal(parseRoute(location.hash));
   addEventListener('hashchange', () => {
-    place.value = readPlace(location.hash);
+    route.value = parseRoute(location.hash);
   });
-  return place;
+  return route;
 }

@@ -1,24 +1,24 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { failureOf } from './calls/calls.ts';
+import { describeWriteFailure } from './calls/calls.ts';
 
 interface Props {
-  readonly isAsked: Signal<boolean>;
-  /** On the button that asks. */
+  readonly isConfirming: Signal<boolean>;
+  /** Label of the button that opens the confirmation. */
   readonly title: string;
-  /** What will happen. */
+  /** Describes the consequences of the action. */
   readonly what: string;
-  /** On the button that does it. */
+  /** Label of the button that confirms. */
   readonly yes: string;
-  /** Why it cannot be done now. */
+  /** Why the action is unavailable now. Disables the confirm button. */
   readonly refused?: string | undefined;
-  /** Rejects with why it was not done. */
+  /** Performs the action. A rejection is shown to the user. */
   readonly act: () => Promise<void>;
 }
 
-/** A change that says what it will do before it does it. */
-export function Ask({ isAsked, title, what, yes, refused, act }: Props): JSX.Element {
+/** A button that explains its action and asks for confirmation before it runs. */
+export function ConfirmButton({ isConfirming, title, what, yes, refused, act }: Props): JSX.Element {
   const problem = useSignal<string | undefined>(undefined);
   const isBusy = useSignal(false);
   const confirm = async (): Promise<void> => {
@@ -26,17 +26,17 @@ export function Ask({ isAsked, title, what, yes, refused, act }: Props): JSX.Ele
     problem.value = undefined;
     try {
       await act();
-      isAsked.value = false;
+      isConfirming.value = false;
     } catch (error) {
-      problem.value = failureOf(error as Error);
+      problem.value = describeWriteFailure(error as Error);
     }
     isBusy.value = false;
   };
   const question = useRef<HTMLFieldSetElement>(null);
   const opener = useRef<HTMLButtonElement>(null);
-  const isOpen = isAsked.value;
+  const isOpen = isConfirming.value;
   const wasOpen = useRef(false);
-  // Whoever uses the keyboard goes on where the question appeared, and afterwards where it came from.
+  // For keyboard users, move the focus into the confirmation when it opens, and back to the button when it closes.
   useEffect(() => {
     if (isOpen) question.current?.focus();
     else if (wasOpen.current) opener.current?.focus();
@@ -49,7 +49,7 @@ export function Ask({ isAsked, title, what, yes, refused, act }: Props): JSX.Ele
         type="button"
         onClick={() => {
           problem.value = undefined;
-          isAsked.value = true;
+          isConfirming.value = true;
         }}
       >
         {title}
@@ -66,12 +66,12 @@ export function Ask({ isAsked, title, what, yes, refused, act }: Props): JSX.Ele
         disabled={isBusy.value || refused !== undefined}
         onClick={() => void confirm()}
       >
-        {isBusy.value ? 'Wait…' : yes}
+        {isBusy.value ? 'Working…' : yes}
       </button>
       <button
         type="button"
         onClick={() => {
-          isAsked.value = false;
+          isConfirming.value = false;
         }}
       >
         Cancel

@@ -1,4 +1,4 @@
-/** What a node answers at `/data`, as far as this page looks at it. */
+/** The fields of the `/data` response that the dashboard uses. */
 export interface DataStatus {
   readonly processes: readonly DataProcess[];
   readonly partitions: readonly {
@@ -7,7 +7,7 @@ export interface DataStatus {
     readonly owners: readonly string[];
     readonly next: readonly string[];
   }[];
-  /** Null for who may not read all keys. */
+  /** Keys with concurrent values. Null if the user may not read all keys. */
   readonly siblings:
     | readonly { readonly store: string; readonly key: string; readonly values: readonly string[] }[]
     | null;
@@ -17,17 +17,17 @@ export interface DataProcess {
   readonly address: string;
   readonly state: 'alive' | 'suspect' | 'dead' | 'left';
   readonly sinceMs: number;
-  /** The one that answers. */
+  /** Whether this process served the response. */
   readonly isSelf: boolean;
-  /** Null when it has not answered yet. What another release does not count is missing. */
+  /** Null if the process has never responded. Counters that its release lacks are absent. */
   readonly figures: {
-    /** Comparisons of all data by which somebody learned something. */
+    /** Anti-entropy rounds over all data that found a difference. */
     readonly differences: number;
-    /** The same of single partitions. */
+    /** Anti-entropy rounds over one partition that found a difference. */
     readonly partitionDifferences?: number;
-    /** Copies that a read has found behind. */
+    /** Stale replicas that were fixed by read repair. */
     readonly repairs?: number;
-    /** Partitions that it has for others, until they are back. */
+    /** Partitions held for unreachable replicas (hinted handoff). */
     readonly partitionsLent?: number;
   } | null;
   readonly problem: string | null;

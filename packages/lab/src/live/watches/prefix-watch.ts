@@ -1,17 +1,17 @@
-/** Events of all keys that begin so, as they happen. What was missed while the connection was broken is fetched afterwards. */
+/** Watches a key prefix. After a reconnect, the watch resumes at the first missed revision. */
 import { type Signal, signal } from '@preact/signals';
 import { call, NODE } from '../calls/calls.ts';
-import { beginning, fromBase64, type Key, prefixEnd, toBase64 } from '../calls/key.ts';
+import { fromBase64, type Key, prefixEnd, toBase64, truncate } from '../calls/key.ts';
 
 export interface SeenEvent {
-  /** Counted from the first on. */
+  /** The event's sequence number in this watch, starting at 1. */
   readonly number: number;
   readonly type: 'put' | 'delete';
   readonly key: Key;
   readonly revision: number;
-  /** The beginning of the value. */
+  /** The first 300 bytes of the value. */
   readonly value: Key;
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
 export interface Connection {
@@ -35,27 +35,27 @@ interface WatchJson {
   readonly error?: { readonly message?: string };
 }
 
-/** Opens a stream of answers, one a line. Rejects when there is none. */
+/** Opens a watch stream, which yields one JSON response per line. Rejects if it cannot be opened. */
 export type OpenWatch = (body: string, signal: AbortSignal) => Promise<AsyncIterable<string>>;
 
-/** The revision of the cluster, on its leader's word, for whoever may read these keys. */
+/** Reads the cluster's revision linearizably. It queries the watched range, which the user is permitted to read. */
 export type ReadRevision = (range: object) => Promise<number>;
 
-/** Older events make room for newer ones, however long one listens. */
+/** Only this many events are kept, so that memory stays bounded. */
 export const EVENTS_MAX = 200;
-/** Bytes of a value: a multiple of 3, of which base64 makes 4. */
+/** Bytes kept of each value. A multiple of 3, so that it ends at a base64 group boundary. */
 const VALUE_MAX = 300;
-/** Nobody reads faster, and a page that is drawn for every event does nothing else. */
+/** Throttles rendering, which would otherwise block the page under heavy write load. */
 const SHOW_EVERY_MS = 250;
 const RETRY_MS = { first: 500, most: 8000 };
 
-export class Watching implements Disposable {
-  /** The latest first. */
+export class PrefixWatch implements Disposable {
+  /** Newest first. */
   readonly events: Signal<readonly SeenEvent[]> = signal([]);
   readonly connection: Signal<Connection> = signal({ kind: 'connecting', since: new Date() });
-  /** Events between these and the present that cannot be had any more. */
+  /** True once events have been lost to compaction. */
   readonly isIncomplete: Signal<boolean> = signal(false);
-  /** Where the cluster was found when it had less than had been heard of. */
+  /** The cluster's revision, if it was found to be lower than that of events already received. */
   readonly wentBackTo: Signal<number | undefined> = signal(undefined);
   readonly #range: object;
   readonly #open: OpenWatch;
@@ -66,7 +66,7 @@ export class Watching implements Disposable {
   #woken: (() => void) | undefined;
   #latest: SeenEvent[] = [];
   #count = 0;
-  /** The first revision that has not been heard of; 0 for what comes from now on. */
+  /** The revision at which to resume, or 0 to start at the current one. */
   #next = 0;
   #showing: ReturnType<typeof setTimeout> | undefined;
 
@@ -76,7 +76,10 @@ export class Watching implements Disposable {
     this.#readRevision = readRevision;
   }
 
-  /** Gives up its connection until `wake`. A browser has six to a node, for all its tabs: with a watch on each, nothing else is answered. */
+  /**
+   * Closes the connection until `wake`. Browsers allow six connections per host across all tabs, so watches in hidden
+   * tabs could block every other request.
+   */
   rest(): void {
     this.#isResting = true;
     this.#connected.abort();
@@ -87,7 +90,7 @@ export class Watching implements Disposable {
     this.#woken?.();
   }
 
-  /** Resolves when it was stopped. */
+  /** Watches and reconnects with backoff. Resolves after disposal. */
   async run(): Promise<void> {
     let pauseMs = RETRY_MS.first;
     while (!this.#stopped.signal.aborted) {
@@ -98,7 +101,7 @@ export class Watching implements Disposable {
         continue;
       }
       this.#connected = new AbortController();
-      let reason = 'the connection has ended';
+      let reason = 'the connection was closed';
       try {
         for await (const line of await this.#open(this.#request(), this.#connected.signal)) {
           if (line.trim() === '') continue;
@@ -130,13 +133,16 @@ export class Watching implements Disposable {
     return result?.created === true && result.canceled !== true && Number(result.header?.revision) + 1 < this.#next;
   }
 
-  /** A node that is merely behind catches up. A cluster that was restored would be silent until it has as many revisions again. */
+  /**
+   * Distinguishes a lagging node, which will catch up, from a restored cluster, which would send no events until it
+   * reached the old revision again.
+   */
   async #askWhetherItWentBack(): Promise<void> {
     const revision = await this.#readRevision(this.#range);
     if (revision + 1 >= this.#next) return;
     this.wentBackTo.value = revision;
     this.#next = revision + 1;
-    throw new Error('the cluster has gone back');
+    throw new Error('the cluster went back to an earlier revision');
   }
 
   #take({ result, error }: WatchJson): void {
@@ -144,10 +150,10 @@ export class Watching implements Disposable {
     if (result.canceled === true) {
       const compacted = Number(result.compact_revision ?? 0);
       if (compacted === 0)
-        throw new Error(result.cancel_reason?.replace(/^.*etcdserver: /, '') ?? 'the node has ended it');
+        throw new Error(result.cancel_reason?.replace(/^.*etcdserver: /, '') ?? 'the node cancelled the watch');
       this.isIncomplete.value = true;
       this.#next = compacted;
-      throw new Error('what was missed has been compacted');
+      throw new Error('the missed events were compacted');
     }
     if (this.connection.value.kind !== 'listening') this.connection.value = { kind: 'listening', since: new Date() };
     for (const { type, kv } of result.events ?? []) {
@@ -157,11 +163,12 @@ export class Watching implements Disposable {
         type: type === 'DELETE' ? 'delete' : 'put',
         key: fromBase64(key),
         revision: Number(revision),
-        value: beginning(fromBase64(value.slice(0, (VALUE_MAX * 4) / 3 + 4)), VALUE_MAX),
-        isCut: value.length > (VALUE_MAX * 4) / 3,
+        value: truncate(fromBase64(value.slice(0, (VALUE_MAX * 4) / 3 + 4)), VALUE_MAX),
+        isTruncated: value.length > (VALUE_MAX * 4) / 3,
       });
     }
-    // The header tells how far the node is, also while what was missed is still to come.
+    // Prefer the last event's revision. The header has the node's current revision even while missed events are still
+    // being replayed.
     const heard = result.events?.at(-1)?.kv.mod_revision ?? (this.#next === 0 ? result.header?.revision : undefined);
     if (heard !== undefined) this.#next = Number(heard) + 1;
     if (this.#latest.length > 2 * EVENTS_MAX) this.#latest = this.#latest.slice(-EVENTS_MAX);
@@ -188,7 +195,7 @@ async function revisionOf(range: object): Promise<number> {
 
 async function openWatch(body: string, signal: AbortSignal): Promise<AsyncIterable<string>> {
   const response = await fetch(`${NODE}/v3/watch`, { method: 'POST', body, signal });
-  if (!response.ok || response.body === null) throw new Error(`the node answers ${response.status}`);
+  if (!response.ok || response.body === null) throw new Error(`HTTP status ${response.status}`);
   return linesOf(response.body.getReader());
 }
 

@@ -1,12 +1,12 @@
-/** What a node answers at `/cluster`, as far as this page looks at it. */
+/** The fields of the `/cluster` response that the dashboard uses. */
 export interface ClusterStatus {
-  /** The member that answers. */
+  /** The id of the member that served the response. */
   readonly answeredBy: number;
-  /** Why nothing can be changed from this page; null when it can. */
+  /** Why this client may not make changes, or null if it may. */
   readonly readOnly: string | null;
-  /** Nodes speak TLS with each other. */
+  /** Whether connections between nodes use TLS. */
   readonly hasSecurePeers: boolean;
-  /** The last copy that this member has made, or is making. */
+  /** The member's current or most recent backup. */
   readonly copy: {
     readonly sentBytes: number;
     readonly ofBytes: number;
@@ -24,9 +24,9 @@ export interface Member {
   readonly name: string;
   readonly peerAddress: string;
   readonly isLearner: boolean;
-  /** Entries of the leader's log that it is not known to hold; null while nobody can tell. */
+  /** How many of the leader's log entries the member has not acknowledged. Null without a leader. */
   readonly lag: number | null;
-  /** Null when it has not answered yet. */
+  /** The member's last reported status, or null if it has never responded. */
   readonly said: {
     readonly role: string;
     readonly version: string;
@@ -39,9 +39,9 @@ export interface Member {
     readonly leaderChanges: number | null;
     readonly pagesUrl: string | null;
   } | null;
-  /** Null when what it said is new. */
+  /** Why the member's status is stale, or null if it is current. */
   readonly problem: string | null;
 }
 
-/** A member that has not started yet has no name. */
+/** Returns a member's display name. A member that has never started has no name, so its id is used. */
 export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => (name === '' ? `member ${id}` : name);

@@ -1,0 +1,32 @@
+import type { JSX } from 'preact';
+import { NODE } from '../calls/calls.ts';
+import { formatBytes } from '../cluster/sizes.ts';
+import type { ClusterStatus } from '../cluster/status.ts';
+
+/** Offers a backup for download. The browser streams it to disk, because it may not fit into the page's memory. */
+export function BackupView({ status: { copy } }: { readonly status: ClusterStatus }): JSX.Element {
+  const isRunning = copy?.state === 'running';
+  return (
+    <section class="card backup-view" aria-label="Backup">
+      <p class="hint">
+        A backup is a snapshot of all keys, their history and the leases. To start a new cluster from it, run{' '}
+        <code>quorate snapshot restore</code>.
+      </p>
+      <p>
+        <a class="button" href={`${NODE}/copy`} download="quorate.snapshot" aria-disabled={isRunning}>
+          Download a backup
+        </a>
+      </p>
+      {copy !== null && (
+        <div role="status">
+          {isRunning && <progress max={copy.ofBytes} value={copy.sentBytes} aria-label="Progress" />}
+          <p class={copy.state === 'failed' ? 'trouble' : undefined}>
+            {copy.state === 'running' && `${formatBytes(copy.sentBytes)} of about ${formatBytes(copy.ofBytes)} sent.`}
+            {copy.state === 'done' && `The last backup is complete: ${formatBytes(copy.sentBytes)}.`}
+            {copy.state === 'failed' && `The last backup failed: ${copy.problem}.`}
+          </p>
+        </div>
+      )}
+    </section>
+  );
+}
