@@ -1,4 +1,4 @@
-/** Data without a leader on the page of a running cluster, in a real browser: a node, and an application that shares data with it. */
+/** Browser test of the dashboard's view of replicated stores, with one node and one application process. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,10 +8,10 @@ import { expect, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
 import { path } from './browser.fixture.ts';
 
-/** Only against pages that hang: how long it takes depends on what else the machine does. */
-const PATIENT = { timeout: 300_000 };
+/** Generous, because it only guards against hangs and the machine may be busy. */
+const SLOW = { timeout: 300_000 };
 
-test.skipIf(path === undefined)('the page shows who shares data, and who keeps what', PATIENT, async () => {
+test.skipIf(path === undefined)('the dashboard shows processes and partition owners', SLOW, async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'quorate-live-data-'));
   const [port, dataPort, other, httpPort] = await freePorts(4);
   const host = '127.0.0.1';
@@ -29,20 +29,20 @@ test.skipIf(path === undefined)('the page shows who shares data, and who keeps w
     const page = await browser.newPage({ viewport });
     page.setDefaultTimeout(100_000);
     await page.goto(`http://${host}:${httpPort}/`);
-    await page.getByRole('link', { name: 'Shared data' }).and(page.locator('.tabs a')).click();
+    await page.getByRole('link', { name: 'Replicated stores' }).click();
     for (const address of [`${host}:${dataPort}`, `${host}:${other}`])
       await page.locator(`[data-process="${address}"]`).getByText(/^\d+$/).waitFor();
-    await page.locator(`[data-process="${host}:${other}"]`).getByText('nothing').waitFor();
-    await page.getByText('Stores with 1 copy of each key, in 128 partitions:').waitFor();
+    await page.locator(`[data-process="${host}:${other}"]`).getByText('none').waitFor();
+    await page.getByText('Stores with 1 replica of each key, in 128 partitions:').waitFor();
     await page.getByRole('row', { name: `${host}:${other} 128` }).waitFor();
-    await page.getByText('No key holds several values.').waitFor();
+    await page.getByText('No key has conflicting values.').waitFor();
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await page.getByRole('button', { name: 'Copy link' }).click();
     await page.getByText('Copied').waitFor();
     expect(await page.evaluate('navigator.clipboard.readText()')).toBe(`http://${host}:${httpPort}/lab/live.html#data`);
     await application.stop();
-    await page.locator(`[data-process="${host}:${other}"]`).getByText('has left').waitFor();
+    await page.locator(`[data-process="${host}:${other}"]`).getByText('left').waitFor();
   } finally {
     await browser.close();
     await application.stop();

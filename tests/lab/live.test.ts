@@ -1,17 +1,17 @@
-/** The page of a running cluster, in a real browser: three processes, of which some are killed meanwhile. */
+/** Browser tests of the dashboard against a cluster of three processes, some of which are killed. */
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster, type ProcessNode } from '../chaos/process-cluster.ts';
 import { path } from './browser.fixture.ts';
 
-describe.skipIf(path === undefined)('the page of a running cluster', () => {
+describe.skipIf(path === undefined)('the dashboard', () => {
   let cluster: ProcessCluster;
   let browser: Browser;
   const complaints: string[] = [];
   beforeAll(async () => {
     [cluster, browser] = await Promise.all([
       ProcessCluster.start(3),
-      // As root it has no sandbox; it sees nothing but our own pages.
+      // Chromium's sandbox does not work as root. The browser opens only our own pages.
       chromium.launch({ executablePath: path!, args: ['--no-sandbox'] }),
     ]);
   });
@@ -30,30 +30,45 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     await page.goto(`http://127.0.0.1:${httpPort}/`);
     return page;
   };
+  const headings = async (page: Page): Promise<string[]> => {
+    await page.getByRole('columnheader').first().waitFor();
+    return page.getByRole('columnheader').allTextContents();
+  };
+  const post = async (node: ProcessNode, path: string, body: object): Promise<void> => {
+    const response = await fetch(`http://127.0.0.1:${node.httpPort}/v3/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+    expect([response.status, await response.text()]).toEqual([200, expect.any(String)]);
+  };
   const member = (page: Page, name: string, role: string) =>
     page.locator(`[data-member="${name}"][data-role="${role}"]`);
 
-  test('it shows who leads, and who leads after that one was killed', async () => {
+  test('shows the leader, a failover, and the loss of the node that serves it', async () => {
     const leader = await cluster.untilLeader(3);
     const [own, other] = cluster.nodes.filter((node) => node !== leader);
     const page = await open(own!);
-    await member(page, leader.name, 'leads').waitFor();
+    await member(page, leader.name, 'leader').waitFor();
     await page.getByText('Any one member can be restarted now.').waitFor();
     expect(await page.locator('header dd').textContent()).toBe(own!.name);
     await cluster.kill(leader);
-    await member(page, leader.name, 'does not answer').waitFor();
+    await member(page, leader.name, 'unreachable').waitFor();
     await page
-      .getByText(`${leader.name} does not answer: without another one nothing can be written`)
+      .getByText(`${leader.name} is unreachable, so stopping another member would lose the quorum`)
       .first()
       .waitFor();
-    await page.getByText(/^(?!Nobody).* leads, in term \d+\.$/).waitFor();
+    await page
+      .getByText(/ was elected leader in term \d+\.$/)
+      .first()
+      .waitFor();
+    await page.getByText('Reachable members: 2 of 3. The cluster accepts writes.').waitFor();
     cluster.spawn(leader);
-    await member(page, leader.name, 'follows').waitFor();
+    await member(page, leader.name, 'follower').waitFor();
 
-    // Now the node that the page came from.
+    // Now kill the node that serves the dashboard.
     await cluster.kill(own!);
     const alert = page.getByRole('alert');
-    await alert.getByText(`${own!.name}, from which this page came, does not answer`).waitFor();
+    await alert.getByText(`${own!.name}, which serves this dashboard, has been unreachable`).waitFor();
     expect(await alert.getByRole('link', { name: other!.name }).getAttribute('href')).toBe(
       `http://127.0.0.1:${other!.httpPort}/`,
     );
@@ -62,14 +77,14 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     cluster.spawn(own!);
     await alert.first().waitFor({ state: 'detached' });
 
-    // As a node answers that is cut off from the others.
+    // Imitate the response of a node that is partitioned from the others.
     const status = (await (await fetch(`http://127.0.0.1:${other!.httpPort}/cluster`)).json()) as object;
     await page.route('**/cluster', (route) => route.fulfill({ json: { ...status, leaderId: null } }));
-    await page.getByText('This node knows of no leader').waitFor();
+    await page.getByText('This node has no leader').waitFor();
     await page.close();
   });
 
-  test('keys are shown as text, and can be changed once the page is unlocked, unless somebody else was faster', async () => {
+  test('shows keys as plain text, edits them once editing is enabled, and detects conflicts', async () => {
     const [node] = cluster.nodes;
     const put = (key: string, value: string): Promise<Response> =>
       fetch(`http://127.0.0.1:${node!.httpPort}/v3/kv/put`, {
@@ -81,53 +96,54 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     await put('app/theme', 'light');
     const page = await open(node!);
     await page.getByRole('link', { name: 'Keys' }).click();
-    await page.getByRole('link', { name: 'app/ 2 keys' }).click();
+    await page.getByRole('row', { name: 'app/ folder, 2 keys' }).getByRole('link').click();
+    expect(await headings(page)).toEqual(['Name', 'Type', 'Revision']);
     await page.getByRole('link', { name: markup }).click();
     await page.getByText('<b>bold</b>', { exact: true }).waitFor();
     expect(await page.locator('img').count()).toBe(0);
 
     await page.getByRole('link', { name: /^theme/ }).click();
     await page.getByText('light', { exact: true }).waitFor();
-    expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0);
-    await page.getByRole('button', { name: 'Unlock' }).click();
-    await page.getByRole('button', { name: 'Edit' }).click();
+    expect(await page.getByRole('button', { name: 'Edit', exact: true }).count()).toBe(0);
+    await page.getByRole('button', { name: 'Enable editing' }).click();
+    await page.getByRole('button', { name: 'Edit', exact: true }).click();
     await page.getByLabel('Value').fill('dark');
     await put('app/theme', 'blue');
-    await page.getByRole('button', { name: 'Lock' }).click();
+    await page.getByRole('button', { name: 'Disable editing' }).click();
     await page.getByRole('button', { name: 'Save', disabled: true }).waitFor();
-    await page.getByRole('button', { name: 'Unlock' }).click();
+    await page.getByRole('button', { name: 'Enable editing' }).click();
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByText('Not saved: somebody else was faster.').waitFor();
+    await page.getByText('Not saved: another client changed this key.').waitFor();
     await page.getByText('blue', { exact: true }).waitFor();
-    await page.getByRole('button', { name: 'Replace theirs by mine' }).click();
+    await page.getByRole('button', { name: 'Overwrite with my value' }).click();
     await page.getByText('dark', { exact: true }).waitFor();
     await page.getByRole('button', { name: 'Show earlier versions' }).click();
-    await page.getByText(/^Created in revision \d+\.$/).waitFor();
+    await page.getByText(/^Created at revision \d+\.$/).waitFor();
     expect(await page.locator('.history pre').allTextContents()).toEqual(['blue', 'light']);
 
-    // A yes is for the value that was there when the question was asked.
+    // A confirmation applies to the version that was shown when it opened.
     await page.getByRole('button', { name: 'Delete…' }).click();
     await put('app/theme', 'green');
     await page.getByText('green', { exact: true }).waitFor();
-    await page.getByRole('button', { name: 'Delete it' }).click();
-    await page.getByText('Not done: somebody has changed it meanwhile.').waitFor();
-    await page.getByRole('button', { name: 'Delete it' }).click();
-    await page.getByText('There is no such key any more.').waitFor();
+    await page.getByRole('button', { name: 'Delete key' }).click();
+    await page.getByText('Failed: another client changed the key in the meantime.').waitFor();
+    await page.getByRole('button', { name: 'Delete key' }).click();
+    await page.getByText('This key does not exist.').waitFor();
     await page.close();
   });
 
-  test('a key that is deleted is heard of at once, and can be brought back by keyboard, on a phone as well', async () => {
+  test('shows a deletion as an event, and restores the key by keyboard on a phone-sized screen', async () => {
     const [node] = cluster.nodes;
     const viewport = { width: 360, height: 740 };
     const page = await open(node!, { viewport, reducedMotion: 'reduce', colorScheme: 'dark' });
     await page.getByRole('link', { name: 'Events' }).click();
-    await page.getByText(/^Listening since/).waitFor();
+    await page.getByText(/^Watching since/).waitFor();
     const setHidden = (value: boolean): Promise<unknown> =>
       page.evaluate((hidden) => {
         Object.defineProperty(document, 'hidden', { value: hidden, configurable: true });
         document.dispatchEvent(new Event('visibilitychange'));
       }, value);
-    // A tab that nobody looks at leaves its connection to the others, and fetches later what has happened.
+    // A hidden tab closes its watch connection, and fetches the missed events when it is shown again.
     await Promise.all([
       page.waitForEvent('requestfailed', (request) => request.url().endsWith('/watch')),
       setHidden(true),
@@ -138,22 +154,116 @@ describe.skipIf(path === undefined)('the page of a running cluster', () => {
     ] as const)
       await fetch(`http://127.0.0.1:${node!.httpPort}/v3/kv/${call}`, { method: 'POST', body: JSON.stringify(body) });
     await setHidden(false);
-    const press = async (name: string | RegExp, role: 'link' | 'button' = 'button'): Promise<void> => {
-      await page.getByRole(role, { name }).focus();
+    const press = async (name: string): Promise<void> => {
+      await page.getByRole('button', { name }).focus();
       await page.keyboard.press('Enter');
     };
-    await press(/^deleted gone/, 'link');
-    await page.getByText('with the wind').waitFor();
-    await press('Unlock');
-    await press('Bring it back…');
-    await page.getByText('Creates the key again').waitFor();
-    await press('Bring it back');
-    await page.getByText('for the 1st time').waitFor();
+    await page
+      .getByRole('row', { name: /^delete gone/ })
+      .getByRole('link')
+      .focus();
+    expect(await headings(page)).toEqual(['Event', 'Key', 'Value', 'Revision']);
+    await page.keyboard.press('Enter');
+    await page.locator('.entry').getByText('with the wind').waitFor();
+    await press('Enable editing');
+    await press('Restore…');
+    await page.getByText('Recreates the key').waitFor();
+    await press('Restore value');
+    await page.getByText(/^\d+ \(version 1\)$/).waitFor();
+    await page.getByRole('button', { name: 'Delete…' }).waitFor();
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
     await page.close();
   });
 
-  test('nothing that the page does is refused by its own content security policy', () => {
+  test('shows the term, lag, request rate and write latency of a member', async () => {
+    const leader = await cluster.untilLeader(3);
+    const page = await open(leader);
+    const field = (name: string) => page.locator(`[data-member="${leader.name}"] dt:text-is("${name}") + dd`);
+    await expect
+      .poll(
+        async () => {
+          await post(leader, 'kv/put', { key: btoa('load'), value: btoa('x') });
+          await post(leader, 'kv/range', { key: btoa('load') });
+          return Promise.all(['Term', 'Lag', 'Request rate', 'Write latency'].map((name) => field(name).textContent()));
+        },
+        { timeout: 100_000 },
+      )
+      .toEqual([
+        expect.stringMatching(/^[1-9]\d*$/),
+        '0 log entries',
+        expect.stringMatching(/^(?!0 )[\d.]+ reads\/s, (?!0 )[\d.]+ writes\/s$/),
+        expect.stringMatching(/^[\d.,]+ ms$/),
+      ]);
+    await page.getByText('Terms on this page').click();
+    await page.getByText('A term has at most one leader.').waitFor();
+    await page.close();
+  });
+
+  test('lists locks and elections, and hands a lock to its waiter when the lease is revoked', async () => {
+    const node = await cluster.untilLeader(3);
+    const page = await open(node, { viewport: { width: 360, height: 740 } });
+    await page.getByRole('link', { name: 'Locks' }).click();
+    await page.getByText('No locks are held.').waitFor();
+    // As in etcd, a contender's key is the lock's name followed by its lease id in hex.
+    for (const [name, lease, value] of [
+      ['invoices', 0xa1, ''],
+      ['invoices', 0xa2, ''],
+      ['scheduler', 0xa3, 'worker-1'],
+    ] as const) {
+      await post(node, 'lease/grant', { ID: lease, TTL: 600 });
+      await post(node, 'kv/put', { key: btoa(`${name}/${lease.toString(16)}`), value: btoa(value), lease });
+    }
+    await page.getByRole('row', { name: /^scheduler election worker-1 \d+ 0 a3 \d+ s of 600 s/ }).waitFor();
+    expect(await headings(page)).toEqual([
+      'Name',
+      'Type',
+      'Holder',
+      'Fencing token',
+      'Waiters',
+      'Lease ID',
+      'TTL remaining',
+    ]);
+    const tokenIn = async (name: RegExp): Promise<number> =>
+      Number(await page.getByRole('row', { name }).getByRole('cell').nth(2).textContent());
+    const firstToken = await tokenIn(/^invoices lock a1 \d+ 1 a1 /);
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
+
+    await page.getByRole('navigation', { name: 'Dashboard' }).getByRole('link', { name: 'Leases' }).click();
+    await page.getByRole('button', { name: 'Enable editing' }).click();
+    await page.getByRole('row', { name: /^a1 / }).getByRole('button', { name: 'Revoke…' }).click();
+    expect(await headings(page)).toEqual(['Lease ID', 'TTL remaining', 'Keys', 'Actions']);
+    await page.getByRole('button', { name: 'Revoke lease' }).click();
+    await page.getByRole('link', { name: 'Locks' }).click();
+    expect(await tokenIn(/^invoices lock a2 \d+ 0 a2 /)).toBeGreaterThan(firstToken);
+    await page.close();
+  });
+
+  test('keeps the teaching pages apart from the operator’s pages in the navigation', async () => {
+    const page = await open(cluster.nodes[0]!);
+    const links = (name: string) => page.getByRole('navigation', { name }).getByRole('link');
+    await links('Dashboard').first().waitFor();
+    expect(await links('Dashboard').allTextContents()).toEqual([
+      'Members',
+      'Keys',
+      'Locks',
+      'Leases',
+      'Events',
+      'Replicated stores',
+      'Backup',
+    ]);
+    await links('Learn').click();
+    await links('Operate').waitFor();
+    expect(await links('Learn').allTextContents()).toEqual([
+      'Experiments',
+      'Raft simulation',
+      'CRDT simulation',
+      'History checker',
+    ]);
+    expect(await links('Operate').allTextContents()).toEqual(['Dashboard']);
+    await page.close();
+  });
+
+  test('causes no script errors or content security policy violations', () => {
     expect(complaints).toEqual([]);
   });
 });

@@ -91,8 +91,8 @@ describe.skipIf(path === undefined)('the page of the lab, in a browser', () => {
   test('the way back from another page leads to the run that was looked at', async () => {
     const page = await lab.open('#seed=6&nodes=3&do=kill.n1@900&at=1200');
     await digestOf(page);
-    await page.getByRole('link', { name: 'Histories' }).click();
-    await page.getByRole('link', { name: 'Simulation' }).click();
+    await page.getByRole('link', { name: 'History checker' }).click();
+    await page.getByRole('link', { name: 'Raft simulation' }).click();
     await page.waitForURL(/#seed=6&nodes=3&do=kill\.n1@900&at=1200$/);
     await page.close();
   });
@@ -183,7 +183,7 @@ describe.skipIf(path === undefined)('the page of the lab, in a browser', () => {
       }
       await machine(page, 'down').click();
       expect(await brokenRules()).toEqual([]);
-      await page.getByRole('link', { name: 'Histories' }).click();
+      await page.getByRole('link', { name: 'History checker' }).click();
       await page.getByRole('button', { name: 'Show an example' }).click();
       await page.getByText('No: it is not linearizable.').waitFor();
       expect(await brokenRules()).toEqual([]);

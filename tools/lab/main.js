@@ -52,10 +52,13 @@ for (const { load } of STEPS) {
     copyFileSync(new URL(`../../${path}`, import.meta.url), new URL(codeFileOf(path), SITE));
 }
 const template = readFileSync(new URL('parts/page.html', SOURCES), 'utf8').replace('POLICY', SITE_POLICY);
-for (const { name, title, folder } of PAGES) {
+for (const { name, title, folder, section } of PAGES) {
   const ownStyle = writeStyle(folder, name) ? `<link rel="stylesheet" href="${name}.css">` : '';
   const page = template
-    .replace('TITLE', name === 'index' ? 'Quorate lab' : `${title} · Quorate lab`)
+    .replace(
+      'TITLE',
+      section === 'operate' ? 'Quorate dashboard' : name === 'index' ? 'Quorate lab' : `${title} · Quorate lab`,
+    )
     .replace('STYLE', ownStyle)
     .replace('SCRIPT', `${name}.js`);
   writeFileSync(new URL(`${name}.html`, SITE), page);

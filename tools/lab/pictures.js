@@ -44,7 +44,7 @@ const PICTURES = [
     name: 'cluster-members',
     address: 'live.html',
     cluster: [clusterOf('n1', 2), clusterOf('n2', 3)],
-    ready: (page) => page.getByText('n2 leads, in term 3.').waitFor(),
+    ready: (page) => page.getByText('n2 was elected leader in term 3.').waitFor(),
   },
 ];
 

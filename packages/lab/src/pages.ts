@@ -6,12 +6,15 @@ export interface SitePage {
   readonly title: string;
   /** The folder under `src` with the page's `main.tsx` and optional `style.css`. */
   readonly folder: string;
+  /** `learn` for the lab's teaching pages, `operate` for pages that show a real cluster. */
+  readonly section: 'learn' | 'operate';
 }
 
+/** All pages, in the order of the navigation. */
 export const PAGES: readonly SitePage[] = [
-  { name: 'index', title: 'Simulation', folder: 'page' },
-  { name: 'data', title: 'Shared data', folder: 'data' },
-  { name: 'learn', title: 'Learn', folder: 'learn' },
-  { name: 'live', title: 'Running cluster', folder: 'live' },
-  { name: 'histories', title: 'Histories', folder: 'histories' },
+  { name: 'learn', title: 'Experiments', folder: 'learn', section: 'learn' },
+  { name: 'index', title: 'Raft simulation', folder: 'page', section: 'learn' },
+  { name: 'data', title: 'CRDT simulation', folder: 'data', section: 'learn' },
+  { name: 'histories', title: 'History checker', folder: 'histories', section: 'learn' },
+  { name: 'live', title: 'Dashboard', folder: 'live', section: 'operate' },
 ];

@@ -2,6 +2,7 @@ import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
+import { type Term, Terms } from '../parts/terms.tsx';
 import { BackupView } from './backup/backup-view.tsx';
 import type { ClusterPoll } from './cluster/cluster-poll.ts';
 import { type ClusterStatus, nameOf } from './cluster/status.ts';
@@ -9,6 +10,7 @@ import { UnreachableBanner } from './cluster/unreachable-banner.tsx';
 import { DataView } from './data/data-view.tsx';
 import { KeysView } from './keys/keys-view.tsx';
 import { LeasesView } from './leases/leases-view.tsx';
+import { LocksView } from './locks/locks-view.tsx';
 import { MembersView } from './members/members-view.tsx';
 import { formatRoute, type Route, type View } from './route.ts';
 import { WatchView } from './watches/watch-view.tsx';
@@ -16,6 +18,7 @@ import { WatchView } from './watches/watch-view.tsx';
 const TITLES: Readonly<Record<View, string>> = {
   members: 'Members',
   keys: 'Keys',
+  locks: 'Locks',
   leases: 'Leases',
   watch: 'Events',
   data: 'Replicated stores',
@@ -23,7 +26,17 @@ const TITLES: Readonly<Record<View, string>> = {
 };
 
 /** Views that can be stale while the cluster has no leader. */
-const NEED_A_LEADER: readonly View[] = ['keys', 'leases', 'watch'];
+const NEED_A_LEADER: readonly View[] = ['keys', 'locks', 'leases', 'watch'];
+
+const TERMS: Readonly<Record<View, readonly Term[]>> = {
+  members: ['leader', 'follower', 'learner', 'quorum', 'term', 'log entry', 'lag', 'request rate', 'write latency'],
+  keys: ['revision', 'compaction', 'lease'],
+  locks: ['fencing token', 'lease'],
+  leases: ['lease'],
+  watch: ['revision', 'compaction'],
+  data: ['replica', 'partition', 'hinted handoff', 'anti-entropy', 'siblings'],
+  copy: [],
+};
 
 interface Props {
   readonly cluster: ClusterPoll;
@@ -39,15 +52,15 @@ export function App({ cluster, route }: Props): JSX.Element {
     <>
       <header>
         <h1>Quorate dashboard</h1>
-        <PagesMenu open="live" />
         {status !== undefined && <Source status={status} />}
         {status !== undefined && <CopyLink hash={() => formatRoute(route.value)} />}
         {status !== undefined && <EditSwitch isUnlocked={isUnlocked} readOnly={status.readOnly} />}
+        <PagesMenu open="live" />
       </header>
       <UnreachableBanner cluster={cluster} hash={location.hash} />
       {status !== undefined && (
         <>
-          <nav class="tabs" aria-label="Views">
+          <nav class="tabs" aria-label="Dashboard">
             {Object.entries(TITLES).map(([name, title]) => (
               <a
                 key={name}
@@ -65,6 +78,7 @@ export function App({ cluster, route }: Props): JSX.Element {
               </p>
             )}
             <Open cluster={cluster} status={status} route={route.value} mayWrite={mayWrite} />
+            <Terms of={TERMS[view]} />
           </main>
         </>
       )}
@@ -87,12 +101,15 @@ function Open({ cluster, status, route, mayWrite }: OpenProps): JSX.Element {
         <MembersView
           status={status}
           isStale={cluster.problem.value !== undefined}
+          rates={cluster.rates.value}
           activity={cluster.activity.value}
           mayWrite={mayWrite}
         />
       );
     case 'keys':
       return <KeysView route={route} mayWrite={mayWrite} />;
+    case 'locks':
+      return <LocksView />;
     case 'leases':
       return <LeasesView mayWrite={mayWrite} />;
     case 'watch':

@@ -2,7 +2,7 @@
 import { type Signal, signal } from '@preact/signals';
 import { bytesOf, type Key } from './calls/key.ts';
 
-export const VIEWS = ['members', 'keys', 'leases', 'watch', 'data', 'copy'] as const;
+export const VIEWS = ['members', 'keys', 'locks', 'leases', 'watch', 'data', 'copy'] as const;
 export type View = (typeof VIEWS)[number];
 
 export interface Route {
@@ -25,6 +25,11 @@ const decoded = (text: string): Key =>
   text.replace(/%([\da-f]{2})|[^%]+|%/gi, (part, byte: string | undefined) =>
     byte === undefined ? bytesOf(part) : String.fromCharCode(Number.parseInt(byte, 16)),
   );
+
+/** Returns the route that opens a key in its folder. */
+export function routeToKey(key: Key): Route {
+  return { view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key };
+}
 
 export function formatRoute({ view, under, from, open, revision }: Route): string {
   const parts: string[] = [view];

@@ -1,16 +1,44 @@
 import type { JSX } from 'preact';
-import { PAGES } from '../pages.ts';
+import { PAGES, type SitePage } from '../pages.ts';
 import { lastRun } from './last-run.ts';
 
-/** The way to the other pages of the site. */
-export function PagesMenu({ open }: { readonly open: string }): JSX.Element | null {
-  if (PAGES.length === 1) return null;
+/**
+ * The site's navigation, which keeps the lab's teaching pages apart from the operator's dashboard.
+ *
+ * The dashboard has its own tabs, so it shows the whole lab as one link.
+ */
+export function PagesMenu({ open }: { readonly open: string }): JSX.Element {
+  const isDashboard = PAGES.some(({ name, section }) => name === open && section === 'operate');
+  if (isDashboard) {
+    return (
+      <nav class="site" aria-label="Learn">
+        <span>Learn</span>
+        <a href="learn.html">Lab</a>
+      </nav>
+    );
+  }
   return (
-    <nav aria-label="Pages">
-      {PAGES.map(({ name, title }) => (
+    <>
+      <Section label="Learn" section="learn" open={open} />
+      <Section label="Operate" section="operate" open={open} />
+    </>
+  );
+}
+
+interface SectionProps {
+  readonly label: string;
+  readonly section: SitePage['section'];
+  readonly open: string;
+}
+
+function Section({ label, section, open }: SectionProps): JSX.Element {
+  return (
+    <nav class="site" aria-label={label}>
+      <span>{label}</span>
+      {PAGES.filter((page) => page.section === section).map(({ name, title }) => (
         <a
           key={name}
-          // On its own page it begins anew.
+          // The simulation's link returns to the last run, except on that page itself, where it starts a new one.
           href={name !== 'index' ? `${name}.html` : open === name ? './' : `./${lastRun()}`}
           aria-current={name === open ? 'page' : undefined}
         >

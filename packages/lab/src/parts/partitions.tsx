@@ -21,7 +21,7 @@ export function Partitions({
 }): JSX.Element {
   return (
     <table class="partitions">
-      <thead class="unseen">
+      <thead>
         <tr>
           <th scope="col">Process</th>
           <th scope="col">Position on the ring</th>

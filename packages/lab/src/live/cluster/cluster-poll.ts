@@ -2,6 +2,7 @@
 import { type Signal, signal } from '@preact/signals';
 import { ResponseError, read } from '../calls/calls.ts';
 import { type Activity, activityBetween } from '../members/activity.ts';
+import { type RequestRate, RequestRates } from './request-rates.ts';
 import type { ClusterStatus } from './status.ts';
 
 const EVERY_MS = 1000;
@@ -21,6 +22,9 @@ export class ClusterPoll {
   readonly problem: Signal<{ readonly since: Date; readonly reason: string } | undefined> = signal(undefined);
   /** The activity log, newest first. */
   readonly activity: Signal<readonly TimedActivity[]> = signal([]);
+  /** Request rates by member id. */
+  readonly rates: Signal<ReadonlyMap<number, RequestRate>> = signal(new Map());
+  readonly #requestRates = new RequestRates();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isAsking = false;
 
@@ -58,6 +62,7 @@ export class ClusterPoll {
       const added = found.map((one) => ({ ...one, at })).reverse();
       this.activity.value = [...added, ...this.activity.value].slice(0, ACTIVITY_MAX);
     }
+    this.rates.value = this.#requestRates.update(status.members);
     this.status.value = status;
     this.problem.value = undefined;
   }

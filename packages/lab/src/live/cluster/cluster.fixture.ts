@@ -21,6 +21,7 @@ export function member(name: string, others: Partial<Member> = {}, said: Partial
       damaged: false,
       leaderChanges: 1,
       pagesUrl: `http://127.0.0.1:${7401 + 10 * id}/`,
+      requests: null,
       ...said,
     },
     ...others,

@@ -19,6 +19,16 @@ export interface ClusterStatus {
   readonly members: readonly Member[];
 }
 
+/** A member's request totals since it started. */
+export interface RequestCounters {
+  /** The member's monotonic clock when it read the counters. */
+  readonly atMs: number;
+  readonly reads: number;
+  readonly writes: number;
+  /** The sum of the latencies of all writes. */
+  readonly writeMs: number;
+}
+
 export interface Member {
   readonly id: number;
   readonly name: string;
@@ -38,6 +48,8 @@ export interface Member {
     readonly damaged: boolean;
     readonly leaderChanges: number | null;
     readonly pagesUrl: string | null;
+    /** Null if the member does not report counters. */
+    readonly requests: RequestCounters | null;
   } | null;
   /** Why the member's status is stale, or null if it is current. */
   readonly problem: string | null;

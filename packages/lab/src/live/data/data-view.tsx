@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { Partitions } from '../../parts/partitions.tsx';
+import { TableHead } from '../../parts/table-head.tsx';
 import { read } from '../calls/calls.ts';
 import { usePolling } from '../use-polling.ts';
 import type { DataProcess, DataStatus } from './status.ts';
@@ -38,15 +39,8 @@ function Processes({ processes }: Pick<DataStatus, 'processes'>): JSX.Element {
   return (
     <section class="card" aria-label="Processes">
       <h2>Processes</h2>
-      <table class="processes">
-        <thead>
-          <tr>
-            <th scope="col">Process</th>
-            <th scope="col">State</th>
-            <th scope="col">Hinted partitions</th>
-            <th scope="col">Repairs</th>
-          </tr>
-        </thead>
+      <table class="list processes">
+        <TableHead columns={['Process', 'State', 'Hinted partitions', 'Repairs']} />
         <tbody>
           {processes.map(({ address, state, sinceMs, isSelf, figures, problem }) => (
             <tr key={address} class={state} data-process={address}>
@@ -111,16 +105,22 @@ function Conflicts({ siblings }: Pick<DataStatus, 'siblings'>): JSX.Element {
       <h2>Conflicts (siblings)</h2>
       {siblings === null && <p class="hint">You need permission to read all keys to see conflicts.</p>}
       {siblings?.length === 0 && <p class="hint">No key has conflicting values.</p>}
-      <ul class="siblings-list">
-        {siblings?.map(({ store, key, values }) => (
-          <li key={`${store} ${key}`}>
-            <span class="name">
-              {store}: <strong>{key}</strong>
-            </span>
-            <span class="name">{values.join(' or ')}</span>
-          </li>
-        ))}
-      </ul>
+      {siblings !== null && siblings.length > 0 && (
+        <table class="list">
+          <TableHead columns={['Store', 'Key', 'Values']} />
+          <tbody>
+            {siblings.map(({ store, key, values }) => (
+              <tr key={`${store} ${key}`}>
+                <td class="name">{store}</td>
+                <th scope="row" class="name">
+                  {key}
+                </th>
+                <td class="name">{values.join(' or ')}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
     </section>
   );
 }

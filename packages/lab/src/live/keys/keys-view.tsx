@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { TableHead } from '../../parts/table-head.tsx';
 import { parseTypedKey, readable, truncate } from '../calls/key.ts';
 import { formatRoute, type Route } from '../route.ts';
 import { usePolling } from '../use-polling.ts';
@@ -125,13 +126,20 @@ function Rows({ route, level }: { readonly route: Route; readonly level: Level }
       {level.rows.length === 0 && (
         <p class="hint">{route.under === '' ? 'There are no keys yet.' : 'No key has this prefix.'}</p>
       )}
-      <ul class="rows">
-        {level.rows.map((row) => (
-          <li key={row.kind === 'folder' ? `/${row.prefix}` : row.key}>
-            {row.kind === 'folder' ? <Folder row={row} route={route} /> : <KeyLink row={row} route={route} />}
-          </li>
-        ))}
-      </ul>
+      {level.rows.length > 0 && (
+        <table class="list key-list">
+          <TableHead columns={['Name', 'Type', 'Revision']} />
+          <tbody>
+            {level.rows.map((row) =>
+              row.kind === 'folder' ? (
+                <FolderLine key={`folder ${row.prefix}`} row={row} route={route} />
+              ) : (
+                <KeyLine key={`key ${row.key}`} row={row} route={route} />
+              ),
+            )}
+          </tbody>
+        </table>
+      )}
       {isPaged && (
         <nav class="pages" aria-label="Pagination">
           {route.from !== undefined && <a href={formatRoute(first)}>First page</a>}
@@ -149,24 +157,30 @@ const ownName = (key: string, { under }: Route): string => {
   return `${readable(truncate(own, NAME_MAX))}${own.length > NAME_MAX ? '…' : ''}`;
 };
 
-function Folder({ row, route }: { readonly row: FolderRow; readonly route: Route }): JSX.Element {
+function FolderLine({ row, route }: { readonly row: FolderRow; readonly route: Route }): JSX.Element {
   const { from: _, open: __, ...rest } = route;
   return (
-    <a class="folder" href={formatRoute({ ...rest, under: row.prefix })}>
-      <span class="name">{ownName(row.prefix, route)}</span>
-      <span class="more">{formatKeyCount(row.count)}</span>
-    </a>
+    <tr class="folder">
+      <th scope="row" class="name">
+        <a href={formatRoute({ ...rest, under: row.prefix })}>{ownName(row.prefix, route)}</a>
+      </th>
+      <td>folder, {formatKeyCount(row.count)}</td>
+      <td />
+    </tr>
   );
 }
 
-function KeyLink({ row, route }: { readonly row: KeyRow; readonly route: Route }): JSX.Element {
+function KeyLine({ row, route }: { readonly row: KeyRow; readonly route: Route }): JSX.Element {
   const name = ownName(row.key, route);
   return (
-    <a href={formatRoute({ ...route, open: row.key })} aria-current={route.open === row.key ? 'true' : undefined}>
-      <span class="name">{name === '' ? '(key with the folder’s name)' : name}</span>
-      <span class="more">
-        {row.lease !== 0 && <span class="leased">leased</span>} revision {row.modRevision}
-      </span>
-    </a>
+    <tr>
+      <th scope="row" class="name">
+        <a href={formatRoute({ ...route, open: row.key })} aria-current={route.open === row.key ? 'true' : undefined}>
+          {name === '' ? '(key with the folder’s name)' : name}
+        </a>
+      </th>
+      <td>{row.lease === 0 ? 'key' : 'leased key'}</td>
+      <td>{row.modRevision}</td>
+    </tr>
   );
 }

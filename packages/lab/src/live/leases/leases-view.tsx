@@ -1,18 +1,20 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { TableHead } from '../../parts/table-head.tsx';
 import { call, read } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
-import { formatRoute } from '../route.ts';
+import { formatRoute, routeToKey } from '../route.ts';
 import { usePolling } from '../use-polling.ts';
+import { formatLeaseId, TimeToLive } from './lease-cells.tsx';
 
 interface Lease {
-  /** A text where a number cannot hold it. */
+  /** Ids beyond the safe integer range are strings. */
   readonly id: number | string;
   readonly remainingSeconds: number;
   readonly grantedSeconds: number;
   readonly keyCount: number;
-  /** Some of them, in base64url. */
+  /** The first 20 keys, in base64url. */
   readonly keys: readonly string[];
 }
 
@@ -23,19 +25,18 @@ interface Leases {
 
 const EVERY_MS = 1000;
 const SHOWN_MAX = 100;
-/** So many the node looks at. */
-const ASKED_MAX = 500;
+/** The node inspects at most this many leases per request. */
+const INSPECTED_MAX = 500;
 
-/** What goes away next, and with which keys. */
+/** Lists the leases with their keys, in order of expiry. */
 export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.Element {
   const { shown, refresh } = usePolling('leases', EVERY_MS, () => read<Leases>('leases'));
   const { value, problem } = shown.value;
-  const shownCount = Math.min(SHOWN_MAX, value?.leases.length ?? 0);
+  const leases = value?.leases.slice(0, SHOWN_MAX) ?? [];
   return (
     <section class="card" aria-label="Leases">
       <p class="hint">
-        A lease ends when nobody keeps it alive, and its keys go with it: locks, offices, and whoever is registered. The
-        next to end come first.
+        Locks, elections and service registrations use leases. The next lease to expire is listed first.
       </p>
       {problem !== undefined && (
         <p class="trouble" role="alert">
@@ -43,17 +44,22 @@ export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.El
         </p>
       )}
       {value?.count === 0 && <p class="hint">There are no leases.</p>}
-      <ul class="leases">
-        {value?.leases.slice(0, SHOWN_MAX).map((lease) => (
-          <li key={lease.id}>
-            <LeaseRow lease={lease} mayWrite={mayWrite} done={refresh} />
-          </li>
-        ))}
-      </ul>
-      {value !== undefined && value.count > shownCount && (
+      {leases.length > 0 && (
+        <div class="scrolls">
+          <table class="list">
+            <TableHead columns={['Lease ID', 'TTL remaining', 'Keys', ...(mayWrite ? ['Actions'] : [])]} />
+            <tbody>
+              {leases.map((lease) => (
+                <LeaseRow key={lease.id} lease={lease} mayWrite={mayWrite} done={refresh} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      {value !== undefined && value.count > leases.length && (
         <p class="hint">
-          {shownCount} of {value.count.toLocaleString('en')} are shown.
-          {value.count > ASKED_MAX && ` Only ${ASKED_MAX} were looked at: others may end sooner.`}
+          Showing {leases.length} of {value.count.toLocaleString('en')} leases.
+          {value.count > INSPECTED_MAX && ` Only ${INSPECTED_MAX} were inspected, so others may expire sooner.`}
         </p>
       )}
     </section>
@@ -72,35 +78,36 @@ function LeaseRow({ lease, mayWrite, done }: RowProps): JSX.Element {
   const keys = lease.keys.map(fromBase64);
   const howMany = keyCount === 1 ? 'its key' : `its ${keyCount} keys`;
   return (
-    <>
-      <p class="left">
-        <strong>{remainingSeconds} s</strong> of {grantedSeconds} left{' '}
-        <progress max={grantedSeconds} value={remainingSeconds} aria-hidden="true" />
-      </p>
-      <p class="lease-keys">
-        {keyCount === 0 && <span class="hint">no keys</span>}
+    <tr>
+      <th scope="row" class="id" title={`${id} in decimal`}>
+        {formatLeaseId(id)}
+      </th>
+      <td>
+        <TimeToLive remainingSeconds={remainingSeconds} grantedSeconds={grantedSeconds} />
+      </td>
+      <td class="lease-keys">
+        {keyCount === 0 && 'none'}
         {keys.map((key) => (
-          <a key={key} href={formatRoute({ view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key })}>
+          <a key={key} class="name" href={formatRoute(routeToKey(key))}>
             {readable(key)}
           </a>
         ))}
         {keyCount > keys.length && <span>and {keyCount - keys.length} more</span>}
-      </p>
-      <p class="hint lease-id" title={`${BigInt(id).toString(16)} for etcdctl`}>
-        {id}
-      </p>
+      </td>
       {mayWrite && (
-        <ConfirmButton
-          isConfirming={isConfirming}
-          title="End it…"
-          what={`Ends the lease now${keyCount === 0 ? '' : `, and deletes ${howMany}`}. Whoever holds it hears of it, and may take a new one.`}
-          yes="End it"
-          act={async () => {
-            await call('lease/revoke', { ID: String(id) });
-            done();
-          }}
-        />
+        <td>
+          <ConfirmButton
+            isConfirming={isConfirming}
+            title="Revoke…"
+            what={`Revokes the lease${keyCount === 0 ? '' : ` and deletes ${howMany}`}. Its holder is notified, and may create a new lease.`}
+            yes="Revoke lease"
+            act={async () => {
+              await call('lease/revoke', { ID: String(id) });
+              done();
+            }}
+          />
+        </td>
       )}
-    </>
+    </tr>
   );
 }

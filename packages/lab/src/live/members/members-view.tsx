@@ -1,15 +1,18 @@
 import type { JSX } from 'preact';
 import type { TimedActivity } from '../cluster/cluster-poll.ts';
+import type { RequestRate } from '../cluster/request-rates.ts';
 import { formatBytes } from '../cluster/sizes.ts';
 import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
 import { Alarms } from './alarms.tsx';
 import { AddMember, MemberActions } from './member-actions.tsx';
-import { type Advice, clusterAdvice, restartAdvice } from './restart.ts';
+import { type Advice, clusterAdvice, isUnreachable, restartAdvice } from './restart.ts';
 
 interface Props {
   readonly status: ClusterStatus;
   /** True while the node is unreachable, so that `status` may be out of date. */
   readonly isStale: boolean;
+  /** Request rates by member id. */
+  readonly rates: ReadonlyMap<number, RequestRate>;
   readonly activity: readonly TimedActivity[];
   readonly mayWrite: boolean;
 }
@@ -20,7 +23,7 @@ const UNKNOWN: Advice = {
 };
 
 /** Shows each member's role, term, lag and load, and whether it is safe to restart. */
-export function MembersView({ status, isStale, activity, mayWrite: isUnlocked }: Props): JSX.Element {
+export function MembersView({ status, isStale, rates, activity, mayWrite: isUnlocked }: Props): JSX.Element {
   // Membership changes must not be based on a stale status.
   const mayWrite = isUnlocked && !isStale;
   const advice = isStale ? UNKNOWN : clusterAdvice(status);
@@ -34,16 +37,25 @@ export function MembersView({ status, isStale, activity, mayWrite: isUnlocked }:
               ? isStale
                 ? 'The cluster had no leader.'
                 : 'The cluster has no leader.'
-              : `${nameOf(leader)} ${isStale ? 'led' : 'leads'} ${count(status)}.`}
+              : `${nameOf(leader)} ${isStale ? 'was' : 'is'} the leader in term ${status.term}.`}
           </strong>
         </p>
+        <p class="advice">
+          {!isStale && describeAvailability(status)} {describeLeaderChanges(status)}
+        </p>
         <p class={`advice ${advice.isSafe ? '' : 'unsafe'}`}>{advice.reason}</p>
-        <p class="advice">{describeLeaderChanges(status)}</p>
         <Alarms status={status} mayWrite={mayWrite} />
       </section>
       <ul class="members" aria-label="Members">
         {[...status.members].sort(byName).map((member) => (
-          <MemberCard key={member.id} member={member} status={status} isStale={isStale} mayWrite={mayWrite} />
+          <MemberCard
+            key={member.id}
+            member={member}
+            rate={rates.get(member.id)}
+            status={status}
+            isStale={isStale}
+            mayWrite={mayWrite}
+          />
         ))}
       </ul>
       {mayWrite && <AddMember status={status} />}
@@ -76,48 +88,66 @@ function describeLeaderChanges({ members }: ClusterStatus): string {
   return `The leader has changed ${times === 1 ? 'once' : `${times} times`} since ${nameOf(witness)} started.`;
 }
 
-const count = ({ members }: ClusterStatus): string => (members.length === 1 ? 'alone' : `${members.length} members`);
+/** Counts the reachable members, and states whether they can accept writes. */
+function describeAvailability({ members, leaderId, alarms }: ClusterStatus): string {
+  const reachable = members.filter((member) => !isUnreachable(member));
+  const voters = (among: readonly Member[]): number => among.filter(({ isLearner }) => !isLearner).length;
+  const acceptsWrites = leaderId !== null && alarms.length === 0 && voters(reachable) > voters(members) / 2;
+  return `Reachable members: ${reachable.length} of ${members.length}.${acceptsWrites ? ' The cluster accepts writes.' : ''}`;
+}
+
+function roleOf(member: Member, { leaderId }: ClusterStatus): string {
+  if (member.said === null || isUnreachable(member)) return 'unreachable';
+  if (member.id === leaderId) return 'leader';
+  // A deposed leader keeps its role until it learns of the newer term.
+  return member.said.role === 'leader' ? 'stale leader' : member.said.role;
+}
+
+const formatNumber = (value: number): string =>
+  value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 });
+
+function formatRate(rate: RequestRate | undefined): string {
+  if (rate === undefined) return 'unknown';
+  return `${formatNumber(rate.readsPerSecond)} reads/s, ${formatNumber(rate.writesPerSecond)} writes/s`;
+}
+
+function formatLatency(rate: RequestRate | undefined): string {
+  if (rate === undefined) return 'unknown';
+  return rate.writeLatencyMs === undefined ? 'no recent writes' : `${formatNumber(rate.writeLatencyMs)} ms`;
+}
+
+function formatLag(lag: number | null): string {
+  if (lag === null) return 'unknown';
+  return `${lag.toLocaleString('en')} log ${lag === 1 ? 'entry' : 'entries'}`;
+}
 
 interface CardProps {
   readonly member: Member;
+  readonly rate: RequestRate | undefined;
   readonly status: ClusterStatus;
   readonly isStale: boolean;
   readonly mayWrite: boolean;
 }
 
-function MemberCard({ member, status, isStale, mayWrite }: CardProps): JSX.Element {
-  const { said, problem, lag } = member;
-  const isUnreachable = said === null || problem !== null;
-  const leads = member.id === status.leaderId;
-  const role = isUnreachable
-    ? 'unreachable'
-    : leads
-      ? 'leads'
-      : said.role === 'leader'
-        ? 'stale leader'
-        : ROLES[said.role];
+function MemberCard({ member, rate, status, isStale, mayWrite }: CardProps): JSX.Element {
+  const { said } = member;
+  const role = roleOf(member, status);
   const advice = isStale ? undefined : restartAdvice(member.id, status);
   return (
-    <li
-      class={`card member ${isUnreachable ? 'away' : leads ? 'leads' : ''}`}
-      data-member={nameOf(member)}
-      data-role={role}
-    >
+    <li class="card member" data-member={nameOf(member)} data-role={role}>
       <h2>
-        {nameOf(member)} <span class="role">{role ?? said?.role}</span>
+        {nameOf(member)} <span class="role">{role}</span>
       </h2>
       <dl>
-        <Row name="behind">
-          {leads
-            ? 'nothing: it decides'
-            : lag === null
-              ? 'not known'
-              : lag === 0
-                ? 'nothing'
-                : lag === 1
-                  ? '1 entry'
-                  : `${lag} entries`}
+        <Row name="Term">{said?.term ?? 'unknown'}</Row>
+        <Row name="Lag">{formatLag(member.lag)}</Row>
+        <Row name="Request rate">{formatRate(rate)}</Row>
+        <Row name="Write latency">{formatLatency(rate)}</Row>
+        <Row name="Storage">
+          {said === null ? 'unknown' : `${formatBytes(said.sizeBytes)} of ${formatBytes(said.quotaBytes)}`}
         </Row>
+        <Row name="Version">{said?.version ?? 'unknown'}</Row>
+        <Row name="Peer address">{member.peerAddress}</Row>
         <Row name="Safe to restart">
           {advice === undefined ? (
             'unknown'
@@ -127,24 +157,11 @@ function MemberCard({ member, status, isStale, mayWrite }: CardProps): JSX.Eleme
             </>
           )}
         </Row>
-        <Row name="data">
-          {said === null ? 'unknown' : `${formatBytes(said.sizeBytes)} of ${formatBytes(said.quotaBytes)}`}
-        </Row>
-        <Row name="version">{said?.version ?? 'unknown'}</Row>
-        <Row name="address">{member.peerAddress}</Row>
       </dl>
       {mayWrite && <MemberActions member={member} status={status} />}
     </li>
   );
 }
-
-const ROLES: Readonly<Record<string, string>> = {
-  follower: 'follows',
-  candidate: 'wants to lead',
-  'pre-candidate': 'asks whether it might lead',
-  learner: 'learns',
-  removed: 'was removed',
-};
 
 function Row({ name, children }: { readonly name: string; readonly children: preact.ComponentChildren }): JSX.Element {
   return (

@@ -9,7 +9,7 @@ export interface Advice {
 /** The lag, in log entries, that is still normal for a follower under heavy load. */
 const LAG_MAX = 5000;
 
-const isUnreachable = ({ said, problem }: Member): boolean => said === null || problem !== null;
+export const isUnreachable = ({ said, problem }: Member): boolean => said === null || problem !== null;
 
 /** Returns why a member cannot be counted on for the quorum, or undefined if it is healthy. */
 export function healthProblem(member: Member, cluster: ClusterStatus): string | undefined {

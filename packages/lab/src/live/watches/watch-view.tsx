@@ -1,8 +1,9 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
+import { TableHead } from '../../parts/table-head.tsx';
 import { parseTypedKey, readable } from '../calls/key.ts';
-import { formatRoute, type Route } from '../route.ts';
+import { formatRoute, type Route, routeToKey } from '../route.ts';
 import { type Connection, EVENTS_MAX, PrefixWatch, type SeenEvent } from './prefix-watch.ts';
 
 /** Shows puts and deletions as they happen. */
@@ -66,21 +67,26 @@ export function WatchView({ route }: { readonly route: Route }): JSX.Element {
         </p>
       )}
       {events.length === 0 && <p class="hint">No events yet.</p>}
-      <ol class="rows events">
-        {events.map((event) => (
-          <li key={event.number}>
-            <a href={formatRoute(routeOf(event))}>
-              <span class={`kind ${event.type}`}>{event.type === 'put' ? 'put' : 'deleted'}</span>
-              <span class="name">{readable(event.key)}</span>
-              <span class="name said">
-                {readable(event.value)}
-                {event.isTruncated ? '…' : ''}
-              </span>
-              <span class="more">revision {event.revision}</span>
-            </a>
-          </li>
-        ))}
-      </ol>
+      {events.length > 0 && (
+        <table class="list events">
+          <TableHead columns={['Event', 'Key', 'Value', 'Revision']} />
+          <tbody>
+            {events.map((event) => (
+              <tr key={event.number}>
+                <td class={event.type}>{event.type}</td>
+                <th scope="row" class="name">
+                  <a href={formatRoute(routeOf(event))}>{readable(event.key)}</a>
+                </th>
+                <td class="name">
+                  {readable(event.value)}
+                  {event.isTruncated ? '…' : ''}
+                </td>
+                <td>{event.revision}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
       {(events[0]?.number ?? 0) > EVENTS_MAX && <p class="hint">Only the latest {EVENTS_MAX} events are shown.</p>}
     </section>
   );
@@ -88,7 +94,7 @@ export function WatchView({ route }: { readonly route: Route }): JSX.Element {
 
 /** Returns the route to an event's key. A deleted key opens at the revision before its deletion. */
 function routeOf({ key, type, revision }: SeenEvent): Route {
-  const route: Route = { view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key };
+  const route = routeToKey(key);
   return type === 'put' ? route : { ...route, revision: revision - 1 };
 }
 
