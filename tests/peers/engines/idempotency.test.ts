@@ -114,6 +114,19 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([await other.json(), paid]).toEqual([{ id: 2 }, 2]);
   });
 
+  test.each(['authorization', 'cookie'])('a response is not replayed for a different %s header', async (header) => {
+    let paid = 0;
+    const ask = await serve(memory(), {}, async () => [201, ++paid]);
+    const statuses: number[] = [];
+    for (const user of ['ann', 'bob', 'ann']) {
+      const headers = { 'content-type': 'application/json', 'idempotency-key': 'a', [header]: `id=${user}` };
+      const response = await ask('/payments', { method: 'POST', headers, body: '{"amount":5}' });
+      await response.text();
+      statuses.push(response.status);
+    }
+    expect([statuses, paid]).toEqual([[201, 422, 201], 1]);
+  });
+
   test('409 while the first is in progress, 422 for another body', async () => {
     let finish = (): void => {};
     const finished = new Promise<void>((resolve) => {

@@ -44,7 +44,8 @@ export async function answerExpress<Tx>(
     if (parsed === '{}' && wasReadAside(request)) warnOnce(options, READ_ASIDE);
     const isUnannounced = key !== undefined && (!isParsed || parsed === '{}') && mayHaveFrames(request);
     const upload = isUnread || isUnannounced ? new Upload(request, type) : undefined;
-    const verdict = await judge(shared, { ...asked, upload }, options);
+    const credentials = [headers.authorization, headers.cookie] as const;
+    const verdict = await judge(shared, { ...asked, credentials, upload }, options);
     if (verdict !== undefined && (await isTooLate(request, response, verdict))) return;
     if (verdict !== undefined && 'answer' in verdict) return send(response, verdict.answer);
     if (verdict !== undefined) follow(request, response, verdict.claim);

@@ -98,6 +98,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
       url,
       key,
       accepted,
+      credentials: [request.headers['authorization'], request.headers['cookie']] as const,
       ...(key === undefined ? { body: undefined } : (bodies.get(request) ?? (await bodyOf(request)))),
       preset,
       exchange: reply.raw,

@@ -48,6 +48,7 @@ export async function answerHono<Tx>(
     url: pathname + search,
     key,
     accepted,
+    credentials: [req.header('authorization'), req.header('cookie')] as const,
     body,
     preset: key === undefined && options.required !== true ? [] : [...context.newResponse(null).headers],
     exchange: context,

@@ -34,6 +34,8 @@ export interface IdempotencyOptions {
   readonly keepsAll?: boolean | undefined;
 }
 
+type Credentials = readonly [authorization: unknown, cookie: unknown];
+
 export interface Asked {
   readonly method: string;
   /** Path and query. */
@@ -41,6 +43,8 @@ export interface Asked {
   readonly key: string | undefined;
   /** Its `Accept-Encoding`. */
   readonly accepted?: string | undefined;
+  /** Its `Authorization` and `Cookie` headers, which identify the caller when there is no `sender`. */
+  readonly credentials?: Credentials | undefined;
   /** What there is one of for a request, whoever handles it. */
   readonly exchange: object;
   /** What `sender` gets. */
@@ -60,10 +64,14 @@ export interface Claimed {
   readonly keepsAll: boolean;
   readonly preset: Answer['headers'];
   readonly uploadRead: (() => UploadRead | undefined) | undefined;
+  /** Digest of the request's credentials. Undefined when `sender` identifies the caller. */
+  readonly caller: string | undefined;
 }
 
 interface Kept extends Answer {
   readonly upload?: UploadRead | undefined;
+  /** Digest of the first request's credentials. Absent if it had a `sender`, or was stored by an earlier version. */
+  readonly caller?: string | undefined;
 }
 
 /** Undefined: none of our business. An answer: send that. A claim: carry it out and `keepAnswer`. */
@@ -125,13 +133,17 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
   const layer = { shared, name, options, hasSender: sender !== '' };
   for (const outer of before) warnOfNesting(outer, layer);
   if (before.some((outer) => isSame(outer, layer))) return undefined;
+  // Credentials are not part of the record's name, or a retry with a refreshed token would run the handler again.
+  // The name salts the digest, so that stored records do not reveal which requests had the same credentials.
+  const isIdentified = options.sender !== undefined || layer.hasSender;
+  const caller = isIdentified ? undefined : fingerprintOf([name, ...(asked.credentials ?? [undefined, undefined])]);
   try {
     const { ttlMs, keepMs, keepsAll = false } = options;
     const answerMaxBytes = Math.min(options.answerMaxBytes ?? ANSWER_MAX_BYTES, ANSWER_MAX_BYTES);
     const claim = await shared.claim(name, fingerprintOf([method, url, body]), ttlMs, keepMs, encode(BROKEN_OFF));
-    if (typeof claim === 'string') return { answer: await again(decode(claim), asked) };
+    if (typeof claim === 'string') return { answer: await again(decode(claim), asked, caller) };
     addLayer(exchange, layer);
-    return { claim: { key: claim, answerMaxBytes, keepsAll, preset, uploadRead: upload?.follow() } };
+    return { claim: { key: claim, answerMaxBytes, keepsAll, preset, caller, uploadRead: upload?.follow() } };
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const { code } = error;
@@ -149,7 +161,9 @@ function nameOf(sender: unknown, key: string): string {
   return Buffer.byteLength(name) <= NAME_MAX_BYTES ? name : `request ${fingerprintOf([name])}`;
 }
 
-async function again({ upload: first, ...answer }: Kept, { upload, accepted }: Asked): Promise<Answer> {
+async function again(kept: Kept, { upload, accepted }: Asked, caller: string | undefined): Promise<Answer> {
+  const { upload: first, caller: firstCaller, ...answer } = kept;
+  if (caller !== undefined && firstCaller !== undefined && caller !== firstCaller) return OTHER_CREDENTIALS;
   const isAnother = first !== undefined && upload !== undefined && !(await upload.isSameAs(first));
   if (!isAnother) return acceptable(answer, accepted);
   return first.mayBeCut === true ? BROKEN_OFF : ANOTHER;
@@ -185,10 +199,10 @@ function comeAgain(error: EngineError): EngineError {
 
 /** To be called before the answer is sent, so that whoever has seen it can rely on it. */
 export async function keepAnswer(claim: Claimed, answer: Answer): Promise<void> {
-  const { key, answerMaxBytes, keepsAll, preset, uploadRead } = claim;
+  const { key, answerMaxBytes, keepsAll, preset, caller, uploadRead } = claim;
   const upload = uploadRead?.();
-  const kept = { ...without(preset, answer), upload };
-  const instead = encode({ ...TOO_LARGE, upload });
+  const kept = { ...without(preset, answer), upload, caller };
+  const instead = encode({ ...TOO_LARGE, upload, caller });
   const fits = answer === BROKEN_OFF || answer.body.length <= answerMaxBytes;
   const isUndone = !keepsAll && invitesRepeat(kept);
   // The work is done: its sender gets the answer, also when nobody else will.
@@ -233,27 +247,35 @@ const TOO_LARGE: Answer = problem(
 
 const ANOTHER = problem(422, 'Idempotency-Key was used for another request', 'Use a new key for each request.');
 
+const OTHER_CREDENTIALS = problem(
+  422,
+  'Idempotency-Key was used with different credentials',
+  'A request with this key was already processed. Its response is replayed only for the same Authorization and Cookie headers.',
+);
+
 function problem(status: number, title: string, detail: string): Answer {
   const body = Buffer.from(JSON.stringify({ title, status, detail }));
   const retry = status === 409 ? [['retry-after', '1'] as const] : [];
   return { status, headers: [['content-type', 'application/problem+json'], ...retry], body };
 }
 
-const encode = ({ status, headers, body, upload }: Kept): string =>
+const encode = ({ status, headers, body, upload, caller }: Kept): string =>
   JSON.stringify({
     status,
     headers: headers.filter(isKept),
     body: Buffer.from(body).toString('base64'),
     upload,
+    caller,
   });
 
 function decode(reply: string): Kept {
-  const { status, headers, body, upload } = JSON.parse(reply) as Omit<Kept, 'body'> & { body: string };
+  const { status, headers, body, upload, caller } = JSON.parse(reply) as Omit<Kept, 'body'> & { body: string };
   return {
     status,
     headers: [...headers.filter(isKept), ['idempotent-replayed', 'true']],
     body: Buffer.from(body, 'base64'),
     upload,
+    caller,
   };
 }
 
