@@ -43,9 +43,7 @@ export function warnOfUndone(what: string, result: unknown): void {
 
 function doubtAbout(what: string, result: object): string | undefined {
   if (typeof result === 'function') return 'a function, which nobody calls: call it, or hand it over itself';
-  const [subscribe, pipe, ok, status, json] = ['subscribe', 'pipe', 'ok', 'status', 'json'].map((name) =>
-    partOf(result, name),
-  );
+  const [subscribe, pipe, status] = ['subscribe', 'pipe', 'status'].map((name) => partOf(result, name));
   if (typeof subscribe === 'function' && typeof pipe === 'function')
     return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
   if (isEffect(result)) return 'an Effect, which nobody runs: return Effect.runPromise() of it';
@@ -55,8 +53,13 @@ function doubtAbout(what: string, result: object): string | undefined {
     return 'a process that still runs: await its end';
   if (what.includes('saga') && ['compensated', 'stuck'].includes(partOf(result, 'kind') as string))
     return 'a saga that was undone or is stuck: throw a SagaRefusal unless it has completed';
-  if (ok === false && typeof json === 'function') return `a Response with the status ${status}: throw unless it is ok`;
+  if (isFailedResponse(result)) return `a Response with the status ${status}: throw unless it is ok`;
   return undefined;
+}
+
+/** Whether `result` is a fetch `Response` that is not `ok`. Checks the shape, since `fetch` has many implementations. */
+export function isFailedResponse(result: unknown): result is { readonly status: number; readonly body?: unknown } {
+  return partOf(Object(result), 'ok') === false && typeof partOf(Object(result), 'json') === 'function';
 }
 
 /** By the marks of versions 3 and 4. An `Exit` and an `Option` have them too, and nothing left to run. */

@@ -18,6 +18,7 @@ import { warnOfUndone, whole } from '../undone.ts';
 import { orAborted, rest, spreadPauseMs } from '../world.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import { EarlyDeaths } from './early-deaths.ts';
+import { rejectFailedResponse } from './failed-response.ts';
 import { FailureWarnings } from './failure-warnings.ts';
 import type { NumberedMessage, OutboxStore } from './outbox-store.ts';
 import { cutAt, ReadSize } from './read-size.ts';
@@ -380,16 +381,17 @@ export class RelayTerm<Tx, M> {
   }
 
   async #deliver(delivery: Delivery<M>): Promise<void> {
-    const { engine, outbox, deliver } = this.#parts;
+    const { engine, env, outbox, deliver } = this.#parts;
     const { id, key, attempt, signal } = delivery;
+    const send = async (): Promise<unknown> => rejectFailedResponse(env, await whole(await deliver(delivery)));
     let delivered: Promise<unknown> | undefined;
     const begin = (): Promise<unknown> => {
-      delivered = (async () => whole(await deliver(delivery)))();
+      delivered = send();
       // For who watches, one that is given up has failed, whether or not it ever ends.
       return orAborted(delivered, signal);
     };
     if (DELIVER.isObserved) DELIVER.trace({ engine, name: outbox, id, key, attempt }, begin).catch(() => {});
-    warnOfUndone('the delivery of a message', await (delivered ?? whole(await deliver(delivery))));
+    warnOfUndone('the delivery of a message', await (delivered ?? send()));
   }
 
   #leave(controller: AbortController): void {

@@ -5,6 +5,7 @@ import { retryAfterMs } from '@quorate/patterns/resilience';
 import { checkFunction, checkKnown, type Names, warnOfSurplus } from '../arguments.ts';
 import { EngineError, invalid, shownAddress } from '../engine-error.ts';
 import type { Deliver, Delivery } from '../outbox/delivery.ts';
+import { discardBody } from '../outbox/failed-response.ts';
 import { ownEnv } from '../own-env.ts';
 
 export interface WebhookReceiver {
@@ -66,7 +67,7 @@ export function webhookTarget<M = unknown>(
       status = answer.status;
       pauseMs = retryAfterMs(answer, () => ownEnv().clock.wall());
       // Cancelling waits for a clone that nobody may read.
-      void dropBody(answer);
+      void discardBody(answer);
     } catch (cause) {
       // node-fetch repeats the address, whose path may be a secret.
       const why = reasonOf(cause).replaceAll(href, host);
@@ -77,15 +78,6 @@ export function webhookTarget<M = unknown>(
     const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };
     throw new EngineError(status === 410 ? 'refused' : 'unavailable', `${host} answers ${status}`, details);
   };
-}
-
-/** So that the connection is free. The status counts, whatever has become of the body: it may have been read, or be a stream of Node.js. */
-async function dropBody({ body }: Awaited<ReturnType<WebhookFetch>>): Promise<void> {
-  const { destroy } = (body ?? {}) as { destroy?: () => void };
-  try {
-    if (destroy === undefined) await body?.cancel();
-    else destroy.call(body);
-  } catch {}
 }
 
 export const signature = (key: Uint8Array, id: string, timestamp: string, text: string): string =>
