@@ -1,4 +1,4 @@
-/** Processes that share data, under faults: a few seeds of many kinds of runs. */
+/** Simulates the replicated store under faults, with a few seeds for each of several configurations. */
 import { StoreRun, type StoreSeedOptions } from '@quorate/scenarios/store';
 import { describe, expect, test } from 'vitest';
 
@@ -11,9 +11,12 @@ const RUNS: readonly { readonly run: Omit<StoreSeedOptions, 'seed'>; readonly se
   { run: { nodes: 4, seconds: 30, replicas: 3, core: true, onDisk: false }, seeds: 1 },
 ];
 
-describe('processes that share data', () => {
-  test.each(RUNS)(
-    'keep what they promise: $run',
+/** Each seed takes seconds, so the unit tier runs one with full replication and one with partitions on disk. */
+const UNIT_RUNS = [RUNS[0]!, RUNS[3]!].map(({ run }) => ({ run, seeds: 1 }));
+
+describe('the replicated store', () => {
+  test.each(process.env['QUORATE_TEST_TIER'] === 'long' ? RUNS : UNIT_RUNS)(
+    'keeps its invariants: $run',
     async ({ run, seeds }) => {
       for (let seed = 1; seed <= seeds; seed++) {
         const { violations, writes, sessionReads } = await new StoreRun({ ...run, seed: String(seed) }).run();

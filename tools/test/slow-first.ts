@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Whose files take longest, in that order. */
+/** Path prefixes of the slowest test files, slowest first. */
 const SLOW = [
   'tests/packages/install',
   'tests/peers/engines',
@@ -11,7 +11,7 @@ const SLOW = [
   'tests/',
 ];
 
-/** Begins with the files that take longest: one that is left for the end keeps everybody waiting. */
+/** Starts the slowest files first, so that no worker is still running one after the others have finished. */
 export default class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification): number => {

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { subjects } from './subjects/index.ts';
 import { trySeeds } from './try.ts';
 
-const SEEDS = 1_000;
+const SEEDS = process.env['QUORATE_TEST_TIER'] === 'long' ? 1_000 : 50;
 
-describe.each(Object.keys(subjects))('%s: in trouble, and then in peace', (family) => {
+describe.each(Object.keys(subjects))('%s: keeps its invariants under faults, and recovers afterwards', (family) => {
   test.each(Object.keys(subjects[family]!))('%s', async (kernel) => {
     expect(await trySeeds(family, kernel, 1, SEEDS)).toBeUndefined();
   });
