@@ -61,13 +61,27 @@ export type DiskErrorCode =
   | 'closed'
   | 'other';
 
+/**
+ * Refines a {@link DiskErrorCode}. `lock-may-be-stale` accompanies `locked`: the holder may be dead, but the lock cannot
+ * be taken over automatically, so an operator may have to remove the lock file.
+ */
+export type DiskErrorReason = 'lock-may-be-stale';
+
 export class DiskError extends Error {
   override readonly name = 'DiskError';
   readonly code: DiskErrorCode;
   readonly path: string;
-  constructor(code: DiskErrorCode, path: string, message: string, options?: ErrorOptions) {
+  /** More detail than `code`, where a caller can act on it. */
+  readonly reason: DiskErrorReason | undefined;
+  constructor(
+    code: DiskErrorCode,
+    path: string,
+    message: string,
+    options?: ErrorOptions & { readonly reason?: DiskErrorReason | undefined },
+  ) {
     super(message, options);
     this.code = code;
     this.path = path;
+    this.reason = options?.reason;
   }
 }

@@ -1,6 +1,6 @@
 export { ClientPlaces } from './client-places.ts';
 export type { Clock, EventLoop, Tasks, Timers } from './clock.ts';
-export { type Disk, DiskError, type DiskErrorCode, type File } from './disk.ts';
+export { type Disk, DiskError, type DiskErrorCode, type DiskErrorReason, type File } from './disk.ts';
 export type { Env } from './env.ts';
 export { Histogram } from './histogram.ts';
 export type { Log, LogFields } from './log.ts';

@@ -4,7 +4,7 @@ export { DataNode, type DataNodeConfig, type StoreTypes } from './data-node.ts';
 export type { StoreDiskOptions } from './disk/opening.ts';
 export { StoreDisk } from './disk/store-disk.ts';
 export type { ExpiringOptions, ExpiringStore } from './expiring-store.ts';
-export { DataClient } from './inspection/data-client.ts';
+export { DataClient, DataHandshakeError } from './inspection/data-client.ts';
 export type {
   Answers,
   DataFigures,

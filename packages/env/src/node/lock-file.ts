@@ -3,7 +3,7 @@ import { closeSync, existsSync, fsync, linkSync, openSync, readFileSync, renameS
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { DiskError } from '../disk.ts';
+import { DiskError, type DiskErrorReason } from '../disk.ts';
 import { diskError } from './disk-errors.ts';
 import { fileSystemOf } from './file-system.ts';
 import { isSocketName, type LifeSign, looksAlive, removeSocket, showLife } from './lock-socket.ts';
@@ -63,11 +63,17 @@ async function acquire(path: string, self: Holder, depth: number): Promise<void>
   if (found === undefined) {
     // Given back a moment ago.
     if (!existsSync(path) && depth < TAKEOVERS_MAX) return acquire(path, self, depth + 1);
-    throw held(path, `nobody who can be told from the file; if no other process uses it, remove ${path}`);
+    throw held(
+      path,
+      `nobody who can be told from the file; if no other process uses it, remove ${path}`,
+      'lock-may-be-stale',
+    );
   }
   const alive = await livenessOf(path, found, self);
-  if (alive !== 'dead') throw held(path, `${describe(found)}${alive === 'unknown' ? unknownAdvice(path, found) : ''}`);
-  if (depth === TAKEOVERS_MAX) throw held(path, `${describe(found)}, and could not be taken over; remove ${path}`);
+  if (alive === 'alive') throw held(path, describe(found));
+  if (alive === 'unknown') throw held(path, `${describe(found)}${unknownAdvice(path, found)}`, 'lock-may-be-stale');
+  if (depth === TAKEOVERS_MAX)
+    throw held(path, `${describe(found)}, and could not be taken over; remove ${path}`, 'lock-may-be-stale');
   const guard = `${path}.${found.token}`;
   await acquire(guard, self, depth + 1);
   try {
@@ -232,6 +238,6 @@ function unknownAdvice(path: string, { socket }: Holder): string {
   return `, which cannot be asked from here whether it still runs${why}; if it does not, remove ${path}`;
 }
 
-function held(path: string, by: string): DiskError {
-  return new DiskError('locked', path, `lock ${path}: held by ${by}`);
+function held(path: string, by: string, reason?: DiskErrorReason): DiskError {
+  return new DiskError('locked', path, `lock ${path}: held by ${by}`, { reason });
 }

@@ -8,8 +8,6 @@ import { type Holders, holderOf, MERGED, noteHolder, placesThere, those, VISIT_M
 /** Ever more seldom: to try a lock is to write to the disk. */
 const LOOK_MS = 1000;
 const LOOK_MAX_MS = 10_000;
-/** So ends the refusal of a lock whose holder cannot be asked, as on a volume that has moved. */
-const MAY_BE_DEAD = /[,;] remove .*lock$/;
 
 type Meetings = Pick<DataNode, 'hasDataOf' | 'hasHeard'>;
 
@@ -91,8 +89,7 @@ export class LeftPlaces implements AsyncDisposable {
         (error instanceof StorageError && error.code === 'in-use') ||
         (error instanceof DiskError && error.code === 'locked');
       if (!isHeld) this.#others.delete(place);
-      else if (!MAY_BE_DEAD.test(error.message) || this.#warnedOf.has(place) || (await hasMet(env, this.#node, place)))
-        return;
+      else if (!mayBeStale(error) || this.#warnedOf.has(place) || (await hasMet(env, this.#node, place))) return;
       if (this.#isClosed) return;
       this.#warnedOf.add(place);
       env.log.warn('what another process has left in this directory may be missing', {
@@ -107,4 +104,10 @@ export class LeftPlaces implements AsyncDisposable {
 export async function hasMet({ disk }: Env, node: Meetings, place: string): Promise<boolean> {
   const holder = await holderOf(disk, place);
   return holder === undefined ? node.hasHeard : node.hasDataOf(holder);
+}
+
+/** Whether a lock was refused although its holder may be dead, as on a volume that was moved from another machine. */
+function mayBeStale(error: StorageError | DiskError): boolean {
+  const refusal = error instanceof DiskError ? error : error.cause;
+  return refusal instanceof DiskError && refusal.reason === 'lock-may-be-stale';
 }

@@ -27,6 +27,20 @@ interface Waiter {
 /** A server says nothing while it reads or writes a large key. */
 const SILENT_MS = 20_000;
 
+/** An error reply from a Redis server. */
+export class RedisReplyError extends Error {
+  /** The first word of the reply, such as `WRONGTYPE`. The rest may quote keys and fields. */
+  readonly code: string | undefined;
+
+  constructor(server: string, reply: string) {
+    super(`${server}: ${reply}`);
+    this.code = /^[A-Z]+/.exec(reply)?.[0];
+  }
+}
+
+export const hasCode = (error: unknown, code: string): boolean =>
+  error instanceof RedisReplyError && error.code === code;
+
 /** A Redis, or what speaks like one. Commands that are given in one turn travel together. */
 export class RedisConnection implements Disposable {
   readonly database: string;
@@ -45,7 +59,7 @@ export class RedisConnection implements Disposable {
       try {
         for (const reply of replies.push(chunk)) {
           const waiter = this.#waiters.shift();
-          if (reply instanceof Error) waiter?.reject(new Error(`${name}: ${reply.message}`));
+          if (reply instanceof Error) waiter?.reject(new RedisReplyError(name, reply.message));
           else waiter?.resolve(reply);
         }
       } catch (error) {
@@ -75,7 +89,7 @@ export class RedisConnection implements Disposable {
     } catch (error) {
       // It would keep the process from ending.
       socket.destroy();
-      if (url.username === '' || words.length > 0 || !String(error).includes('NOAUTH')) throw error;
+      if (url.username === '' || words.length > 0 || !hasCode(error, 'NOAUTH')) throw error;
       // redis-cli takes it so, and most other clients for a user.
       throw new Error(`${(error as Error).message} A password stands behind a colon: redis://:password@host`);
     } finally {
@@ -97,7 +111,7 @@ export class RedisConnection implements Disposable {
     // A user that may only read may not ping; a node that loads is waited for when it is written to.
     else
       await this.ask('PING').catch((error: Error) =>
-        /NOPERM|LOADING/.test(error.message) ? undefined : Promise.reject(error),
+        hasCode(error, 'NOPERM') || hasCode(error, 'LOADING') ? undefined : Promise.reject(error),
       );
   }
 

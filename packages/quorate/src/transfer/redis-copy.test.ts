@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Argument, RedisConnection } from './redis-connection.ts';
+import { type Argument, type RedisConnection, RedisReplyError } from './redis-connection.ts';
 import { copyRedis } from './redis-copy.ts';
 
 const connection = (ask: (...words: readonly Argument[]) => unknown): RedisConnection =>
@@ -34,7 +34,7 @@ test('only a key without an end is copied without one', async () => {
 test('a key that gets another type while it is read is copied as that', async () => {
   const types = ['hash', 'string'];
   const source = connection((name) => {
-    if (name === 'GET') throw new Error('redis://old:6379: WRONGTYPE Operation against a key');
+    if (name === 'GET') throw new RedisReplyError('redis://old:6379', 'WRONGTYPE Operation against a key');
     const answers: Record<string, unknown> = { SCAN: ['0', [Buffer.from('key')]], PTTL: -1 };
     return name === 'TYPE'
       ? types.pop()
@@ -57,7 +57,7 @@ test('what an interruption leaves of a large key has an end', async () => {
 test.each([
   [[-1, 5000], 0, [['hash with fields that expire', 1]]],
   [[-1, -1], 1, []],
-  [new Error("redis://old: ERR unknown command 'HPTTL', with args beginning with: 'NOPERM'"), 1, []],
+  [new RedisReplyError('redis://old', "ERR unknown command 'HPTTL', with args beginning with: 'NOPERM'"), 1, []],
 ])('a hash of whose fields HPTTL says %o', async (HPTTL, keys, left) => {
   const HGETALL = ['name', 'ann', 'code', '1234'].map((each) => Buffer.from(each));
   const answers: Readonly<Record<string, unknown>> = {
@@ -88,7 +88,7 @@ test('an import ends when it may not ask whether fields expire', async () => {
     HGETALL: ['code', '1'],
   };
   const source = connection((name) =>
-    name === 'HPTTL' ? Promise.reject(new Error('redis://old: NOPERM hpttl')) : answers[name as string],
+    name === 'HPTTL' ? Promise.reject(new RedisReplyError('redis://old', 'NOPERM hpttl')) : answers[name as string],
   );
   await expect(
     copyRedis({ source, target: undefined, prefix: '', signal: new AbortController().signal, progress() {} }),

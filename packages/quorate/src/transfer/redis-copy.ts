@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { reasonOf } from '@quorate/patterns/base';
 import { CONSISTENT_PREFIXES } from '../config/settings.ts';
-import type { Argument, RedisConnection } from './redis-connection.ts';
+import { type Argument, hasCode, type RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
 import { patiently } from './retry.ts';
 
@@ -150,12 +150,9 @@ async function hasExpiringField(source: RedisConnection, key: Buffer, elements: 
   return false;
 }
 
-/** Not anywhere in its words, which may repeat keys and fields. */
-const hasCode = (error: unknown, code: string): boolean => /^rediss?:\S+ ([A-Z]+)/.exec(reasonOf(error))?.[1] === code;
-
 /** Another node was late, this one has just started, or the core has another leader. */
 const isPassing = (error: unknown): boolean =>
-  /processes have it|: LOADING |outcome unknown|try again|no leader/.test(reasonOf(error));
+  hasCode(error, 'LOADING') || /processes have it|outcome unknown|try again|no leader/.test(reasonOf(error));
 
 type Commands = readonly (readonly Argument[])[];
 

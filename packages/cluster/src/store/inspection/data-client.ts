@@ -14,6 +14,11 @@ interface Waiting {
   reject(error: Error): void;
 }
 
+/** A process is listening on the data port but the handshake failed, for example because the keys differ. */
+export class DataHandshakeError extends CoreError {
+  readonly reason = 'handshake-refused';
+}
+
 export class DataClient implements Disposable {
   readonly #env: Env;
   readonly #address: string;
@@ -43,7 +48,11 @@ export class DataClient implements Disposable {
       new Dialling(env, address, hello, timeoutMs, {
         welcomed: ({ framed }, welcome) => resolve(new DataClient(env, name, timeoutMs, framed, welcome)),
         failed: (_dialling, reason, complaint) =>
-          reject(new CoreError('unavailable', `${name}: ${complaint ?? reason}`)),
+          reject(
+            complaint === undefined
+              ? new CoreError('unavailable', `${name}: ${reason}`)
+              : new DataHandshakeError('unavailable', `${name}: ${complaint}`),
+          ),
       });
     });
   }

@@ -1,7 +1,7 @@
 /** `leave`, also called `drain`: a process gives away what it keeps, before it is stopped for good. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoreError } from '@quorate/cluster/client';
-import type { DataClient, SeenMember, SeenRing } from '@quorate/cluster/store';
+import { type DataClient, DataHandshakeError, type SeenMember, type SeenRing } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { address } from '../support/arguments.ts';
 import { pluralize } from '../support/pluralize.ts';
@@ -107,7 +107,7 @@ export function leaveCommand(name: string): Command {
         const outcome = flags.dryRun ? 'planned' : 'drained';
         if (flags.json) print(JSON.stringify({ outcome, address: leaving, ...facts }, null, 2));
       }).catch((error: unknown) => {
-        if (isReached || !(error instanceof CoreError) || /not-trusted|key/.test(error.message)) throw error;
+        if (isReached || !(error instanceof CoreError) || error instanceof DataHandshakeError) throw error;
         throw new CoreError(error.code, `${error.message}; ${GONE}`);
       });
     });

@@ -1,6 +1,6 @@
 /** What commands need that ask processes which share data: their data ports, and the key. */
 import { CoreError, findAddress } from '@quorate/cluster/client';
-import { type Answers, DataClient, type Question } from '@quorate/cluster/store';
+import { type Answers, DataClient, DataHandshakeError, type Question } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command, Option } from 'commander';
@@ -92,7 +92,7 @@ async function firstOf(env: Env, { endpoints, timeout }: DataFlags): Promise<Dat
     }
   }
   // Who answers and refuses says more than those who are not there.
-  throw failures.find((error) => /not-trusted|key/.test(String(error))) ?? failures[0];
+  throw failures.find((error) => error instanceof DataHandshakeError) ?? failures[0];
 }
 
 /** As JSON where that was asked for, else as `text` has it. */

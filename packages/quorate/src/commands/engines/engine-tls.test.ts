@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { engineTlsOf, withTlsAdvice } from './engine-tls.ts';
+import { ConnectionClosedError, engineTlsOf, withTlsAdvice } from './engine-tls.ts';
 import { openEngine, parseEngineUrl } from './engine-url.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-engine-tls-'));
@@ -47,4 +47,10 @@ test.each([
   ['Redis: connect ECONNREFUSED', true, /ECONNREFUSED$/],
 ])('"%s", with TLS %s, says what may help', (message, usesTls, advice) => {
   expect(withTlsAdvice(new Error(message), usesTls)).toMatchObject({ message: expect.stringMatching(advice) });
+});
+
+test('a closed connection gets TLS advice whatever its message', () => {
+  expect(withTlsAdvice(new ConnectionClosedError('any text'), false)).toMatchObject({
+    message: expect.stringContaining('rediss://'),
+  });
 });

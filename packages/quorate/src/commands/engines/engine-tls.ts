@@ -51,21 +51,29 @@ function textOf(flag: string, path: string): string {
 export const namingFlags = (message: string): string =>
   message.replace(/\btls\.(ca|cert|key)\b/g, '--tls-$1').replace('tls.servername', '--tls-names');
 
-const HUNG_UP = /ECONNRESET|EPIPE|was closed|is closed|closed unexpectedly|disconnected before|Cluster is ended/;
+/** The server closed the connection before the client was ready, and the client library gave no error of its own. */
+export class ConnectionClosedError extends Error {
+  readonly reason = 'connection-closed';
+}
+
+const HUNG_UP = /ECONNRESET|EPIPE|is closed|closed unexpectedly|disconnected before|Cluster is ended/;
 
 /** In the order in which they are tried: what a client of Redis says at its first connection, and what may help. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/altnames/, 'give the name in its certificate as --tls-names'],
   [/self.signed|issuer certificate|verify the first/, 'give its authority as --tls-ca'],
   [/alert.*(?:certificate|unknown ca)/, 'give a certificate that it trusts as --tls-cert and --tls-key'],
-  [HUNG_UP, 'it may not speak TLS there, or want --tls-cert and --tls-key; nodes of a cluster may need --tls-names'],
 ];
+const HUNG_UP_ADVICE =
+  'it may not speak TLS there, or want --tls-cert and --tls-key; nodes of a cluster may need --tls-names';
 
 /** For errors of a connection that is made before there is an engine to explain them. */
 export function withTlsAdvice(error: unknown, usesTls: boolean): unknown {
   if (!(error instanceof Error)) return error;
   const { message } = error;
-  const plain = HUNG_UP.test(message) ? 'if it speaks only TLS, say rediss://' : undefined;
-  const advice = usesTls ? ADVICE.find(([words]) => words.test(message))?.[1] : plain;
+  const hasHungUp = error instanceof ConnectionClosedError || HUNG_UP.test(message);
+  const fallback = usesTls ? HUNG_UP_ADVICE : 'if it speaks only TLS, say rediss://';
+  const specific = usesTls ? ADVICE.find(([words]) => words.test(message))?.[1] : undefined;
+  const advice = specific ?? (hasHungUp ? fallback : undefined);
   return advice === undefined ? error : new Error(`${message.trim()}: ${advice}`, { cause: error });
 }

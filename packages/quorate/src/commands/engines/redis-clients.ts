@@ -1,5 +1,5 @@
 /** A client of the Redis at an address; of the whole cluster, when that server is a node of one. */
-import type { EngineTls } from './engine-tls.ts';
+import { ConnectionClosedError, type EngineTls } from './engine-tls.ts';
 
 /** As JavaScript has them: their types are not installed everywhere. */
 // biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
@@ -49,7 +49,7 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
     client.once('error', (error: Error & { lastNodeError?: Error }) =>
       reject(new Error(`Redis: ${(error.lastNodeError ?? error).message}`)),
     );
-    client.once('end', () => reject(new Error('Redis: the connection was closed')));
+    client.once('end', () => reject(new ConnectionClosedError('Redis: the connection was closed')));
   });
   await inTime(isReady, timeoutMs).catch((error: unknown) => {
     // After a refused SELECT it is still open, and would keep the process from ending.
