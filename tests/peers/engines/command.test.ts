@@ -239,8 +239,11 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
         const ended = await quorate(['locks', '--json', '--engine', address], { cwd });
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
-      const manual = await readFile(new URL('../../../docs/watching.md', import.meta.url), 'utf8');
-      const rights = /such a user have `(.+?)`/.exec(manual)![1]!.split(' ');
+      const manual = await readFile(
+        new URL('../../../docs/production/database-monitoring.md', import.meta.url),
+        'utf8',
+      );
+      const rights = /a read-only user needs `(.+?)`/.exec(manual)![1]!.split(' ');
       const asReader = async (...more: string[]): Promise<Ended> => {
         for (const node of cluster.nodes) await node.ask('acl', 'setuser', 'reader', 'on', '>hush', '~*', ...more);
         const address = `redis://reader:hush@127.0.0.1:${cluster.port}/${db}?keyPrefix=${keyPrefix}`;

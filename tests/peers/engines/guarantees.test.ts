@@ -30,6 +30,6 @@ test('the manual has what each engine says of itself', async () => {
   const rows = all.map(({ engine: { name }, guarantees: { guard, afterFailover, waiters, watch, ttlMinMs } }) =>
     ['', name, guard, afterFailover, waiters, watch, ttlMinMs, ''].join(' | ').trim(),
   );
-  const manual = await readFile(new URL('../../../packages/engines/README.md', import.meta.url), 'utf8');
+  const manual = await readFile(new URL('../../../docs/integrations/backends.md', import.meta.url), 'utf8');
   expect(manual.match(/^\| \w+ \| (?:same-store|caller-transaction|token-only) .*$/gm)).toEqual(rows);
 });

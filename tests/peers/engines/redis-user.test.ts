@@ -9,7 +9,7 @@ if (program === undefined)
   console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
 
 test.skipIf(program === undefined)('a user of Redis with the rights that the manual names can do all', async () => {
-  const manual = readFileSync(new URL('../../../docs/engines/servers.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../docs/integrations/redis.md', import.meta.url), 'utf8');
   const [, commands, keys] = /A user needs `(.*?)`.*?`(.*?)`/.exec(manual)!;
   const server = await RedisServer.start(program!);
   onTestFinished(() => server.stop());
