@@ -20,7 +20,8 @@ function nearest(name: string, known: readonly string[]): string | undefined {
   let best: string | undefined;
   let least = Math.max(2, name.length / 3) + 1;
   for (const candidate of known) {
-    const edits = distance(name.toLowerCase(), candidate.toLowerCase());
+    const edits =
+      sortedWords(name) === sortedWords(candidate) ? 0 : distance(name.toLowerCase(), candidate.toLowerCase());
     if (edits < least) [best, least] = [candidate, edits];
   }
   return best;
@@ -38,4 +39,13 @@ function distance(a: string, b: string): number {
     row = next;
   }
   return row[b.length]!;
+}
+
+/** The words of a name in alphabetical order, so that `maxAttempts` and `attemptsMax` compare equal. */
+function sortedWords(name: string): string {
+  return name
+    .split(/[-_]|(?<=[a-z\d])(?=[A-Z])/)
+    .map((word) => word.toLowerCase())
+    .sort()
+    .join(' ');
 }
