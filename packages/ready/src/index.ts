@@ -12,8 +12,10 @@ export {
   adaptiveLimit,
   type BatchAnswer,
   type BatchedOptions,
+  type BatchResult,
   type Breaker,
   type BreakerOptions,
+  type BulkheadGuard,
   type BulkheadOptions,
   batched,
   bulkhead,
@@ -25,6 +27,7 @@ export {
   type CircuitBreakerOptions,
   cached,
   circuitBreaker,
+  type FallbackHandler,
   type FallbackOptions,
   fallback,
   GaveUpError,
@@ -34,10 +37,14 @@ export {
   type InTurn,
   type InTurnOptions,
   inTurn,
+  type KeyedMutex,
+  type KeyedMutexOptions,
+  keyedMutex,
   type OtherAnswer,
   type Places,
   type RateLimitOptions,
   type ResilientOptions,
+  RetriesExhaustedError,
   type RetryOptions,
   rateLimit,
   resilient,
@@ -64,6 +71,7 @@ export {
   type HybridClock,
   type HybridClockOptions,
   hybridClock,
+  type IdGenerator,
   type IdMaker,
   type SnowflakeOptions,
   snowflake,
@@ -83,10 +91,11 @@ export {
   hashRing,
   type RingNode,
 } from './places/index.ts';
-export { AnswerError } from './platform/answers.ts';
 export type { Bytes } from './platform/bytes.ts';
+export { AnswerError, type InSurroundings, type Surroundings } from './platform/deprecated.ts';
 export type { OnEvent } from './platform/events.ts';
-export type { InSurroundings, Surroundings } from './platform/surroundings.ts';
+export { ResponseError } from './platform/response-error.ts';
+export type { Runtime, RuntimeOptions } from './platform/runtime.ts';
 export {
   type Actor,
   type ActorHandler,
@@ -101,6 +110,7 @@ export {
   type OutboxEvent,
   type OutboxMessages,
   type OutboxOptions,
+  type OutboxRelay,
   type OutboxSender,
   outbox,
   SagaError,

@@ -1,32 +1,40 @@
 import { SingularUpdateQueue } from '@quorate/patterns/channels';
 import { checkFunction, checkOptions, count, type Rules } from '../platform/options.ts';
-import { ownCopy } from './own-copy.ts';
+import { cloneIfResponse } from './clone-response.ts';
 
+/** Options of {@link batched}. */
 export interface BatchedOptions {
-  /** Items in one batch. Default 1,000. */
+  /** Maximum number of items in one batch. Default 1,000. */
   readonly itemsMax?: number | undefined;
-  /** Items that wait; those beyond reject with a `QueueFullError`. Default 10,000. */
+  /** Maximum number of queued items. Further items reject with a `QueueFullError`. Default 10,000. */
   readonly waitersMax?: number | undefined;
 }
 
-/** One answer for each item, in their order, where an `Error` is that item's failure; or one answer for all of them. */
-export type BatchAnswer<R> = readonly (R | Error)[] | R;
+/**
+ * The result of a batch: an array with one entry per item, in order, or a single value for all items. An `Error` in the
+ * array fails only its item.
+ */
+export type BatchResult<R> = readonly (R | Error)[] | R;
 
 const RULES: Rules<BatchedOptions> = { itemsMax: count, waitersMax: count };
 
 /**
- * Does in one go what is asked for one by one: all items that come while a batch is under way are the next batch, so that nothing waits when there is little to do, and batches grow when
- * there is much. When a batch fails, all its items fail.
+ * Combines individual calls into batches. Items that arrive while a batch is in flight form the next batch, so there is
+ * no delay under light load, and batches grow with the load. If `work` rejects, every item of its batch rejects.
+ *
+ * @example
+ * const loadUser = batched((ids: number[]) => findUsersInOrder(ids));
+ * const [ann, bob] = await Promise.all([loadUser(1), loadUser(2)]);
  */
 export function batched<I, R = void>(
-  work: (items: I[]) => PromiseLike<BatchAnswer<R>> | BatchAnswer<R>,
+  work: (items: I[]) => PromiseLike<BatchResult<R>> | BatchResult<R>,
   options: BatchedOptions = {},
 ): (item: I) => Promise<R> {
-  checkFunction('batched', 'the work', work);
+  checkFunction('batched', 'work', work);
   checkOptions('batched', options, RULES);
   const { itemsMax = 1_000, waitersMax = 10_000 } = options;
   const queue = new SingularUpdateQueue<I, R | Error>(
-    async (items) => answersFor(items.length, await work([...items])),
+    async (items) => resultsFor(items.length, await work([...items])),
     {
       batchMax: itemsMax,
       queuedMax: waitersMax,
@@ -39,11 +47,11 @@ export function batched<I, R = void>(
   };
 }
 
-function answersFor<R>(count: number, answer: BatchAnswer<R>): readonly (R | Error)[] {
-  if (!Array.isArray(answer)) return Array.from({ length: count }, () => ownCopy(answer as R));
+function resultsFor<R>(count: number, answer: BatchResult<R>): readonly (R | Error)[] {
+  if (!Array.isArray(answer)) return Array.from({ length: count }, () => cloneIfResponse(answer as R));
   if (answer.length !== count)
     throw new TypeError(
-      `batched: the work must give an answer for each of ${count} items, in their order, not ${answer.length}`,
+      `batched: work must return one result for each of the ${count} items, in order, but returned ${answer.length}`,
     );
   return answer;
 }

@@ -1,54 +1,55 @@
 import { type CallContext, FailedAnswer, failedResponse, StaleWhileRevalidate } from '@quorate/patterns/resilience';
 import { channelOf, type OnEvent } from '../platform/events.ts';
-import {
-  callable,
-  checkFunction,
-  checkOptions,
-  count,
-  duration,
-  type Rules,
-  surroundings,
-} from '../platform/options.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
-import { CALL_RULES, type CallOptions, told } from './guard.ts';
+import { callable, checkFunction, checkOptions, count, duration, type Rules, runtime } from '../platform/options.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
+import { cloneIfResponse, isResponse } from './clone-response.ts';
+import { CALL_RULES, type CallOptions, unwrapFailure } from './guard.ts';
 import { keyOf, type WithoutKey } from './keyed.ts';
-import { isResponse, ownCopy } from './own-copy.ts';
 
-export interface CachedOptions<K> extends InSurroundings {
-  /** So long an answer is given without loading anew. Default 60,000. */
+/** Options of {@link cached}. */
+export interface CachedOptions<K> extends RuntimeOptions {
+  /** How long a value is returned without reloading, in milliseconds. Default 60,000. */
   readonly freshMs?: number | undefined;
-  /** For so long after that it is given at once, and loaded anew behind. Default as long as `freshMs`. */
+  /**
+   * How long after `freshMs` the stale value is still returned while it is reloaded in the background, in milliseconds.
+   * Defaults to `freshMs`.
+   */
   readonly staleMs?: number | undefined;
-  /** For so long after `freshMs` it is given when loading fails. Default as long as `staleMs`. */
+  /** How long after `freshMs` the stale value is returned if loading fails, in milliseconds. Defaults to `staleMs`. */
   readonly staleIfErrorMs?: number | undefined;
-  /** Answers that are kept; beyond, the one that was used the longest ago leaves. Default 1,000. */
+  /** Maximum number of entries. The least recently used entry is evicted first. Default 1,000. */
   readonly entriesMax?: number | undefined;
+  /** Listener for load failures that callers do not see. None by default. */
   readonly onEvent?: OnEvent<CachedEvent<K>> | undefined;
 }
 
-/** Loading has failed, and nobody was told, because there was an older answer. */
+/** Reports a load failure that no caller saw, because a stale value was returned instead. */
 export interface CachedEvent<K> {
   readonly kind: 'load-failed';
   readonly key: K;
   readonly error: unknown;
 }
 
-/** An answer, and the key that it was loaded for. */
+/** A cached value, with the original key so that events can report it. */
 interface Loaded<K, T> {
   readonly key: K;
   readonly answer: T;
 }
 
+/** A function whose results are cached. */
 export interface Cached<K, T> {
+  /** Returns the value for `key`, loading it if necessary. */
   (key: K, options?: CallOptions): Promise<T>;
-  /** The next call loads anew. */
+  /** Removes the entry for `key`, so that the next call loads it again. */
+  invalidate(key: K): void;
+  /** @deprecated Use {@link Cached.invalidate}. */
   forget(key: K): void;
-  /** Answers that are kept. */
+  /** The number of cached entries. */
   readonly size: number;
 }
 
 const RULES: Rules<CachedOptions<unknown>> = {
-  env: surroundings,
+  env: runtime,
   freshMs: duration,
   staleMs: duration,
   staleIfErrorMs: duration,
@@ -57,16 +58,23 @@ const RULES: Rules<CachedOptions<unknown>> = {
 };
 
 /**
- * Keeps what was loaded in this process, loads it anew behind while the old answer is still given, and once for all who ask at the same time. What fails is not kept, and an older answer
- * stands in for it. Keys are text, numbers, or objects, which are the same when they look the same; what keeps to itself what it holds, as a `Map` does, is refused.
+ * Wraps `load` in an in-process cache with stale-while-revalidate. Concurrent calls for one key share a single load.
+ * Failures are not cached; a stale value is returned instead, if there is one.
+ *
+ * Keys are primitives or objects, and objects are compared by content. A key whose content cannot be read, such as a
+ * `Map`, is rejected with a `TypeError`.
+ *
+ * @example
+ * const priceOf = cached((sku: string) => fetchPrice(sku), { freshMs: 5_000 });
+ * const price = await priceOf('tea');
  */
 export function cached<K = void, T = unknown>(
   load: (key: K, context: CallContext) => PromiseLike<T> | T,
   options: CachedOptions<K> = {},
 ): Cached<K, T> & WithoutKey<K, T> {
-  checkFunction('cached', 'what loads', load);
+  checkFunction('cached', 'load', load);
   checkOptions('cached', options, RULES as Rules<CachedOptions<K>>);
-  const env = surroundingsOf(options);
+  const env = runtimeOf(options);
   const { freshMs = 60_000, staleMs = freshMs, staleIfErrorMs = staleMs, entriesMax = 1_000 } = options;
   const events = channelOf(options.onEvent);
   const cache = new StaleWhileRevalidate<Loaded<K, T>, unknown>(env, {
@@ -75,7 +83,7 @@ export function cached<K = void, T = unknown>(
     staleIfErrorMs,
     entriesMax,
     mayKeep: ({ answer }) => !isResponse(answer) || answer.ok !== false,
-    onError: (_, error, { key }) => events?.publish({ kind: 'load-failed', key, error: told(error) }),
+    onError: (_, error, { key }) => events?.publish({ kind: 'load-failed', key, error: unwrapFailure(error) }),
   });
   const get = async (key: K, signal: AbortSignal | undefined): Promise<T> => {
     try {
@@ -84,23 +92,25 @@ export function cached<K = void, T = unknown>(
         answer: await loaded(load(key, context), env.clock.wall),
       });
       const { value } = await cache.get(keyOf('cached', key), answerOf, signal);
-      return ownCopy(value.answer);
+      return cloneIfResponse(value.answer);
     } catch (error) {
-      if (error instanceof FailedAnswer) return ownCopy(error.answer as T);
+      if (error instanceof FailedAnswer) return cloneIfResponse(error.answer as T);
       throw error;
     }
   };
   const ask = (key: K, given?: CallOptions): Promise<T> => {
     try {
       const kept = given === undefined ? cache.fresh(keyOf('cached', key)) : undefined;
-      if (kept !== undefined) return Promise.resolve(ownCopy(kept.answer));
+      if (kept !== undefined) return Promise.resolve(cloneIfResponse(kept.answer));
     } catch (error) {
       return Promise.reject(error);
     }
     return getChecked(key, given, get);
   };
+  const invalidate = (key: K): void => cache.forget(keyOf('cached', key));
   return Object.defineProperties(ask, {
-    forget: { value: (key: K) => cache.forget(keyOf('cached', key)) },
+    invalidate: { value: invalidate },
+    forget: { value: invalidate },
     size: { get: () => cache.size },
   }) as Cached<K, T> & WithoutKey<K, T>;
 }
@@ -114,7 +124,7 @@ async function getChecked<K, T>(
   return get(key, given?.signal);
 }
 
-/** A response that tells of a failure is one, so that an older answer can stand in for it. */
+/** Turns a `Response` with a failure status such as 503 into a rejection, so that the cache can use a stale value. */
 async function loaded<T>(answer: PromiseLike<T> | T, wallMs: () => number): Promise<T> {
   const value = await answer;
   const failure = failedResponse(value, wallMs);

@@ -1,49 +1,51 @@
 import { CircuitBreaker, type CircuitState, type ResilienceEvent } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
-import {
-  callable,
-  checkOptions,
-  count,
-  fraction,
-  positive,
-  type Rules,
-  surroundings,
-  text,
-} from '../platform/options.ts';
-import { type InSurroundings, type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
-import { eventsOf, type Guard, given, guardOf, told } from './guard.ts';
+import { callable, checkOptions, count, fraction, positive, type Rules, runtime, text } from '../platform/options.ts';
+import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
+import { definedOnly, eventsOf, type Guard, guardOf, unwrapFailure } from './guard.ts';
 
+/** Settings of a circuit breaker, for {@link circuitBreaker} and the `breaker` option of `resilient`. */
 export interface BreakerOptions {
-  /** Stands in errors and events. Default `circuit breaker`. */
+  /** Name used in errors and events. Default `circuit breaker`. */
   readonly name?: string | undefined;
-  /** Opens when at least this part of the last hundred calls failed, or of the last `callsMin` if these are more. Default 0.5. */
+  /**
+   * The circuit opens when at least this fraction of recent calls has failed. The window is the last 100 calls, or the
+   * last `callsMin` if that is larger. Default 0.5.
+   */
   readonly failureRate?: number | undefined;
-  /** No rate is looked at before there were so many calls: up to a million. Default 20. */
+  /** Minimum number of calls before `failureRate` applies, at most 1,000,000. Default 20. */
   readonly callsMin?: number | undefined;
-  /** Opens after so many failures in a row, whatever the rate. Default: never. */
+  /** The circuit also opens after this many consecutive failures. Disabled by default. */
   readonly failuresInARow?: number | undefined;
-  /** How long nothing is let through. Default 30,000. */
+  /** How long the circuit stays open before trial calls are allowed, in milliseconds. Default 30,000. */
   readonly openMs?: number | undefined;
-  /** Whether a failure says that the service is ill: an error, or the response that tells of it. Default: all but calls that were aborted, or refused before they were sent. */
+  /**
+   * Decides whether an error or a failed `Response` counts against the service. By default all do, except calls that
+   * were aborted or were rejected before being sent.
+   */
   readonly isFailure?: ((failure: unknown) => boolean) | undefined;
+  /** Listener for events such as state changes. None by default. */
   readonly onEvent?: OnEvent<ResilienceEvent> | undefined;
 }
 
-export interface CircuitBreakerOptions extends BreakerOptions, InSurroundings {}
+/** Options of {@link circuitBreaker}. */
+export interface CircuitBreakerOptions extends BreakerOptions, RuntimeOptions {}
 
+/** A guard with a circuit breaker. Call it with the function to run. */
 export interface Breaker extends Guard {
+  /** The current state of the circuit. */
   readonly state: CircuitState;
 }
 
 const WINDOW_CALLS = 100;
-/** Each takes a byte. */
+/** Upper bound of `callsMin`. The sliding window uses one byte per call. */
 const CALLS_MAX = 1_000_000;
 
 export const BREAKER_RULES: Rules<BreakerOptions> = {
   name: text,
   failureRate: fraction,
   callsMin: (value) =>
-    count(value) === undefined && (value as number) <= CALLS_MAX ? undefined : 'a whole number from 1 to 1,000,000',
+    count(value) === undefined && (value as number) <= CALLS_MAX ? undefined : 'an integer from 1 to 1,000,000',
   failuresInARow: count,
   openMs: positive,
   isFailure: callable,
@@ -51,23 +53,29 @@ export const BREAKER_RULES: Rules<BreakerOptions> = {
 };
 
 /**
- * Makes no calls for a while when too many have failed, so that a service that is down is not asked, and nobody waits for it: they reject at once with a `ResilienceError` whose `code` is
- * `circuit-open`. Then a few calls find out whether it is back. One breaker for each service.
+ * Creates a circuit breaker, which stops calling a failing service to give it time to recover. Use one per service.
+ *
+ * While the circuit is open, calls reject immediately with a `ResilienceError` whose `code` is `circuit-open`. After
+ * `openMs`, a few trial calls decide whether it closes again.
+ *
+ * @example
+ * const breaker = circuitBreaker({ name: 'payments', openMs: 10_000 });
+ * const response = await breaker(({ signal }) => fetch(url, { signal }));
  */
 export function circuitBreaker(options: CircuitBreakerOptions = {}): Breaker {
-  checkOptions('circuitBreaker', options, { ...BREAKER_RULES, env: surroundings });
-  const env = surroundingsOf(options);
+  checkOptions('circuitBreaker', options, { ...BREAKER_RULES, env: runtime });
+  const env = runtimeOf(options);
   const policy = breakerPolicy(env, options);
   const guard = guardOf('circuitBreaker', env, [policy]);
   return Object.defineProperty(guard, 'state', { get: () => policy.state }) as Breaker;
 }
 
-export function breakerPolicy(env: Surroundings, options: BreakerOptions): CircuitBreaker {
+export function breakerPolicy(env: Runtime, options: BreakerOptions): CircuitBreaker {
   const { name, failureRate, callsMin, failuresInARow, openMs, isFailure, onEvent } = options;
   return new CircuitBreaker(env, {
-    ...given({ name, failureRate, callsMin, failuresInARow, openMs }),
+    ...definedOnly({ name, failureRate, callsMin, failuresInARow, openMs }),
     window: { calls: Math.max(WINDOW_CALLS, callsMin ?? 0) },
-    ...(isFailure === undefined ? {} : { isFailure: (failure) => isFailure(told(failure)) }),
+    ...(isFailure === undefined ? {} : { isFailure: (failure) => isFailure(unwrapFailure(failure)) }),
     ...eventsOf(onEvent),
   });
 }

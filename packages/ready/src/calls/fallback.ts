@@ -1,35 +1,43 @@
 import { type CallContext, Fallback, type ResilienceEvent } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
-import { abortSignal, callable, checkFunction, checkOptions, type Rules, surroundings } from '../platform/options.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
-import { type Callable, type CallOptions, eventsOf, pipelineOf, told } from './guard.ts';
+import { abortSignal, callable, checkFunction, checkOptions, type Rules, runtime } from '../platform/options.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
+import { type Callable, type CallOptions, eventsOf, pipelineOf, unwrapFailure } from './guard.ts';
 
-/** The answer in place of a failure: an error, or the response that told of it. */
-export type OtherAnswer<T> = (failure: unknown, context: CallContext) => PromiseLike<T> | T;
+/** Computes a substitute result. `failure` is the error, or the `Response` with a failure status. */
+export type FallbackHandler<T> = (failure: unknown, context: CallContext) => PromiseLike<T> | T;
 
-export interface FallbackOptions extends CallOptions, InSurroundings {
+/** Options of {@link fallback}. */
+export interface FallbackOptions extends CallOptions, RuntimeOptions {
+  /** Listener for the events of this policy. None by default. */
   readonly onEvent?: OnEvent<ResilienceEvent> | undefined;
 }
 
-const RULES: Rules<FallbackOptions> = { env: surroundings, signal: abortSignal, onEvent: callable };
+const RULES: Rules<FallbackOptions> = { env: runtime, signal: abortSignal, onEvent: callable };
 
-/** Gives the other answer when the call fails, be it by an error or by a response with a status like 503. Who aborts the call gets none. */
+/**
+ * Runs `call`, and returns the result of `handler` if it rejects or returns a `Response` with a failure status such as
+ * 503. The handler is not used when the caller aborts.
+ *
+ * @example
+ * const suggestions = await fallback(() => loadSuggestions(user), () => []);
+ */
 export function fallback<T, U = T>(
   call: Callable<T>,
-  other: OtherAnswer<U>,
+  handler: FallbackHandler<U>,
   options: FallbackOptions = {},
 ): Promise<T | U> {
   try {
-    checkFunction('fallback', 'what to call', call);
-    checkFunction('fallback', 'the other answer', other);
+    checkFunction('fallback', 'call', call);
+    checkFunction('fallback', 'handler', handler);
     checkOptions('fallback', options, RULES);
-    const policy = fallbackPolicy(other, options.onEvent);
-    return pipelineOf(surroundingsOf(options), [policy]).run<T | U>(call, options);
+    const policy = fallbackPolicy(handler, options.onEvent);
+    return pipelineOf(runtimeOf(options), [policy]).run<T | U>(call, options);
   } catch (error) {
     return Promise.reject(error);
   }
 }
 
-export function fallbackPolicy(other: OtherAnswer<unknown>, onEvent: FallbackOptions['onEvent']): Fallback {
-  return new Fallback({ answer: (failure, context) => other(told(failure), context), ...eventsOf(onEvent) });
+export function fallbackPolicy(handler: FallbackHandler<unknown>, onEvent: FallbackOptions['onEvent']): Fallback {
+  return new Fallback({ answer: (failure, context) => handler(unwrapFailure(failure), context), ...eventsOf(onEvent) });
 }

@@ -1,4 +1,4 @@
-/** What all that guard a call have in common. */
+/** Types and helpers shared by the functions that wrap a call, such as `retry` and `bulkhead`. */
 import {
   type CallContext,
   FailedAnswer,
@@ -11,36 +11,40 @@ import {
 import { channelOf, type OnEvent } from '../platform/events.ts';
 import { GLOBALS } from '../platform/globals.ts';
 import { abortSignal, checkFunction, checkOptions, type Rules } from '../platform/options.ts';
-import type { Surroundings } from '../platform/surroundings.ts';
+import type { Runtime } from '../platform/runtime.ts';
 
-/** What is to be done: `fetch`, a query, anything that gives a promise. It may look at the signal, which is aborted when nobody waits for it any more. */
+/** The operation to run, such as a `fetch` or a query. `context.signal` aborts when its result is no longer needed. */
 export type Callable<T> = (context: CallContext) => PromiseLike<T> | T;
 
+/** Options of a single call. */
 export interface CallOptions {
-  /** Ends the call, whatever it waits for; it rejects with the signal's reason. */
+  /** Cancels the call, whether it is queued, running or waiting to retry. It then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Makes the call, and gives what it gives. */
+/** Runs `call` under a policy, such as a rate limit, and returns its result. */
 export type Guard = <T>(call: Callable<T>, options?: CallOptions) => Promise<T>;
 
 export const CALL_RULES: Rules<CallOptions> = { signal: abortSignal };
 
 const failureInGlobals: FailureIn = (answer) => failedResponse(answer, GLOBALS.clock.wall);
 
-/** Responses that tell of a failure count as one, and are given to the caller when nothing better comes. */
-export function pipelineOf(env: Surroundings, policies: readonly Policy[]): Pipeline {
+/**
+ * Builds a pipeline that treats a `Response` with a failure status as a failure. If no policy recovers from it, the
+ * caller receives that `Response`.
+ */
+export function pipelineOf(env: Runtime, policies: readonly Policy[]): Pipeline {
   const failureIn =
     env === GLOBALS ? failureInGlobals : (answer: unknown) => failedResponse(answer, () => env.clock.wall());
   return new Pipeline(policies, { failureIn });
 }
 
-export function guardOf(form: string, env: Surroundings, policies: readonly Policy[]): Guard {
+export function guardOf(functionName: string, env: Runtime, policies: readonly Policy[]): Guard {
   const pipeline = pipelineOf(env, policies);
   return (call, options) => {
     try {
-      checkFunction(form, 'what to call', call);
-      if (options !== undefined) checkOptions(form, options, CALL_RULES);
+      checkFunction(functionName, 'call', call);
+      if (options !== undefined) checkOptions(functionName, options, CALL_RULES);
       return pipeline.run(call, options);
     } catch (error) {
       return Promise.reject(error);
@@ -48,21 +52,22 @@ export function guardOf(form: string, env: Surroundings, policies: readonly Poli
   };
 }
 
-/** An error, or the response that told of the failure. */
-export const told = (failure: unknown): unknown => (failure instanceof FailedAnswer ? failure.answer : failure);
+/** Returns a failure as user callbacks see it: the error, or the `Response` that the pipeline has wrapped. */
+export const unwrapFailure = (failure: unknown): unknown =>
+  failure instanceof FailedAnswer ? failure.answer : failure;
 
-/** As policies take it, to be spread into their options. */
+/** Converts an `onEvent` listener to the `events` option of a policy. Spread the result into the policy's options. */
 export function eventsOf(onEvent: OnEvent<ResilienceEvent> | undefined): {
   readonly events?: { readonly hasSubscribers: true; publish(event: ResilienceEvent): void };
 } {
   if (onEvent === undefined) return {};
   const events = channelOf((event: ResilienceEvent) =>
-    onEvent('error' in event ? { ...event, error: told(event.error) } : event),
+    onEvent('error' in event ? { ...event, error: unwrapFailure(event.error) } : event),
   );
   return events === undefined ? {} : { events };
 }
 
-/** The given options that have a value: kernels take no `undefined` for a default. */
-export function given<O extends object>(options: O): { readonly [K in keyof O]?: Exclude<O[K], undefined> } {
+/** Removes the properties that are `undefined`. Policies apply a default only when the property is absent. */
+export function definedOnly<O extends object>(options: O): { readonly [K in keyof O]?: Exclude<O[K], undefined> } {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as never;
 }

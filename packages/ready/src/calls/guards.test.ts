@@ -19,7 +19,7 @@ const down = async (): Promise<never> => {
 };
 const busy = async (): Promise<Response> => new Response('busy', { status: 503 });
 
-test('timeout gives up after that time, says so, and aborts the call', async () => {
+test('timeout rejects with timed-out and aborts the call', async () => {
   let reason: unknown;
   const outcome = simulated((env) =>
     timeout(
@@ -38,7 +38,7 @@ test('timeout gives up after that time, says so, and aborts the call', async () 
   await expect(timeout(() => 1, undefined as never)).rejects.toThrow('timeoutMs must be');
 });
 
-test('timeouts count by the timers that there are when the call is made', async () => {
+test('timeouts use the timers that are installed when the call is made', async () => {
   const guarded = resilient({ timeoutMs: 2_000, attemptsMax: 1 });
   await Promise.all([timeout(() => 1, 2_000), guarded(() => 1)]);
   vi.useFakeTimers();
@@ -47,14 +47,14 @@ test('timeouts count by the timers that there are when the call is made', async 
   expect(await outcomes).toMatchObject([{ reason: { code: 'timed-out' } }, { reason: { code: 'timed-out' } }]);
 });
 
-test('timeouts end also where a test fakes the timers, and not the clock', async () => {
+test('timeouts expire when a test fakes the timers but not the clock', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const outcomes = Promise.allSettled([timeout(never, 2_000), timeout(never, 60_000)]);
   await vi.advanceTimersByTimeAsync(60_300);
   expect(await outcomes).toMatchObject([{ reason: { code: 'timed-out' } }, { reason: { code: 'timed-out' } }]);
 });
 
-test('with a clock that follows them, the fake timers of node:test do', async () => {
+test('timeouts work with the mock timers of node:test if performance.now follows them', async () => {
   mock.timers.enable();
   mock.method(performance, 'now', () => Date.now());
   try {
@@ -70,7 +70,7 @@ test('with a clock that follows them, the fake timers of node:test do', async ()
   }
 });
 
-test('hedge asks once more when no answer comes soon, and the first one counts', async () => {
+test('hedge starts a second attempt when the first is slow, and returns the first result', async () => {
   const attempts: AbortSignal[] = [];
   const answer = await simulated((env) =>
     hedge(
@@ -86,7 +86,7 @@ test('hedge asks once more when no answer comes soon, and the first one counts',
   expect(await hedge(() => 1, { attemptsMax: 1 })).toBe(1);
 });
 
-test('fallback stands in for an error and for a response that tells of a failure, but not for who gave up', async () => {
+test('fallback handles errors and failed responses, but not an abort', async () => {
   expect(await fallback(down, (failure) => (failure as Error).message)).toBe('down');
   expect(await fallback(busy, (failure) => (failure as Response).status)).toBe(503);
   expect(await fallback(() => 'good', down)).toBe('good');
@@ -97,10 +97,10 @@ test('fallback stands in for an error and for a response that tells of a failure
       () => 'old',
     ),
   ).rejects.toBe(gaveUp);
-  await expect(fallback(down, 'old' as never)).rejects.toThrow('fallback: the other answer must be a function');
+  await expect(fallback(down, 'old' as never)).rejects.toThrow('fallback: handler must be a function');
 });
 
-test('a circuit breaker opens after failures, responses that tell of them included, and says so', async () => {
+test('a circuit breaker opens after errors and failed responses, and then rejects calls', async () => {
   const breaker = circuitBreaker({ failuresInARow: 2, name: 'stock' });
   expect((await breaker(busy)).status).toBe(503);
   await expect(breaker(down)).rejects.toThrow('down');
@@ -112,7 +112,7 @@ test('a circuit breaker opens after failures, responses that tell of them includ
   expect(() => circuitBreaker({ failureRat: 0.5 } as object)).toThrow('did you mean "failureRate"?');
 });
 
-test('a bulkhead makes ten calls at once and lets the others wait', async () => {
+test('a bulkhead runs ten calls concurrently and queues the rest', async () => {
   const ten = bulkhead({ waitersMax: 1 });
   const ends: (() => void)[] = [];
   const calls = Array.from({ length: 11 }, () => ten(() => new Promise<void>((resolve) => void ends.push(resolve))));
@@ -125,7 +125,7 @@ test('a bulkhead makes ten calls at once and lets the others wait', async () => 
   await Promise.all(calls);
 });
 
-test('a rate limit lets calls wait for their turn, and refuses those that would wait too long', async () => {
+test('a rate limiter delays calls, and rejects those that would exceed waitMaxMs', async () => {
   const times = await simulated(async (env) => {
     const gently = rateLimit({ env, perSecond: 2, burst: 1, waitMaxMs: 1_000 });
     const beganAt = env.clock.monotonic();
@@ -135,7 +135,7 @@ test('a rate limit lets calls wait for their turn, and refuses those that would 
   expect(times).toEqual([0, 500, 1000, 'rate-limited']);
 });
 
-test('an adaptive limit gives way when a service gets slower', async () => {
+test('an adaptive limit falls when latency rises', async () => {
   const [before, after] = await simulated(async (env, sleep) => {
     const fitting = adaptiveLimit({ env });
     const load = async (calls: number, ms: number): Promise<void> => {
@@ -151,7 +151,7 @@ test('an adaptive limit gives way when a service gets slower', async () => {
   expect(adaptiveLimit({ concurrentMax: 5 }).limit).toBe(5);
 });
 
-test('resilient tries again within its time, stops asking what is down, and gives the other answer', async () => {
+test('resilient retries within its timeout, opens the circuit and uses the fallback', async () => {
   const seen = await simulated(async (env, sleep) => {
     let asked = 0;
     const api = resilient({
@@ -185,14 +185,14 @@ test('resilient tries again within its time, stops asking what is down, and give
   expect(() => resilient({ breaker: { openMS: 5 } as object })).toThrow('resilient: breaker: unknown "openMS"');
 });
 
-test('an error that is thrown for a wrong call is a rejection, as all others are', async () => {
+test('invalid arguments reject instead of throwing synchronously', async () => {
   for (const guard of [bulkhead(), rateLimit(), circuitBreaker(), adaptiveLimit(), resilient()]) {
     await expect(guard(fetch('data:,') as never)).rejects.toThrow('must be a function, not a promise');
     await expect(guard(() => 1, { signa: 1 } as object)).rejects.toThrow('did you mean "signal"?');
   }
 });
 
-test('a breaker that is to wait for many calls looks at as many', async () => {
+test('the window of a circuit breaker grows to callsMin', async () => {
   const breaker = circuitBreaker({ callsMin: 150 });
   const fail = (): Promise<unknown> => breaker(() => Promise.reject(new Error('away'))).catch(() => undefined);
   for (let calls = 0; calls < 149; calls++) await fail();
@@ -200,11 +200,11 @@ test('a breaker that is to wait for many calls looks at as many', async () => {
   await fail();
   expect(breaker.state).toBe('open');
   expect(() => circuitBreaker({ callsMin: Number.POSITIVE_INFINITY })).toThrow(
-    'circuitBreaker: callsMin must be a whole number from 1 to 1,000,000, not Infinity',
+    'circuitBreaker: callsMin must be an integer from 1 to 1,000,000, not Infinity',
   );
 });
 
-test('a time that was left out is called that', async () => {
+test('a missing timeoutMs is reported as undefined', async () => {
   const none = undefined as never;
   await expect(timeout(() => 1, none)).rejects.toThrow('timeout: timeoutMs must be a number > 0, not undefined');
 });

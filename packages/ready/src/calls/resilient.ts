@@ -14,42 +14,44 @@ import {
   countOrNone,
   positive,
   type Rules,
-  surroundings,
+  runtime,
   text,
 } from '../platform/options.ts';
-import { type InSurroundings, type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 import { BREAKER_RULES, type Breaker, type BreakerOptions, breakerPolicy } from './circuit-breaker.ts';
-import { fallbackPolicy, type OtherAnswer } from './fallback.ts';
+import { type FallbackHandler, fallbackPolicy } from './fallback.ts';
 import { eventsOf, guardOf } from './guard.ts';
 import { ATTEMPT_RULES, type AttemptOptions, retryPolicy } from './retry.ts';
 
-export interface ResilientOptions extends AttemptOptions, InSurroundings {
-  /** Of the service; stands in errors and events. */
+/** Options of {@link resilient}. */
+export interface ResilientOptions extends AttemptOptions, RuntimeOptions {
+  /** Name of the service, used in errors and events. */
   readonly name?: string | undefined;
-  /** For the whole call, with all its attempts and waits. Default 30,000. */
+  /** Timeout of the whole call, including all attempts and delays, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** For each attempt. Default 10,000. */
+  /** Timeout of each attempt, in milliseconds. Default 10,000. */
   readonly attemptTimeoutMs?: number | undefined;
-  /** Attempts that run at once. Default: no bound. */
+  /** Maximum number of concurrent attempts. Unlimited by default. */
   readonly concurrentMax?: number | undefined;
-  /** Attempts that wait for a place; those beyond are refused. Default 1,000. */
+  /** Maximum number of attempts queued because of `concurrentMax`. Further attempts are rejected. Default 1,000. */
   readonly waitersMax?: number | undefined;
-  /** Attempts that are made in a second; the others wait. Default: no bound. */
+  /** Maximum number of attempts per second. Further attempts are delayed. Unlimited by default. */
   readonly perSecond?: number | undefined;
-  /** When it stops asking a service that fails; `false` for never. */
+  /** Options of the circuit breaker, or `false` to disable it. Enabled by default. */
   readonly breaker?: BreakerOptions | false | undefined;
-  /** The answer when all has failed: an old one, a partial one. */
-  readonly fallback?: OtherAnswer<unknown> | undefined;
+  /** Computes a substitute result when the call has failed. None by default. */
+  readonly fallback?: FallbackHandler<unknown> | undefined;
+  /** Listener for the events of all policies. None by default. */
   readonly onEvent?: OnEvent<ResilienceEvent> | undefined;
 }
 
 function breaker(value: unknown): string | undefined {
-  return value === false || (typeof value === 'object' && value !== null) ? undefined : 'an object, or false';
+  return value === false || (typeof value === 'object' && value !== null) ? undefined : 'an object or false';
 }
 
 const RULES: Rules<ResilientOptions> = {
   ...ATTEMPT_RULES,
-  env: surroundings,
+  env: runtime,
   name: text,
   timeoutMs: positive,
   attemptTimeoutMs: positive,
@@ -62,13 +64,20 @@ const RULES: Rules<ResilientOptions> = {
 };
 
 /**
- * Guards all calls of this process to one service: tries again what may pass, within a time, and not at all while the service is down. From outside in: the other answer, the time for the
- * whole call, the attempts, the breaker, the rate, the time for an attempt, the places.
+ * Combines timeouts, retries and a circuit breaker for the calls of this process to one service. Create one per service
+ * and reuse it.
+ *
+ * The policies apply in this order, outermost first: fallback, overall timeout, retry, circuit breaker, rate limit,
+ * attempt timeout, bulkhead.
+ *
+ * @example
+ * const stock = resilient({ name: 'stock', timeoutMs: 2_000 });
+ * const response = await stock(({ signal }) => fetch(url, { signal }));
  */
 export function resilient(options: ResilientOptions = {}): Breaker {
   checkOptions('resilient', options, RULES);
   if (options.breaker) checkOptions('resilient: breaker', options.breaker, BREAKER_RULES);
-  const env = surroundingsOf(options);
+  const env = runtimeOf(options);
   const { onEvent, breaker: settings = {} } = options;
   const circuit =
     settings === false
@@ -82,18 +91,18 @@ export function resilient(options: ResilientOptions = {}): Breaker {
 const named = ({ name }: ResilientOptions, policy: string): string =>
   name === undefined ? policy : `${name}: ${policy}`;
 
-function aroundAttempts(env: Surroundings, options: ResilientOptions): Policy[] {
+function aroundAttempts(env: Runtime, options: ResilientOptions): Policy[] {
   const { timeoutMs = 30_000, attemptsMax, onEvent, fallback } = options;
   const policies: Policy[] = [];
   if (fallback !== undefined) policies.push(fallbackPolicy(fallback, onEvent));
   if (timeoutMs !== Number.POSITIVE_INFINITY)
     policies.push(new Timeout(env, { timeoutMs, name: named(options, 'timeout'), ...eventsOf(onEvent) }));
-  // Others call the same service: while much fails, not all of it is tried again.
+  // All callers share one retry budget, so that retries do not multiply the load on a failing service.
   if (attemptsMax !== 1) policies.push(retryPolicy(env, options, new RetryBudget()));
   return policies;
 }
 
-function aroundEach(env: Surroundings, options: ResilientOptions): Policy[] {
+function aroundEach(env: Runtime, options: ResilientOptions): Policy[] {
   const { attemptTimeoutMs = 10_000, perSecond, concurrentMax, waitersMax = 1_000, onEvent } = options;
   const policies: Policy[] = [];
   if (perSecond !== undefined)
@@ -110,7 +119,7 @@ function aroundEach(env: Surroundings, options: ResilientOptions): Policy[] {
     policies.push(
       new Timeout(env, {
         timeoutMs: attemptTimeoutMs,
-        name: named(options, 'timeout of an attempt'),
+        name: named(options, 'attempt timeout'),
         ...eventsOf(onEvent),
       }),
     );

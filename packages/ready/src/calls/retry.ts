@@ -19,34 +19,42 @@ import {
   duration,
   positive,
   type Rules,
-  surroundings,
+  runtime,
   text,
 } from '../platform/options.ts';
-import type { InSurroundings, Surroundings } from '../platform/surroundings.ts';
-import { GaveUpError } from './gave-up-error.ts';
-import { type Callable, type CallOptions, eventsOf, pipelineOf, told } from './guard.ts';
-import { LastMade } from './last-made.ts';
+import type { Runtime, RuntimeOptions } from '../platform/runtime.ts';
+import { type Callable, type CallOptions, eventsOf, pipelineOf, unwrapFailure } from './guard.ts';
+import { PipelineCache } from './pipeline-cache.ts';
+import { RetriesExhaustedError } from './retries-exhausted-error.ts';
 
-/** How often, and after which waits. */
+/** Options that control the number of attempts and the backoff between them. */
 export interface AttemptOptions {
-  /** The first one included. Default 3. */
+  /** Maximum number of attempts, including the first. Default 3. */
   readonly attemptsMax?: number | undefined;
-  /** The longest wait after the first failure; it doubles with each further one. How long it is within that is drawn by lot. Default 100. */
+  /**
+   * Base delay of the exponential backoff, in milliseconds. The first retry waits a random time up to this value, and
+   * the bound doubles with each retry. Default 100.
+   */
   readonly delayMs?: number | undefined;
-  /** No wait is longer. A service that asks for a longer one (`Retry-After`) is not asked again. Default 20,000. */
+  /** Maximum delay, in milliseconds. If `Retry-After` asks for more, the call is not retried. Default 20,000. */
   readonly delayMaxMs?: number | undefined;
   /**
-   * Whether a failure may pass: an error, or the response that tells of it. Default: lost connections and time-outs, the statuses 408, 429, 502, 503 and 504, and errors that do
-   * not say what they are, unless they are defects as a `TypeError` is.
+   * Decides whether an error or a failed `Response` is retried. By default these are: connection errors, timeouts, the
+   * statuses 408, 429, 502, 503 and 504, and unclassified errors other than programming errors such as `TypeError`.
    */
   readonly isRetryable?: ((failure: unknown, attempt: number) => boolean) | undefined;
-  /** Of the HTTP request. With `POST` or `PATCH`, only what cannot have had an effect is tried again: 429, and connections that were refused. Default `GET`. */
+  /**
+   * HTTP method of the request. With `POST` or `PATCH`, only failures that cannot have had an effect are retried:
+   * status 429 and refused connections. Default `GET`.
+   */
   readonly method?: string | undefined;
 }
 
-export interface RetryOptions extends AttemptOptions, CallOptions, InSurroundings {
-  /** For all attempts together. Default: no end. */
+/** Options of {@link retry}. */
+export interface RetryOptions extends AttemptOptions, CallOptions, RuntimeOptions {
+  /** Timeout of all attempts together, in milliseconds. None by default. */
   readonly timeoutMs?: number | undefined;
+  /** Listener for retries and timeouts. None by default. */
   readonly onEvent?: OnEvent<ResilienceEvent> | undefined;
 }
 
@@ -60,13 +68,13 @@ export const ATTEMPT_RULES: Rules<AttemptOptions> = {
 
 const RULES: Rules<RetryOptions> = {
   ...ATTEMPT_RULES,
-  env: surroundings,
+  env: runtime,
   timeoutMs: positive,
   signal: abortSignal,
   onEvent: callable,
 };
 
-const lastMade: LastMade<RetryOptions, Pipeline> = new LastMade('retry', RULES, (options, env) => {
+const pipelines: PipelineCache<RetryOptions, Pipeline> = new PipelineCache('retry', RULES, (options, env) => {
   const policies: Policy[] = [retryPolicy(env, options)];
   const { timeoutMs, onEvent } = options;
   if (timeoutMs !== undefined && timeoutMs !== Number.POSITIVE_INFINITY)
@@ -75,20 +83,26 @@ const lastMade: LastMade<RetryOptions, Pipeline> = new LastMade('retry', RULES, 
 });
 
 /**
- * Makes a call until it succeeds, three times at most, and waits longer before each further attempt. Gives the answer, or the last response if all told of a failure; rejects with a
- * `GaveUpError` when several attempts are used up. An error that will not pass, and that of an only attempt, is given as it is.
+ * Runs `call` and retries transient failures with exponential backoff and jitter. Makes three attempts by default.
+ *
+ * If the last attempt returns a `Response` with a failure status, that response is returned. If it throws, the call
+ * rejects with a {@link RetriesExhaustedError}. An error that is not retryable, or that came from the only attempt, is
+ * rethrown unchanged.
+ *
+ * @example
+ * const response = await retry(({ signal }) => fetch(url, { signal }), { attemptsMax: 5 });
  */
 export function retry<T>(call: Callable<T>, options: RetryOptions = {}): Promise<T> {
   try {
-    checkFunction('retry', 'what to call', call);
-    return lastMade.of(options).run(call, options);
+    checkFunction('retry', 'call', call);
+    return pipelines.of(options).run(call, options);
   } catch (error) {
     return Promise.reject(error);
   }
 }
 
 export function retryPolicy(
-  env: Surroundings,
+  env: Runtime,
   options: AttemptOptions & Pick<RetryOptions, 'onEvent'>,
   budget?: AttemptBudget,
 ): Retry {
@@ -100,7 +114,7 @@ export function retryPolicy(
     isRetryable:
       isRetryable === undefined
         ? (failure) => isTransient(failure, method)
-        : (failure, attempt) => isRetryable(told(failure), attempt),
+        : (failure, attempt) => isRetryable(unwrapFailure(failure), attempt),
     pushbackMs(failure) {
       const askedMs = pushbackMs(failure) ?? retryAfterMs(failure, env.clock.wall);
       return askedMs === undefined || askedMs <= delayMaxMs ? askedMs : Number.POSITIVE_INFINITY;
@@ -112,11 +126,7 @@ export function retryPolicy(
 }
 
 function lastError(failure: unknown, attempts: number, why: WhyLast): unknown {
-  // A response is given to the caller, and what was not tried again speaks for itself.
-  if (attempts === 1 || why === 'error' || told(failure) !== failure) return failure;
-  return new GaveUpError(
-    attempts,
-    failure,
-    why === 'budget' ? ', because too many calls fail to try them all again' : '',
-  );
+  // Do not wrap a `Response`, a non-retryable error, or the error of a call that was never retried.
+  if (attempts === 1 || why === 'error' || unwrapFailure(failure) !== failure) return failure;
+  return new RetriesExhaustedError(attempts, failure, why === 'budget' ? ' because the retry budget is exhausted' : '');
 }

@@ -2,10 +2,10 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../platform/simulated.fixture.ts';
 import { batched } from './batched.ts';
 import { cached } from './cached.ts';
-import { inTurn } from './in-turn.ts';
+import { keyedMutex } from './keyed-mutex.ts';
 import { singleFlight } from './single-flight.ts';
 
-test('a cache loads once for all who ask, and anew behind while the old answer is still given', async () => {
+test('cached shares one load between callers, and returns a stale value while it reloads', async () => {
   const seen = await simulated(async (env, sleep) => {
     let loads = 0;
     const price = cached(async (name: string) => `${name} ${++loads}`, { env, freshMs: 5_000, staleMs: 60_000 });
@@ -15,14 +15,14 @@ test('a cache loads once for all who ask, and anew behind while the old answer i
     answers.push(await price('tea'));
     await sleep(1);
     answers.push(await price('tea'));
-    price.forget('tea');
+    price.invalidate('tea');
     answers.push(await price('tea'), await price('milk'));
     return { answers, size: price.size };
   });
   expect(seen).toEqual({ answers: ['tea 1', 'tea 1', 'tea 1', 'tea 1', 'tea 2', 'tea 3', 'milk 4'], size: 2 });
 });
 
-test('an older answer stands in for a failure, and the listener is told', async () => {
+test('a stale value is returned when loading fails, and an event is emitted', async () => {
   vi.useFakeTimers();
   try {
     const events: unknown[] = [];
@@ -42,7 +42,7 @@ test('an older answer stands in for a failure, and the listener is told', async 
   }
 });
 
-test('each who asks at the same time gets a response whose body he can read', async () => {
+test('concurrent callers each get a Response with a readable body', async () => {
   let calls = 0;
   const page = singleFlight(async (path: string) => {
     calls += 1;
@@ -55,7 +55,7 @@ test('each who asks at the same time gets a response whose body he can read', as
   expect(await Promise.all([config(), config()])).toEqual([3, 3]);
 });
 
-test('who gives up leaves a shared call, which is aborted with the last of them', async () => {
+test('a shared call is aborted only when its last caller aborts', async () => {
   const [one, other] = [new AbortController(), new AbortController()];
   let signal!: AbortSignal;
   const user = singleFlight((_id: number, context) => {
@@ -72,8 +72,8 @@ test('who gives up leaves a shared call, which is aborted with the last of them'
   expect(signal.aborted).toBe(true);
 });
 
-test('calls for one key are made one after the other, also when who asked has left', async () => {
-  const turns = inTurn();
+test('keyedMutex runs the calls for one key in sequence, even after a caller aborts', async () => {
+  const mutex = keyedMutex();
   const log: string[] = [];
   const ends: (() => void)[] = [];
   const work = (name: string) => async (): Promise<void> => {
@@ -82,25 +82,25 @@ test('calls for one key are made one after the other, also when who asked has le
     log.push(`${name} ends`);
   };
   const gone = new AbortController();
-  const first = turns('order:7', work('first'), gone);
-  const second = turns('order:7', work('second'));
-  const other = turns('order:8', work('other'));
+  const first = mutex('order:7', work('first'), gone);
+  const second = mutex('order:7', work('second'));
+  const other = mutex('order:8', work('other'));
   gone.abort(new Error('enough'));
   await expect(first).rejects.toThrow('enough');
   expect(log).toEqual(['first begins', 'other begins']);
-  expect(turns.size).toBe(2);
+  expect(mutex.size).toBe(2);
   ends[0]!();
   ends[1]!();
   await other;
   ends[2]!();
   await second;
   expect(log.slice(2)).toEqual(['first ends', 'other ends', 'second begins', 'second ends']);
-  expect(turns.size).toBe(0);
-  await expect(turns('order:7', () => 1, { signal: gone.signal })).rejects.toThrow('enough');
-  expect(turns.size).toBe(0);
+  expect(mutex.size).toBe(0);
+  await expect(mutex('order:7', () => 1, { signal: gone.signal })).rejects.toThrow('enough');
+  expect(mutex.size).toBe(0);
 });
 
-test('what comes while a batch is under way is the next batch', async () => {
+test('items that arrive while a batch is in flight form the next batch', async () => {
   const batches: number[][] = [];
   const double = batched(async (items: readonly number[]) => {
     batches.push([...items]);
@@ -112,20 +112,20 @@ test('what comes while a batch is under way is the next batch', async () => {
   const insert = batched(async (_rows: readonly string[]) => {});
   expect(await insert('row')).toBe(undefined);
   const wrong = batched(async (_rows: readonly string[]) => [1, 2]);
-  await expect(wrong('row')).rejects.toThrow('an answer for each of 1 items, in their order, not 2');
+  await expect(wrong('row')).rejects.toThrow('one result for each of the 1 items, in order, but returned 2');
 });
 
-test('who waits for a batch with one response for all gets one whose body he can read', async () => {
+test('when a batch returns one Response, each caller gets a readable body', async () => {
   const insert = batched(async (rows: string[]) => new Response(`${rows.splice(0).length} rows`));
   const answers = await Promise.all(['tea', 'milk'].map(insert));
   expect(await Promise.all(answers.map((answer) => answer.text()))).toEqual(['2 rows', '2 rows']);
 });
 
-test('a key that may be left out can be', async () => {
+test('an optional key can be omitted', async () => {
   const load = async (id?: string): Promise<string> => id ?? 'all';
   expect([await cached(load)(), await cached(load)('a')]).toEqual(['all', 'a']);
   expect([await singleFlight(load)(), await singleFlight(load)('a')]).toEqual(['all', 'a']);
   const user = cached(async (id: string) => id);
-  // @ts-expect-error: it needs its key.
+  // @ts-expect-error: the key is required.
   expect(await user()).toBe(undefined);
 });

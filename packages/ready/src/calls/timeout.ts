@@ -1,13 +1,15 @@
 import { type Pipeline, type ResilienceEvent, Timeout } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
-import { abortSignal, callable, checkFunction, positive, type Rules, surroundings, text } from '../platform/options.ts';
-import type { InSurroundings } from '../platform/surroundings.ts';
-import { type Callable, type CallOptions, eventsOf, given, pipelineOf } from './guard.ts';
-import { LastMade } from './last-made.ts';
+import { abortSignal, callable, checkFunction, positive, type Rules, runtime, text } from '../platform/options.ts';
+import type { RuntimeOptions } from '../platform/runtime.ts';
+import { type Callable, type CallOptions, definedOnly, eventsOf, pipelineOf } from './guard.ts';
+import { PipelineCache } from './pipeline-cache.ts';
 
-export interface TimeoutOptions extends CallOptions, InSurroundings {
-  /** Stands in the error. Default `timeout`. */
+/** Options of {@link timeout}. */
+export interface TimeoutOptions extends CallOptions, RuntimeOptions {
+  /** Name used in errors and events. Default `timeout`. */
   readonly name?: string | undefined;
+  /** Listener for the events of this policy. None by default. */
   readonly onEvent?: OnEvent<ResilienceEvent> | undefined;
 }
 
@@ -17,32 +19,38 @@ interface Timed extends TimeoutOptions {
 
 const RULES: Rules<Timed> = {
   timeoutMs: positive,
-  env: surroundings,
+  env: runtime,
   signal: abortSignal,
   name: text,
   onEvent: callable,
 };
 
-const lastMade: LastMade<Timed, Pipeline> = new LastMade('timeout', RULES, ({ timeoutMs, name, onEvent }, env) =>
-  pipelineOf(
-    env,
-    timeoutMs === Number.POSITIVE_INFINITY
-      ? []
-      : [new Timeout(env, { timeoutMs, ...given({ name }), ...eventsOf(onEvent) })],
-  ),
+const pipelines: PipelineCache<Timed, Pipeline> = new PipelineCache(
+  'timeout',
+  RULES,
+  ({ timeoutMs, name, onEvent }, env) =>
+    pipelineOf(
+      env,
+      timeoutMs === Number.POSITIVE_INFINITY
+        ? []
+        : [new Timeout(env, { timeoutMs, ...definedOnly({ name }), ...eventsOf(onEvent) })],
+    ),
 );
 
 /**
- * Waits for an answer no longer than that. Then it rejects with a `ResilienceError` whose `code` is `timed-out`, and the call's signal is aborted; what the call has done until then is
- * not undone.
+ * Runs `call` with a timeout in milliseconds. When it expires, the call's signal is aborted and the promise rejects
+ * with a `ResilienceError` whose `code` is `timed-out`. The operation may still have taken effect.
+ *
+ * @example
+ * const response = await timeout(({ signal }) => fetch(url, { signal }), 2_000);
  */
 export function timeout<T>(call: Callable<T>, timeoutMs: number, options: TimeoutOptions = {}): Promise<T> {
   try {
-    checkFunction('timeout', 'what to call', call);
-    // To options, undefined is a default; here there is none.
+    checkFunction('timeout', 'call', call);
+    // Option validation accepts undefined as "use the default", but this argument has no default.
     if (timeoutMs === undefined)
       throw new TypeError(`timeout: timeoutMs must be ${positive(timeoutMs)}, not undefined`);
-    return lastMade.of({ ...options, timeoutMs }).run(call, options);
+    return pipelines.of({ ...options, timeoutMs }).run(call, options);
   } catch (error) {
     return Promise.reject(error);
   }

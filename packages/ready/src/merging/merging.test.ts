@@ -1,13 +1,13 @@
 import { describe, expect, test, vi } from 'vitest';
 import { counter, type Shared, sharedMap, sharedSet, sharedText } from './index.ts';
 
-/** Each tells the others what it has not told yet. */
+/** Sends each replica's pending changes to all the others. */
 function exchange(...replicas: readonly Shared[]): void {
-  const told = replicas.map((replica) => replica.changes());
-  for (const replica of replicas) for (const changes of told) replica.merge(changes);
+  const delta = replicas.map((replica) => replica.changes());
+  for (const replica of replicas) for (const changes of delta) replica.merge(changes);
 }
 
-test('whoever has merged the same changes has the same, whoever was offline', () => {
+test('replicas converge after concurrent offline edits', () => {
   const [ann, ben] = [sharedText(), sharedText()];
   ann.insert(0, 'tea');
   exchange(ann, ben);
@@ -17,7 +17,7 @@ test('whoever has merged the same changes has the same, whoever was offline', ()
   expect([ann.value, ben.value]).toEqual(['green tea and milk', 'green tea and milk']);
 });
 
-test('changes are told once, and the first time everything is', () => {
+test('changes() returns the whole state first, and then each change once', () => {
   const likes = counter();
   likes.add(5);
   const restarted = counter({ saved: likes.save() });
@@ -31,7 +31,7 @@ test('changes are told once, and the first time everything is', () => {
   expect(other.value).toBe(4);
 });
 
-test('two that begin from one saved state, under one name, lose nothing', () => {
+test('two replicas with the same saved state and name lose no updates', () => {
   const likes = counter({ name: 'phone' });
   likes.add(1);
   const saved = likes.save();
@@ -42,7 +42,7 @@ test('two that begin from one saved state, under one name, lose nothing', () => 
   expect([one.value, copy.value]).toEqual([111, 111]);
 });
 
-test('an old state that was restored from a backup takes nothing away, and its changes count', () => {
+test('a replica restored from an old backup removes nothing, and its new changes apply', () => {
   const tags = sharedSet();
   tags.add('a');
   const backup = tags.save();
@@ -57,8 +57,8 @@ test('an old state that was restored from a backup takes nothing away, and its c
   ]);
 });
 
-describe('a shared set', () => {
-  test('keeps what one removes while another adds it', () => {
+describe('sharedSet', () => {
+  test('an add wins over a concurrent delete', () => {
     const [ann, ben] = [sharedSet(), sharedSet()];
     ann.add('milk');
     exchange(ann, ben);
@@ -74,13 +74,13 @@ describe('a shared set', () => {
   });
 });
 
-describe('a shared map', () => {
-  test('gives a later change, and of two at once the one whose clock shows more, beside the other', () => {
+describe('sharedMap', () => {
+  test('a causally later write wins; concurrent writes are all kept, ordered by wall-clock time', () => {
     vi.useFakeTimers({ now: 2_000_000 });
     try {
       const [ann, ben] = [sharedMap(), sharedMap()];
       ann.set('color', 'green');
-      // Its clock is behind, but it knows what it replaces.
+      // This write has an earlier wall-clock time, but it has seen the value that it replaces.
       vi.setSystemTime(1_000_000);
       exchange(ann, ben);
       ben.set('color', 'blue');
@@ -96,7 +96,7 @@ describe('a shared map', () => {
       vi.useRealTimers();
     }
   });
-  test('takes what JSON can hold, as it was when it was set', () => {
+  test('accepts only JSON values, and copies them', () => {
     const profile = sharedMap();
     const address = { city: 'Ulm' };
     profile.set('address', address);
@@ -111,8 +111,8 @@ describe('a shared map', () => {
   });
 });
 
-describe('a shared text', () => {
-  test('can be told what it shall be, and changes only where it differs', () => {
+describe('sharedText', () => {
+  test('set() edits only the part that differs', () => {
     const [ann, ben] = [sharedText(), sharedText()];
     ann.set('buy 🍎 today');
     exchange(ann, ben);
@@ -123,7 +123,7 @@ describe('a shared text', () => {
     ann.delete(0, 4);
     expect(ann.length).toBe(ann.value.length);
   });
-  test('gets to every text that it shall be', () => {
+  test('set() produces exactly the given text', () => {
     const note = sharedText();
     for (const value of ['aab', 'ab', 'aaab', '', '😀😁', '😁', '😀😀😁', '😀x😁', 'x']) {
       note.set(value);
@@ -132,9 +132,11 @@ describe('a shared text', () => {
   });
 });
 
-test('what is no change of the same thing is refused', () => {
-  expect(() => counter().merge(sharedSet().save())).toThrow('counter: these bytes are not what another counter gave');
-  expect(() => counter().merge('text' as never)).toThrow("once its binaryType is 'arraybuffer'");
+test('merge() rejects the state of another type, and values that are not bytes', () => {
+  expect(() => counter().merge(sharedSet().save())).toThrow(
+    'counter: the bytes are not the output of save() or changes() of a counter',
+  );
+  expect(() => counter().merge('text' as never)).toThrow("set binaryType to 'arraybuffer'");
   const likes = counter();
   likes.add(2);
   const { buffer } = likes.save();

@@ -1,74 +1,82 @@
 /**
- * What the shared values have in common: a state that is here, who changes it here, and what the others have not been told yet.
+ * The base of the CRDT types: the local state, the replica's id, and the changes that have not been sent yet.
  *
- * Two replicas that write under one name lose changes: each takes the other's for one that it has seen. So a name is used by one replica, once: whatever it is called,
- * random characters follow, drawn anew whenever it begins, also from a state that was saved. A copied or restored state is then harmless. The price is a name
- * kept for good, some twenty bytes, for each beginning after which something was changed.
+ * Two replicas with the same id would lose updates, because each would mistake the other's changes for ones it has
+ * already seen. So every replica gets a new random suffix, even when it starts from a saved state. This makes copying
+ * or restoring a state safe. The cost is about 20 bytes, kept permanently, for each replica that makes a change.
  */
 import { type Crdt, decodeCrdt, encodeCrdt } from '@quorate/patterns/crdt';
 import { type Bytes, bytes, bytesReceived } from '../platform/bytes.ts';
-import { checkOptions, type Rules, surroundings, text } from '../platform/options.ts';
+import { checkOptions, type Rules, runtime, text } from '../platform/options.ts';
 import { randomName } from '../platform/random-name.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
-export interface SharedOptions extends InSurroundings {
-  /** What `save` gave, here or elsewhere: begins with that. */
+/** Options of a CRDT replica. */
+export interface SharedOptions extends RuntimeOptions {
+  /** Initial state, as returned by `save()` on any replica. Empty by default. */
   readonly saved?: Uint8Array | undefined;
-  /** Who makes the changes here, for those who look into the state. Two may have the same: random characters follow it. Default: only these. */
+  /**
+   * A label that identifies this replica in the state, for debugging. It need not be unique, because a random suffix is
+   * added. None by default.
+   */
   readonly name?: string | undefined;
 }
 
-/** What all shared values can do. */
+/** The replication methods of every CRDT type. The application transports the bytes between replicas. */
 export interface Shared {
-  /** What the others have not been told yet: the first time everything there is, then what was changed here since the last time. Send it to all of them. */
+  /**
+   * Returns the local changes since the previous call. The first call returns the whole state. Send the result to every
+   * other replica.
+   */
   changes(): Bytes;
   /**
-   * Takes in what another's `changes` or `save` gave, in any order, as often as it comes. False when nothing of it was new. Who forwards it to others sends on what
-   * was received.
+   * Merges the output of another replica's `changes()` or `save()`. Order and duplicates do not matter. Returns false
+   * if it contained nothing new. Merged changes do not appear in `changes()`; to relay them, forward the received
+   * bytes.
    */
   merge(received: Uint8Array | ArrayBuffer): boolean;
-  /** Everything: to be stored, and to be sent to those who join, or were away. */
+  /** Returns the whole state. Store it, or send it to a replica that is new or has missed changes. */
   save(): Bytes;
 }
 
-const RULES: Rules<SharedOptions> = { env: surroundings, saved: bytes, name: text };
+const RULES: Rules<SharedOptions> = { env: runtime, saved: bytes, name: text };
 
 export class Replica<S> {
-  readonly #form: string;
+  readonly #functionName: string;
   readonly #type: Crdt<S>;
   readonly actor: string;
   state: S;
-  /** Until the others have been told everything once, nothing needs to be gathered. */
-  #hasTold = false;
-  /** What was changed here since. */
-  #untold: S | undefined;
+  /** Whether `changes()` has been called. Its first call returns the whole state, so no delta is needed until then. */
+  #hasSentState = false;
+  /** The local changes since the last call of `changes()`. */
+  #unsent: S | undefined;
 
-  constructor(form: string, type: Crdt<S>, options: SharedOptions) {
-    checkOptions(form, options, RULES);
+  constructor(functionName: string, type: Crdt<S>, options: SharedOptions) {
+    checkOptions(functionName, options, RULES);
     const { saved, name } = options;
-    this.#form = form;
+    this.#functionName = functionName;
     this.#type = type;
-    const random = randomName(surroundingsOf(options).random.stream('replica'));
+    const random = randomName(runtimeOf(options).random.stream('replica'));
     this.actor = name === undefined ? random : `${name}~${random}`;
     this.state = saved === undefined ? type.empty : this.#read(saved);
   }
 
-  /** Makes a change that was worked out from `state`. */
+  /** Applies a local change. `delta` must have been computed from the current `state`. */
   change(delta: S): void {
     this.state = this.#type.merge(this.state, delta);
-    if (this.#hasTold) this.#untold = this.#untold === undefined ? delta : this.#type.merge(this.#untold, delta);
+    if (this.#hasSentState) this.#unsent = this.#unsent === undefined ? delta : this.#type.merge(this.#unsent, delta);
   }
 
   changes(): Bytes {
-    const told = this.#hasTold ? (this.#untold ?? this.#type.empty) : this.state;
-    this.#hasTold = true;
-    this.#untold = undefined;
-    return encodeCrdt(this.#type, told) as Bytes;
+    const delta = this.#hasSentState ? (this.#unsent ?? this.#type.empty) : this.state;
+    this.#hasSentState = true;
+    this.#unsent = undefined;
+    return encodeCrdt(this.#type, delta) as Bytes;
   }
 
   merge(received: Uint8Array | ArrayBuffer): boolean {
     const before = this.state;
-    this.state = this.#type.merge(before, this.#read(bytesReceived(this.#form, received)));
+    this.state = this.#type.merge(before, this.#read(bytesReceived(this.#functionName, received)));
     return this.state !== before;
   }
 
@@ -80,7 +88,10 @@ export class Replica<S> {
     try {
       return decodeCrdt(this.#type, from);
     } catch (error) {
-      throw new TypeError(`${this.#form}: these bytes are not what another ${this.#form} gave`, { cause: error });
+      throw new TypeError(
+        `${this.#functionName}: the bytes are not the output of save() or changes() of a ${this.#functionName}`,
+        { cause: error },
+      );
     }
   }
 }

@@ -1,34 +1,49 @@
 import { type Codec, type Dated, dated, jsonCodec, latestFirst, mvRegister, orMap } from '@quorate/patterns/crdt';
-import { surroundingsOf } from '../platform/surroundings.ts';
+import { runtimeOf } from '../platform/runtime.ts';
 import { frozenJson, type Json } from './json.ts';
 import { Replica, type Shared, type SharedOptions } from './replica.ts';
 
+/** A replica of a map CRDT. Iteration is in key order. */
 export interface SharedMap<V> extends Shared, Iterable<[key: string, value: V]> {
-  /** All of it as an object. */
+  /** The entries as a plain object. */
   readonly value: Record<string, V>;
+  /** The number of keys. */
   readonly size: number;
-  /** Frozen: to change it, set the key again. */
+  /** Returns the value of `key`. It is frozen; call `set` to change it. */
   get(key: string): V | undefined;
-  /** What was set by those who did not know of each other, the one that `get` gives first; the next `set` replaces them all. */
+  /**
+   * Returns all values that were set concurrently, starting with the one `get` returns. The next `set` replaces them
+   * all.
+   */
   getAll(key: string): V[];
+  /** Returns whether `key` has a value. */
   has(key: string): boolean;
+  /** Stores a copy of `value`. Throws if it is not a JSON value. */
   set(key: string, value: V): void;
+  /** Removes `key`. A concurrent `set` on another replica wins. */
   delete(key: string): void;
 }
 
-/** Copied, frozen and checked when it is set. */
+/** Stores values without copying them: `set` has already copied, frozen and validated them. */
 const writtenCodec: Codec<Dated<Json>> = { ...dated(jsonCodec), keep: (written) => written };
 const register = mvRegister(writtenCodec);
 const type = orMap(register);
 
 /**
- * Values by name that many may change at once, whoever is offline: changes count at once in this process, and whoever has merged the same ones has the same map. A later change
- * replaces those that it knew of; of two that did not know of each other, the one whose clock showed more is given, and the other one is kept beside it. A
- * value is anything that JSON can hold, and is changed as a whole.
+ * Creates a replica of a map CRDT with JSON values. Changes apply locally at once, also offline. Replicas that have
+ * merged the same changes have the same entries.
+ *
+ * A write replaces the whole value, and every earlier write that its replica has seen. Of concurrent writes, `get`
+ * returns the one with the latest wall-clock time, and `getAll` returns all.
+ *
+ * @example
+ * const profile = sharedMap();
+ * profile.set('theme', 'dark');
+ * socket.send(profile.changes());
  */
 export function sharedMap<V = Json>(options: SharedOptions = {}): SharedMap<V> {
   const replica = new Replica('sharedMap', type, options);
-  const { clock } = surroundingsOf(options);
+  const { clock } = runtimeOf(options);
   const getAll = (key: string): V[] => {
     const found = type.get(replica.state, key);
     if (found === undefined) return [];

@@ -1,19 +1,30 @@
 import { orSet } from '@quorate/patterns/crdt';
 import { Replica, type Shared, type SharedOptions } from './replica.ts';
 
+/** A replica of a set CRDT. Iteration is in sorted order. */
 export interface SharedSet extends Shared, Iterable<string> {
-  /** Sorted. */
+  /** The elements, sorted. */
   readonly value: string[];
+  /** The number of elements. */
   readonly size: number;
+  /** Returns whether the set contains `element`. */
   has(element: string): boolean;
+  /** Adds `element`. */
   add(element: string): void;
+  /** Removes `element`. A concurrent `add` on another replica wins. */
   delete(element: string): void;
+  /** Removes all elements that this replica has seen. */
   clear(): void;
 }
 
 /**
- * A set of texts that many may change at once, whoever is offline: changes count at once in this process, and whoever has merged the same ones has the same set. An element that
- * one removes while another adds it stays.
+ * Creates a replica of a set CRDT of strings (observed-remove set). Changes apply locally at once, also offline.
+ * Replicas that have merged the same changes have the same elements. An add wins over a concurrent delete.
+ *
+ * @example
+ * const tags = sharedSet();
+ * tags.add('urgent');
+ * socket.send(tags.changes());
  */
 export function sharedSet(options: SharedOptions = {}): SharedSet {
   const replica = new Replica('sharedSet', orSet, options);

@@ -1,19 +1,30 @@
 import { changedPart, text } from '@quorate/patterns/crdt';
 import { Replica, type Shared, type SharedOptions } from './replica.ts';
 
+/** A replica of a text CRDT. */
 export interface SharedText extends Shared {
+  /** The current text. */
   readonly value: string;
+  /** The length in UTF-16 code units. */
   readonly length: number;
-  /** Before the character at `index`, counted as in strings. */
+  /** Inserts text before position `index`, counted in UTF-16 code units. */
   insert(index: number, inserted: string): void;
+  /** Deletes `count` code units, starting at `index`. */
   delete(index: number, count: number): void;
-  /** Makes it this text, by changing only the part in which it differs: for a field that says no more than what it holds now. */
+  /**
+   * Replaces the text, editing only the part that differs. Suits an input field that reports only its current value.
+   */
   set(value: string): void;
 }
 
 /**
- * A text that many may edit at once, whoever is offline: edits count at once in this process, and whoever has merged the same ones has the same text. What two write at the same
- * place stands one behind the other, each in one piece.
+ * Creates a replica of a text CRDT for collaborative editing. Edits apply locally at once, also offline. Replicas that
+ * have merged the same changes have the same text. Concurrent insertions at one position are not interleaved.
+ *
+ * @example
+ * const note = sharedText();
+ * note.insert(0, 'Buy tea');
+ * socket.send(note.changes());
  */
 export function sharedText(options: SharedOptions = {}): SharedText {
   const replica = new Replica('sharedText', text, options);

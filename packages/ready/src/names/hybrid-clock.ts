@@ -5,37 +5,55 @@ import {
   hybridFromText,
   hybridToText,
 } from '@quorate/patterns/time';
-import { checkOptions, positive, type Rules, surroundings } from '../platform/options.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { checkOptions, positive, type Rules, runtime } from '../platform/options.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
-export interface HybridClockOptions extends InSurroundings {
-  /** How far the time of others may be ahead of this clock. What is further is refused: one wrong clock would drag all others along. Default 60,000. */
+/** Options of {@link hybridClock}. */
+export interface HybridClockOptions extends RuntimeOptions {
+  /**
+   * How far a received timestamp may be ahead of the local clock, in milliseconds. Later timestamps are rejected, so
+   * that one wrong clock cannot advance all the others. Default 60,000.
+   */
   readonly aheadMaxMs?: number | undefined;
 }
 
-/** Its times are text of 16 characters that sorts as they do. They stay close to what clocks show. */
+/**
+ * A hybrid logical clock. Its timestamps are 16-character strings that sort in order and stay close to wall-clock time.
+ */
 export interface HybridClock {
-  /** The time of something that happens here now: later than all that this clock has given or been told. */
+  /** Returns a timestamp for a local event. It is later than every timestamp this clock has returned or received. */
   now(): string;
-  /** The time of receiving something that others sent at `time`: later than that, and than all here. Throws when `time` is too far ahead. */
+  /**
+   * Returns a timestamp for the receipt of a message sent at `time`. It is later than `time` and than every earlier
+   * local timestamp. Throws a `RangeError` if `time` is more than `aheadMaxMs` ahead.
+   */
   after(time: string): string;
-  /** Milliseconds since 1970, as clocks showed about then: for `new Date`. */
+  /** Returns the wall-clock part of a timestamp, in milliseconds since the Unix epoch. */
   millisecondsOf(time: string): number;
 }
 
-const RULES: Rules<HybridClockOptions> = { env: surroundings, aheadMaxMs: positive };
+const RULES: Rules<HybridClockOptions> = { env: runtime, aheadMaxMs: positive };
 
-/** Tells times that keep the order of cause and effect, in this process and between all that pass them on, though no two clocks agree and each may be set back. */
+/**
+ * Creates a hybrid logical clock. Its timestamps preserve causal order across processes that exchange them, even if
+ * their clocks are skewed or are set back.
+ *
+ * @example
+ * const clock = hybridClock();
+ * const sentAt = clock.now();
+ * const receivedAt = clock.after(message.sentAt);
+ */
 export function hybridClock(options: HybridClockOptions = {}): HybridClock {
   checkOptions('hybridClock', options, RULES);
   const { aheadMaxMs = 60_000 } = options;
-  const { clock: source } = surroundingsOf(options);
+  const { clock: source } = runtimeOf(options);
   const clock = new Clock({ maxOffsetMs: aheadMaxMs });
   const given = (time: HybridTimestamp | HybridRefusal): string => {
     if (time.kind === 'timestamp') return hybridToText(time);
-    if (time.why !== 'ahead') throw new RangeError('hybridClock: the clock shows a time beyond the year 10889');
+    if (time.why !== 'ahead')
+      throw new RangeError('hybridClock: the system time is after the year 10889, which a timestamp cannot represent');
     throw new RangeError(
-      `hybridClock: the time received is ${time.aheadMs} ms ahead of this clock, more than aheadMaxMs (${aheadMaxMs}); one of the two clocks is wrong`,
+      `hybridClock: the received timestamp is ${time.aheadMs} ms ahead of this clock, more than aheadMaxMs (${aheadMaxMs}); check the system time on both machines`,
     );
   };
   return {
@@ -48,6 +66,6 @@ export function hybridClock(options: HybridClockOptions = {}): HybridClock {
 function read(time: string): HybridTimestamp {
   const read = typeof time === 'string' ? hybridFromText(time) : undefined;
   if (read === undefined)
-    throw new TypeError(`hybridClock: a time must be the text that a hybrid clock gave, not ${JSON.stringify(time)}`);
+    throw new TypeError(`hybridClock: expected a timestamp from a hybrid clock, not ${JSON.stringify(time)}`);
   return read;
 }

@@ -12,7 +12,7 @@ describe.each([
   ['uuidv7', () => uuidv7, /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/],
   ['snowflake', () => snowflake({ worker: 3 }), /^\d{19}$/],
 ] as const)('%s', (_name, makerOf, shape) => {
-  test('gives ids that grow, also when the clock is set back by years', () => {
+  test('ids increase, even when the clock is set back by years', () => {
     const next = makerOf();
     const ids = Array.from({ length: 10_000 }, () => next());
     vi.setSystemTime(Date.UTC(2001, 0, 1));
@@ -25,25 +25,27 @@ describe.each([
 });
 
 describe('snowflake', () => {
-  test('makes no id twice, though it was asked for twice with the same number', () => {
+  test('two generators with the same worker id produce no duplicates', () => {
     const ids = Array.from({ length: 100 }, () => snowflake({ worker: 7 })());
     expect(new Set(ids).size).toBe(100);
     expect(isAscending(ids)).toBe(true);
   });
-  test('goes on after an id that was made before, whatever the clock shows', () => {
+  test('ids are greater than `after`, regardless of the clock', () => {
     const last = snowflake({ worker: 8 })();
     vi.setSystemTime(Date.UTC(2029, 0, 1));
     const next = snowflake({ worker: 9, after: last });
     expect(isAscending([last, next(), next()])).toBe(true);
   });
-  test('wants a number, for there is none that two processes would not share', () => {
-    expect(() => snowflake({} as { worker: number })).toThrow('snowflake: worker must be given, a whole number from 0');
-    expect(() => snowflake({ worker: 1024 })).toThrow('that no other process has, not 1024');
+  test('requires a valid worker id', () => {
+    expect(() => snowflake({} as { worker: number })).toThrow(
+      'snowflake: worker is required and must be an integer from 0',
+    );
+    expect(() => snowflake({ worker: 1024 })).toThrow('that no other process uses, not 1024');
   });
 });
 
-describe('a hybrid clock', () => {
-  test('gives a later time than that which it is told, though its own clock is behind', () => {
+describe('hybridClock', () => {
+  test('after() is later than the received timestamp, even when the local clock is behind', () => {
     const [ahead, behind] = [hybridClock(), hybridClock()];
     vi.setSystemTime(Date.UTC(2030, 0, 1) + 30_000);
     const sent = ahead.now();
@@ -52,21 +54,21 @@ describe('a hybrid clock', () => {
     expect(isAscending(times)).toBe(true);
     expect(behind.millisecondsOf(times[3]!)).toBe(Date.UTC(2030, 0, 1) + 30_000);
   });
-  test('refuses a time that only a wrong clock shows', () => {
+  test('rejects a timestamp that is malformed or too far ahead', () => {
     const sent = hybridClock().now();
     vi.setSystemTime(Date.UTC(2029, 0, 1));
     expect(() => hybridClock().after(sent)).toThrow('ms ahead of this clock, more than aheadMaxMs (60000)');
-    expect(() => hybridClock().after('noon')).toThrow('a time must be the text that a hybrid clock gave, not "noon"');
+    expect(() => hybridClock().after('noon')).toThrow('expected a timestamp from a hybrid clock, not "noon"');
   });
 });
 
-test('in a simulation, ids come from its clock and its chance', async () => {
+test('in a simulation, ids use its clock and random source', async () => {
   vi.useRealTimers();
   const made = (): Promise<string[]> => simulated(async (env) => [ulid({ env }), ulid({ env }), uuidv7({ env })]);
   expect(await made()).toEqual(await made());
 });
 
-test('each row gets an id', () => {
+test('id functions can be passed to Array.map', () => {
   const rows = [{ name: 'tea' }, { name: 'milk' }];
   expect(new Set([...rows.map(ulid), ...rows.map(uuidv7)]).size).toBe(4);
 });

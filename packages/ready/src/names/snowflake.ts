@@ -1,45 +1,56 @@
 import { WallTime } from '@quorate/patterns/base';
 import { type ClockPolicy, Snowflake, SnowflakeId, snowflakeParts, TWITTER_LAYOUT } from '@quorate/patterns/ids';
-import { checkOptions, type Rules, surroundings } from '../platform/options.ts';
-import { type InSurroundings, type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { checkOptions, type Rules, runtime } from '../platform/options.ts';
+import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
-export interface SnowflakeOptions extends InSurroundings {
-  /** The number of this process, from 0 to 1,023. No other process may have it at the same time: two that have make the same ids. */
+/** Options of {@link snowflake}. */
+export interface SnowflakeOptions extends RuntimeOptions {
+  /**
+   * The worker id of this process, from 0 to 1,023. Required. Two processes that use the same worker id at the same
+   * time generate duplicate ids.
+   */
   readonly worker: number;
-  /** An id that a process with this number made before: all that follow are greater, also when the clock was set back since. */
+  /** An id generated earlier with this worker id. New ids are greater than it, even if the clock has been set back. */
   readonly after?: string | undefined;
 }
 
-const EXPECTED = 'a whole number from 0 to 1,023 that no other process has';
+const EXPECTED = 'an integer from 0 to 1,023 that no other process uses';
 const RULES: Rules<SnowflakeOptions> = {
-  env: surroundings,
+  env: runtime,
   worker: (value) =>
     Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 1023 ? undefined : EXPECTED,
   after: (value) =>
-    typeof value === 'string' && SnowflakeId.parse(value) !== undefined ? undefined : 'an id made before',
+    typeof value === 'string' && SnowflakeId.parse(value) !== undefined
+      ? undefined
+      : 'a previously generated Snowflake id',
 };
 
-/** Of each `Env` and number there is one, which all share that ask for it: two would make the same ids. */
-const shared = new WeakMap<Surroundings, Map<number, { generator: Snowflake }>>();
+/** One generator per runtime and worker id. Two generators with the same worker id would produce duplicates. */
+const shared = new WeakMap<Runtime, Map<number, { generator: Snowflake }>>();
 
 /**
- * Makes ids of 64 bits, as decimal text that fits a database's `bigint`: each greater than all that this process has made with its number, also when the clock was set back,
- * and never one that a process with another number makes. They begin with the time.
+ * Returns a generator of 64-bit Snowflake ids, as decimal strings that fit a `bigint` column. The ids start with a
+ * timestamp and increase within the process, even if the clock is set back. Different worker ids never collide.
+ *
+ * @example
+ * const nextId = snowflake({ worker: 7 });
+ * const id = nextId();
  */
 export function snowflake(options: SnowflakeOptions): () => string {
-  // There is no default that two processes would not share.
-  if (options?.worker === undefined) throw new TypeError(`snowflake: worker must be given, ${EXPECTED}`);
+  // There is no default, because every process would get the same one.
+  if (options?.worker === undefined) throw new TypeError(`snowflake: worker is required and must be ${EXPECTED}`);
   checkOptions('snowflake', options, RULES);
-  const env = surroundingsOf(options);
+  const env = runtimeOf(options);
   const one = sharedOne(env, options);
   return () => {
     const id = one.generator.next(WallTime.of(Math.max(TWITTER_LAYOUT.epochMs, env.clock.wall())));
-    if (id.kind !== 'id') throw new Error('snowflake: the clock is beyond the time that 41 bits hold, the year 2080');
+    if (id.kind !== 'id')
+      throw new Error('snowflake: the system time is past the range of the 41-bit timestamp, which ends in 2080');
     return id.toString();
   };
 }
 
-function sharedOne(env: Surroundings, { worker, after }: SnowflakeOptions): { readonly generator: Snowflake } {
+function sharedOne(env: Runtime, { worker, after }: SnowflakeOptions): { readonly generator: Snowflake } {
   let ofEnv = shared.get(env);
   if (ofEnv === undefined) {
     ofEnv = new Map();
@@ -62,5 +73,7 @@ function sharedOne(env: Surroundings, { worker, after }: SnowflakeOptions): { re
   return one;
 }
 
-/** Nobody waits for an id: when a millisecond is used up, or the clock was set back, they are ahead of the clock for a while. */
+/**
+ * Never block: if a millisecond's sequence numbers run out or the clock is set back, use timestamps from the future.
+ */
 const AHEAD: ClockPolicy = { kind: 'borrow', maxMs: Number.POSITIVE_INFINITY };

@@ -1,13 +1,17 @@
 import { UlidGenerator } from '@quorate/patterns/ids';
-import { type IdMaker, NEVER_BACK, oneForEach } from './one-for-each.ts';
+import { generatorPerRuntime, type IdGenerator, MONOTONIC } from './id-generator.ts';
 
 /**
- * A new id of 26 characters that begins with the time: greater than all that this process has made, also when the clock was set back, and never one that another
- * process makes. It is no secret: it tells when it was made, and, to who knows the one before, much of the rest.
+ * Returns a new ULID: a unique 26-character id that starts with a timestamp. Ids increase within the process, even if
+ * the clock is set back. Do not use one as a secret: it reveals its creation time, and is guessable from the previous
+ * id.
+ *
+ * @example
+ * const orderId = ulid();
  */
-export const ulid: IdMaker = /* @__PURE__ */ oneForEach('ulid', ({ clock, random }) => {
+export const ulid: IdGenerator = /* @__PURE__ */ generatorPerRuntime('ulid', ({ clock, random }) => {
   const stream = random.stream('ulid');
   const fill = (target: Uint8Array): Uint8Array => stream.fill(target);
-  const generator = new UlidGenerator({ ...NEVER_BACK, random: fill, onOverflow: 'borrow' });
+  const generator = new UlidGenerator({ ...MONOTONIC, random: fill, onOverflow: 'borrow' });
   return () => generator.next(clock.wall());
 });

@@ -11,47 +11,50 @@ import {
 } from '@quorate/patterns/discovery';
 import { failedResponse, isAbort, isPassingStatus, statusOf } from '@quorate/patterns/resilience';
 import { channelOf, type OnEvent } from '../platform/events.ts';
-import {
-  callable,
-  checkFunction,
-  checkOptions,
-  count,
-  positive,
-  type Rules,
-  surroundings,
-} from '../platform/options.ts';
-import { type InSurroundings, type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { callable, checkFunction, checkOptions, count, positive, type Rules, runtime } from '../platform/options.ts';
+import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
-export interface BalanceOptions<E> extends InSurroundings {
-  /** The capacity of an endpoint, against those of the others. Default 1 for each. */
+/** Options of {@link balance}. */
+export interface BalanceOptions<E> extends RuntimeOptions {
+  /** Returns the relative capacity of an endpoint. Default 1 for every endpoint. */
   readonly weightOf?: ((endpoint: E) => number) | undefined;
-  /** Whether an answer says that the endpoint failed. Default: responses of `fetch` with the status 408, 429, or 500 and more. A call that
-   * rejects has failed, unless it was aborted, or tells of another status. */
+  /**
+   * Decides whether a resolved value counts as a failure of the endpoint. By default, a `Response` with status 408,
+   * 429, or 500 and above does. A rejection always counts, unless it is an abort or carries another HTTP status.
+   */
   readonly isFailure?: ((answer: unknown) => boolean) | undefined;
-  /** So many failures in a row take an endpoint out. Default 5. */
+  /** Number of consecutive failures after which an endpoint is ejected. Default 5. */
   readonly failuresMax?: number | undefined;
-  /** For how long, the first time; the n-th time in a row for n times as long, up to ten times. Default 30,000. */
+  /**
+   * Duration of the first ejection, in milliseconds. The n-th consecutive ejection lasts n times as long, up to ten
+   * times. Default 30,000.
+   */
   readonly outMs?: number | undefined;
+  /** Listener for ejections and restorations. None by default. */
   readonly onEvent?: OnEvent<BalanceEvent<E>> | undefined;
 }
 
+/** Reports that an endpoint was ejected (`taken-out`) or restored (`taken-in`). */
 export type BalanceEvent<E> =
   | { readonly kind: 'taken-out'; readonly endpoint: E; readonly cause: OutlierCause; readonly forMs: number }
   | { readonly kind: 'taken-in'; readonly endpoint: E };
 
+/** A client-side load balancer. */
 export interface Balance<E> {
-  /** Makes the call with the endpoint that will most likely answer first. Rejects with what the call rejects with: to try another one, put `retry` around. */
+  /** Runs `call` with the chosen endpoint. A failure is not retried; wrap this in `retry` to try another endpoint. */
   <T>(call: (endpoint: E) => PromiseLike<T> | T): Promise<T>;
+  /** All endpoints, including ejected ones. */
   readonly endpoints: readonly E[];
-  /** Those that have failed so often that they are not asked at present. None while more than half have: then all are asked. */
+  /** The endpoints that are currently ejected. Empty while more than half are unhealthy, because all are used then. */
   readonly out: readonly E[];
+  /** Adds an endpoint, or updates its weight. */
   add(endpoint: E): void;
-  /** It is not chosen any more; calls that are under way go on. */
+  /** Removes an endpoint. Its calls in flight continue. */
   remove(endpoint: E): void;
 }
 
 const RULES: Rules<BalanceOptions<unknown>> = {
-  env: surroundings,
+  env: runtime,
   weightOf: callable,
   isFailure: callable,
   failuresMax: count,
@@ -59,23 +62,32 @@ const RULES: Rules<BalanceOptions<unknown>> = {
   onEvent: callable,
 };
 
-/** A failure counts as an answer that took so much longer: who refuses at once would otherwise look like the fastest. */
+/** Latency penalty for a failed call. Without it, an endpoint that fails immediately would appear to be the fastest. */
 const FAILURE_MS = 1_000;
 const ENDPOINTS_MAX = 1_024;
-/** Never more than half are out, so that a fault of the callers, or of what is behind all endpoints, does not take them all. */
+/**
+ * At most half of the endpoints are ejected, so that a fault in the caller or a shared dependency cannot eject them
+ * all.
+ */
 const OUT_MAX_PERCENT = 50;
 
 /**
- * Spreads the calls of this process over endpoints: of two drawn at random, the one whose answers come sooner is asked, and one that fails again and again is left out for a
- * while. An endpoint is whatever a call needs: an address, a client, a connection pool.
+ * Creates a client-side load balancer. For each call it picks two endpoints at random and uses the one with the lower
+ * expected latency. An endpoint that fails repeatedly is ejected for a while.
+ *
+ * An endpoint can be any value, such as a URL, a client or a connection pool. There can be up to 1,024.
+ *
+ * @example
+ * const servers = balance(['http://10.0.0.1', 'http://10.0.0.2']);
+ * const response = await servers((server) => fetch(`${server}/stock`));
  */
 export function balance<E>(endpoints: readonly E[], options: BalanceOptions<E> = {}): Balance<E> {
-  if (!Array.isArray(endpoints)) throw new TypeError('balance: the endpoints must be a list');
+  if (!Array.isArray(endpoints)) throw new TypeError('balance: endpoints must be an array');
   checkOptions('balance', options, RULES as Rules<BalanceOptions<E>>);
   const balancer = new Balancer(options);
   for (const endpoint of endpoints) balancer.add(endpoint);
   const run = <T>(call: (endpoint: E) => PromiseLike<T> | T): Promise<T> => {
-    checkFunction('balance', 'what to call', call);
+    checkFunction('balance', 'call', call);
     return balancer.run(call);
   };
   return Object.defineProperties(run, {
@@ -87,7 +99,7 @@ export function balance<E>(endpoints: readonly E[], options: BalanceOptions<E> =
 }
 
 class Balancer<E> {
-  readonly #env: Surroundings;
+  readonly #env: Runtime;
   readonly #weightOf: (endpoint: E) => number;
   readonly #isFailure: (answer: unknown) => boolean;
   readonly #events: ReturnType<typeof channelOf<BalanceEvent<E>>>;
@@ -95,13 +107,13 @@ class Balancer<E> {
   readonly #times: PeakEwma = new PeakEwma(this.#slots);
   readonly #choices: TwoChoices;
   readonly #outliers: OutlierDetector;
-  /** Both ways between an endpoint and the name that the kernels know it by. */
+  /** Maps between endpoints and the string ids that the balancing algorithms use. */
   readonly #byName = new Map<string, E>();
   readonly #names = new Map<E, string>();
   #lastName = 0;
 
   constructor(options: BalanceOptions<E>) {
-    this.#env = surroundingsOf(options);
+    this.#env = runtimeOf(options);
     this.#weightOf = options.weightOf ?? (() => 1);
     const { wall } = this.#env.clock;
     this.#isFailure = options.isFailure ?? ((answer) => failedResponse(answer, wall) !== undefined);
@@ -124,7 +136,7 @@ class Balancer<E> {
   }
 
   get out(): E[] {
-    this.#takeIn(this.#env.clock.monotonic());
+    this.#restoreExpired(this.#env.clock.monotonic());
     if (this.#slots.isPanicking) return [];
     return [...this.#names].flatMap(([endpoint, name]) =>
       this.#outliers.isEjected(this.#slots.slotOf(name)) ? [endpoint] : [],
@@ -133,11 +145,11 @@ class Balancer<E> {
 
   add(endpoint: E): void {
     const weight = this.#weightOf(endpoint);
-    if (!(weight > 0)) throw new TypeError(`balance: weightOf must give a number > 0, not ${weight}`);
+    if (!(weight > 0)) throw new TypeError(`balance: weightOf must return a number > 0, not ${weight}`);
     const known = this.#names.get(endpoint);
     const name = known ?? `${++this.#lastName}`;
     const slot = this.#slots.add({ id: name, weight }, this.#env.clock.monotonic());
-    if (slot === NO_SLOT) throw new RangeError(`balance: there can be ${ENDPOINTS_MAX} endpoints, and no more`);
+    if (slot === NO_SLOT) throw new RangeError(`balance: cannot add more than ${ENDPOINTS_MAX} endpoints`);
     if (known !== undefined) return;
     this.#names.set(endpoint, name);
     this.#byName.set(name, endpoint);
@@ -155,9 +167,9 @@ class Balancer<E> {
 
   async run<T>(call: (endpoint: E) => PromiseLike<T> | T): Promise<T> {
     const beganAt = this.#env.clock.monotonic();
-    this.#takeIn(beganAt);
+    this.#restoreExpired(beganAt);
     const slot = this.#choices.pick(beganAt);
-    if (slot === NO_SLOT) throw new Error('balance: there is no endpoint to call; add one');
+    if (slot === NO_SLOT) throw new Error('balance: there are no endpoints; call add() first');
     const endpoint = this.#byName.get(this.#slots.idOf(slot))!;
     this.#times.begin(slot, beganAt);
     try {
@@ -165,14 +177,14 @@ class Balancer<E> {
       this.#ended(slot, beganAt, this.#isFailure(answer) ? 'server-error' : 'success');
       return answer;
     } catch (error) {
-      if (isAbort(error)) this.#givenUp(slot, beganAt);
-      else this.#ended(slot, beganAt, isWell(error) ? 'success' : 'local-failure');
+      if (isAbort(error)) this.#aborted(slot, beganAt);
+      else this.#ended(slot, beganAt, isClientError(error) ? 'success' : 'local-failure');
       throw error;
     }
   }
 
-  /** Those whose time is over. */
-  #takeIn(now: Instant): void {
+  /** Restores the endpoints whose ejection has expired. */
+  #restoreExpired(now: Instant): void {
     if (now >= this.#outliers.deadline) this.#judge((out) => this.#outliers.tick(now, out));
   }
 
@@ -182,8 +194,8 @@ class Balancer<E> {
     this.#judge((out) => this.#outliers.record(slot, result, now, out));
   }
 
-  /** The caller wanted no answer any more. That tells how long one takes only when it had been overdue. */
-  #givenUp(slot: number, beganAt: Instant): void {
+  /** Records an aborted call. Its duration counts as a latency sample only if it already exceeded the estimate. */
+  #aborted(slot: number, beganAt: Instant): void {
     const now = this.#env.clock.monotonic();
     if (now - beganAt >= this.#times.costMs(slot, now)) this.#times.end(slot, beganAt, now);
     else this.#slots.end(slot);
@@ -203,8 +215,8 @@ class Balancer<E> {
   }
 }
 
-/** An answer that says no to this very request, as 404 does, comes from an endpoint that is well, also where a client library throws it. */
-function isWell(error: unknown): boolean {
+/** Whether a thrown error carries a status such as 404, which is a problem of the request and not of the endpoint. */
+function isClientError(error: unknown): boolean {
   const status = statusOf(error);
   return status !== undefined && status < 500 && !isPassingStatus(status);
 }

@@ -2,30 +2,41 @@ import { bloomSize, BloomFilter as Filter, type SketchKey } from '@quorate/patte
 import { type Bytes, bytes } from '../platform/bytes.ts';
 import { checkOptions, count, type Rules } from '../platform/options.ts';
 
+/** Options of {@link bloomFilter}. */
 export interface BloomFilterOptions {
-  /** How many keys it will hold. With more it goes on working, and is wrong more often. Default 100,000. */
+  /** Expected number of keys. The filter accepts more, but its false positive rate then rises. Default 100,000. */
   readonly items?: number | undefined;
-  /** How often `has` may say yes to a key that was never added, once so many are in. Default 0.01. */
+  /** False positive rate when the filter holds `items` keys. Default 0.01. */
   readonly falsePositives?: number | undefined;
-  /** What `save` gave: begins with that, and its size, in place of a new one. */
+  /** Initial state, as returned by `save()`. It determines the size, so the other options are then ignored. */
   readonly saved?: Uint8Array | undefined;
 }
 
+/** A Bloom filter. Keys cannot be removed. */
 export interface BloomFilter {
-  /** False: it was never added. True: it was, or, as often as `falsePositives` says, it was not. */
+  /** Returns false if `key` was never added, and true if it probably was. */
   has(key: SketchKey): boolean;
+  /** Adds `key`. */
   add(key: SketchKey): void;
-  /** About how many different keys are in. */
+  /** The estimated number of distinct keys. */
   readonly size: number;
-  /** Takes in all that another one has, which must have been made for as many items and false positives. */
+  /** Adds all keys of a saved filter, which must have been created with the same `items` and `falsePositives`. */
   merge(saved: Uint8Array): void;
-  /** All of it, to be stored or sent. */
+  /** Serialises the filter. */
   save(): Bytes;
 }
 
 const RULES: Rules<BloomFilterOptions> = { items: count, falsePositives: rate, saved: bytes };
 
-/** Remembers which keys it has seen in about ten bits each: it never says no to one that it has, and seldom yes to one that it has not. */
+/**
+ * Creates a Bloom filter: a compact set, about ten bits per key by default, with false positives but no false
+ * negatives.
+ *
+ * @example
+ * const seen = bloomFilter({ items: 1_000_000 });
+ * seen.add('ann@example.com');
+ * seen.has('ann@example.com'); // true
+ */
 export function bloomFilter(options: BloomFilterOptions = {}): BloomFilter {
   checkOptions('bloomFilter', options, RULES);
   const { items = 100_000, falsePositives = 0.01, saved } = options;

@@ -1,36 +1,42 @@
 import { HashRing as Ring } from '@quorate/patterns/partitioning';
 import { checkOptions, count, type Rules } from '../platform/options.ts';
 
-/** A name, or one with more to say: `weight` is its share against the others (default 1), `zone` what fails together. */
+/** A node's name, or an object with its name, its relative `weight` (default 1) and its failure `zone`. */
 export type RingNode = string | { readonly id: string; readonly weight?: number; readonly zone?: string };
 
+/** Options of {@link hashRing}. */
 export interface HashRingOptions {
-  /** Points on the ring for each node. More spread the keys more evenly and take more memory. Default 256, which gives ±6 %. */
+  /** Virtual nodes per node. More spread the keys more evenly and use more memory. Default 256, for about ±6%. */
   readonly pointsPerNode?: number | undefined;
 }
 
+/** A consistent hash ring. */
 export interface HashRing {
-  /** Names, sorted. */
+  /** The node names, sorted. */
   readonly nodes: readonly string[];
-  /** The node that a key belongs to. */
+  /** Returns the node that owns `key`. */
   owner(key: string): string;
-  /** Where the copies of a key go: so many different nodes, the owner first, spread over zones. Fewer when there are fewer. */
+  /** Returns up to `count` distinct nodes for the replicas of `key`, starting with the owner and spread over zones. */
   owners(key: string, count: number): string[];
-  /** One more node, or another weight or zone for one that is there. It takes its share from all others; no other key moves. */
+  /** Adds a node, or updates its weight or zone. Keys move only to or from that node. */
   add(node: RingNode): void;
-  /** Its keys go to all others; no other key moves. The last node cannot be removed. */
+  /** Removes a node. Only its keys move. The last node cannot be removed. */
   remove(node: string): void;
 }
 
 const RULES: Rules<HashRingOptions> = { pointsPerNode: count };
 
 /**
- * Says which node a key belongs to, so that all who know the same nodes agree without asking each other, whatever process they are in. When a node comes or goes, only
- * its share of the keys moves.
+ * Creates a consistent hash ring. Processes with the same nodes map each key to the same node, without coordination.
+ * When a node is added or removed, only its share of the keys moves.
+ *
+ * @example
+ * const ring = hashRing(['cache-a', 'cache-b', 'cache-c']);
+ * const node = ring.owner('user:7');
  */
 export function hashRing(nodes: readonly RingNode[], options: HashRingOptions = {}): HashRing {
   if (!Array.isArray(nodes) || nodes.length === 0)
-    throw new TypeError("hashRing: the nodes must be a list with at least one name, such as ['a', 'b']");
+    throw new TypeError("hashRing: nodes must be a non-empty array, such as ['a', 'b']");
   checkOptions('hashRing', options, RULES);
   const { pointsPerNode: pointsPerWeight = 256 } = options;
   let ring = Ring.of(nodes.map(placed), { pointsPerWeight });

@@ -4,14 +4,14 @@ import { type BalanceEvent, balance, bloomFilter, hashRing } from './index.ts';
 
 const keys = Array.from({ length: 2_000 }, (_, i) => `user:${i}`);
 
-describe('a hash ring', () => {
-  test('gives each key the same owner, in whatever order the nodes are named', () => {
+describe('hashRing', () => {
+  test('the owner of a key does not depend on the order of the nodes', () => {
     const [one, other] = [hashRing(['a', 'b', 'c']), hashRing(['c', 'a', 'b'])];
     expect(keys.map(one.owner)).toEqual(keys.map(other.owner));
     expect(one.owners('user:7', 2)).toHaveLength(2);
     expect(one.owners('user:7', 2)[0]).toBe(one.owner('user:7'));
   });
-  test('moves only the keys of the node that comes or goes', () => {
+  test('only the keys of an added or removed node move', () => {
     const ring = hashRing(['a', 'b', 'c']);
     const before = keys.map(ring.owner);
     ring.add('d');
@@ -22,25 +22,25 @@ describe('a hash ring', () => {
     expect(keys.map(ring.owner)).toEqual(before);
     expect(ring.nodes).toEqual(['a', 'b', 'c']);
   });
-  test('gives a node that is twice as large twice as many keys', () => {
+  test('a node with twice the weight gets twice as many keys', () => {
     const ring = hashRing(['a', { id: 'b', weight: 2 }]);
     expect(keys.filter((key) => ring.owner(key) === 'b').length / keys.length).toBeCloseTo(2 / 3, 1);
   });
-  test('refuses what cannot be one, by the names of the caller', () => {
-    expect(() => hashRing([])).toThrow('hashRing: the nodes must be a list with at least one name');
-    expect(() => hashRing(['a'], { pointsPerNode: 0 })).toThrow('hashRing: pointsPerNode must be a whole number');
+  test("rejects invalid arguments, using the caller's names", () => {
+    expect(() => hashRing([])).toThrow('hashRing: nodes must be a non-empty array');
+    expect(() => hashRing(['a'], { pointsPerNode: 0 })).toThrow('hashRing: pointsPerNode must be an integer');
   });
 });
 
-describe('a Bloom filter', () => {
-  test('never says no to a key that it has, and seldom yes to another', () => {
+describe('bloomFilter', () => {
+  test('has no false negatives and few false positives', () => {
     const seen = bloomFilter({ items: 2_000, falsePositives: 0.01 });
     for (const key of keys) seen.add(key);
     expect(keys.every((key) => seen.has(key))).toBe(true);
     expect(keys.filter((key) => seen.has(`not ${key}`)).length).toBeLessThan(50);
     expect(seen.size / keys.length).toBeCloseTo(1, 1);
   });
-  test('goes on from what was saved', () => {
+  test('can be restored from saved bytes', () => {
     const seen = bloomFilter({ items: 10 });
     seen.add('a');
     const later = bloomFilter({ saved: seen.save() });
@@ -48,13 +48,13 @@ describe('a Bloom filter', () => {
     seen.merge(later.save());
     expect([seen.has('a'), seen.has('b'), seen.has('c')]).toEqual([true, true, false]);
   });
-  test('refuses a rate that is none', () => {
+  test('rejects an invalid false positive rate', () => {
     expect(() => bloomFilter({ falsePositives: 1 })).toThrow('falsePositives must be a number between 0 and 1, not 1');
   });
 });
 
-describe('a balancer', () => {
-  test('asks the endpoint more often whose answers come sooner', () =>
+describe('balance', () => {
+  test('prefers the endpoint with the lower latency', () =>
     simulated(async (env, sleep) => {
       const asked = { fast: 0, slow: 0 };
       const backends = balance(['fast', 'slow'] as const, { env });
@@ -66,7 +66,7 @@ describe('a balancer', () => {
       expect(asked.fast).toBeGreaterThan(190);
       expect(asked.slow).toBeGreaterThan(0);
     }));
-  test('leaves out who fails again and again, and asks it again later', () =>
+  test('ejects an endpoint that fails repeatedly, and restores it later', () =>
     simulated(async (env, sleep) => {
       const events: BalanceEvent<string>[] = [];
       const backends = balance(['well', 'ill'], { env, failuresMax: 3, outMs: 30_000, onEvent: (e) => events.push(e) });
@@ -76,7 +76,7 @@ describe('a balancer', () => {
           if (endpoint === 'ill' && isIll) throw new Error('refused');
           return endpoint;
         });
-      // Together they do not yet know how those before them ended.
+      // Concurrent calls choose their endpoints before any failure is known.
       await Promise.allSettled(Array.from({ length: 20 }, ask));
       expect(backends.out).toEqual(['ill']);
       expect(new Set(await Promise.all(Array.from({ length: 50 }, ask)))).toEqual(new Set(['well']));
@@ -87,7 +87,7 @@ describe('a balancer', () => {
       expect(events.map(({ kind }) => kind)).toEqual(['taken-out', 'taken-in']);
       expect(new Set(await Promise.all(Array.from({ length: 50 }, ask)))).toEqual(new Set(['well', 'ill']));
     }));
-  test('says that none is out when all are asked, since too few are left', async () => {
+  test('reports no ejected endpoints when too few are healthy and all are used', async () => {
     const fail = (): Promise<never> => Promise.reject(new Error('refused'));
     const only = balance(['a'], { failuresMax: 1 });
     await expect(only(fail)).rejects.toThrow('refused');
@@ -98,7 +98,7 @@ describe('a balancer', () => {
     backends.remove(backends.endpoints.find((endpoint) => !out.includes(endpoint))!);
     expect(backends.out).toEqual([]);
   });
-  test('does not take one for the fastest that refuses at once', () =>
+  test('does not prefer an endpoint that fails immediately', () =>
     simulated(async (env, sleep) => {
       let refused = 0;
       const backends = balance(['a', 'b', 'broken'], { env, failuresMax: 1_000 });
@@ -110,7 +110,7 @@ describe('a balancer', () => {
         }).catch(() => undefined);
       expect(refused).toBeLessThan(5);
     }));
-  test('counts an answer of 503 as a failure, but not one of 404, nor a call that its user gave up', async () => {
+  test('counts status 503 as a failure, but not 404 or an abort', async () => {
     const backends = balance(['a', 'b'], { failuresMax: 1 });
     const aborted = AbortSignal.abort();
     await expect(backends(() => Promise.reject(aborted.reason))).rejects.toThrow('abort');
@@ -121,7 +121,7 @@ describe('a balancer', () => {
     expect((await backends(() => new Response(null, { status: 503 }))).status).toBe(503);
     expect(backends.out).toHaveLength(1);
   });
-  test('follows endpoints that come and go, whatever they are', async () => {
+  test('endpoints of any type can be added and removed', async () => {
     const [one, other] = [{ query: () => 1 }, { query: () => 2 }];
     const pools = balance([one]);
     pools.add(other);
@@ -129,6 +129,6 @@ describe('a balancer', () => {
     expect(pools.endpoints).toEqual([other]);
     expect(await pools((pool) => pool.query())).toBe(2);
     pools.remove(other);
-    await expect(pools((pool) => pool.query())).rejects.toThrow('balance: there is no endpoint to call; add one');
+    await expect(pools((pool) => pool.query())).rejects.toThrow('balance: there are no endpoints; call add() first');
   });
 });

@@ -1,7 +1,10 @@
-/** Told of what a form does: of a retry, of a circuit that opens. What it throws ends no call: it is an unhandled rejection. */
+/**
+ * A listener for events such as a retry or an opening circuit. If it throws, the call continues and the error becomes
+ * an unhandled rejection.
+ */
 export type OnEvent<E> = (event: E) => void;
 
-/** Where kernels publish their events; undefined when nobody listens. */
+/** Wraps a listener in the channel interface that policies publish to. Returns undefined if there is no listener. */
 export function channelOf<E>(
   onEvent: OnEvent<E> | undefined,
 ): { readonly hasSubscribers: true; publish(event: E): void } | undefined {

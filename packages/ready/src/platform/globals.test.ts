@@ -2,7 +2,7 @@ import { Instant } from '@quorate/patterns/base';
 import { expect, test, vi } from 'vitest';
 import { GLOBALS } from './globals.ts';
 
-test('a timer waits for as long as it is told, also for months, and for ever', async () => {
+test('timers support delays of months, and an infinite delay', async () => {
   vi.useFakeTimers();
   try {
     const fired: string[] = [];

@@ -1,23 +1,23 @@
 /**
- * Clock, timers and randomness of whatever runtime this is: a browser, Node.js, Deno, Bun, a worker. Each global is looked up when it is used, and never kept:
- * tests put others in their place after this module was loaded.
+ * The default clock, timers and randomness, for browsers, workers, Node.js, Deno and Bun. Globals are looked up on each
+ * use, because tests may install fakes after this module has loaded.
  */
 import type { Env, RandomStream } from '@quorate/env';
 import { Instant, WallTime } from '@quorate/patterns/base';
 
-/** A longer delay is taken for none at all by every runtime, and the timer fires at once. */
+/** The longest delay `setTimeout` supports. With a longer one, the timer fires immediately. */
 const DELAY_MAX_MS = 2 ** 31 - 1;
 
 class GlobalTimer implements Disposable {
   #handle: ReturnType<typeof setTimeout> | undefined;
-  /** Of the same kind as the timer: a handle of faked timers means nothing to the real ones. */
+  /** Captured when the timer is created, because the real `clearTimeout` cannot cancel a fake timer, and vice versa. */
   readonly #clear: typeof clearTimeout = globalThis.clearTimeout;
 
   constructor(delayMs: number, fn: () => void) {
     this.#arm(delayMs, fn);
   }
 
-  /** Where a process ends when nothing is left to do, this timer does not keep it from that. */
+  /** Lets the process exit while this timer is pending, in runtimes that support it. */
   unref(): void {
     (this.#handle as { unref?: () => void } | undefined)?.unref?.();
   }
@@ -34,7 +34,7 @@ class GlobalTimer implements Disposable {
   }
 }
 
-/** `getRandomValues` gives no more at once. */
+/** The most bytes that one call of `getRandomValues` can fill. */
 const RANDOM_BYTES_MAX = 65_536;
 
 const random: RandomStream = {
@@ -55,7 +55,7 @@ export const GLOBALS: Pick<Env, 'clock' | 'timers' | 'random'> & { readonly time
   },
   timers: {
     at: (when, fn) => new GlobalTimer(Math.max(0, Math.ceil(when - performance.now())), fn),
-    // Tests fake it, and take the fake away again.
+    // Changes when a test installs or removes fake timers, which tells shared timers that they must be set again.
     get epoch() {
       return globalThis.setTimeout;
     },

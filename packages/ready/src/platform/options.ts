@@ -1,52 +1,60 @@
-/** What is wrong with an option is said as the caller wrote it: `retry: attemptsMax must be a whole number >= 1, not 0`. */
+/** Option validation. Errors use the caller's names: `retry: attemptsMax must be an integer >= 1, not 0`. */
 import { objectionToNames } from '@quorate/patterns/base';
 
-/** Undefined for a value that is right, else what it must be. */
+/** Returns undefined for a valid value, and otherwise a description of what is expected. */
 type Rule = (value: unknown) => string | undefined;
 
-/** One rule for each option there is: an option without one would be refused as unknown. */
+/** One rule per option. An option without a rule is rejected as unknown. */
 export type Rules<O> = { readonly [K in keyof Required<O>]: Rule };
 
-/** Throws a `TypeError` for a name that is no option, with the nearest that is one, and for a value that it cannot have. Undefined stands for the default. */
-export function checkOptions<O extends object>(form: string, options: O, rules: Rules<O>): void {
+/**
+ * Throws a `TypeError` for an invalid value or an unknown option, suggesting the closest known name. Options that are
+ * `undefined` are skipped. `functionName` is the function name that starts the message.
+ */
+export function checkOptions<O extends object>(functionName: string, options: O, rules: Rules<O>): void {
   if (typeof options !== 'object' || options === null)
-    throw new TypeError(`${form}: the options must be an object, not ${shown(options)}`);
+    throw new TypeError(`${functionName}: options must be an object, not ${describeValue(options)}`);
   for (const name in options) {
     const value: unknown = options[name];
-    // What it inherits is not meant: an `AbortController` has a signal and may be given as it is.
+    // Skip inherited properties, so that an `AbortController` can be passed as `{ signal }`.
     if (value === undefined || !Object.hasOwn(options, name)) continue;
     if (!Object.hasOwn(rules, name))
-      throw new TypeError(`${form}: ${objectionToNames(Object.keys(options), Object.keys(rules))}`);
+      throw new TypeError(`${functionName}: ${objectionToNames(Object.keys(options), Object.keys(rules))}`);
     const expected = rules[name](value);
-    if (expected !== undefined) throw new TypeError(`${form}: ${name} must be ${expected}, not ${shown(value)}`);
+    if (expected !== undefined)
+      throw new TypeError(`${functionName}: ${name} must be ${expected}, not ${describeValue(value)}`);
   }
 }
 
-/** For what is no option, as the function that a form takes first. */
-export function checkFunction(form: string, name: string, value: unknown): void {
+/** Throws a `TypeError` unless the argument `name` is a function. */
+export function checkFunction(functionName: string, name: string, value: unknown): void {
   if (typeof value === 'function') return;
   const isPromise = typeof (value as { readonly then?: unknown } | null | undefined)?.then === 'function';
-  // The commonest mistake: the call is made already, and cannot be made again.
-  const what = isPromise ? 'a promise: put () => before it' : shown(value);
-  throw new TypeError(`${form}: ${name} must be a function, not ${what}`);
+  // A common mistake is `retry(fetch(url))`: the call has already started and cannot be repeated.
+  const what = isPromise ? 'a promise; wrap the call in () =>' : describeValue(value);
+  throw new TypeError(`${functionName}: ${name} must be a function, not ${what}`);
 }
 
-function shown(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === 'string') return `'${value}'`;
-  return typeof value === 'object' && value !== null ? (Array.isArray(value) ? 'a list' : 'an object') : String(value);
+  return typeof value === 'object' && value !== null
+    ? Array.isArray(value)
+      ? 'an array'
+      : 'an object'
+    : String(value);
 }
 
 export function count(value: unknown): string | undefined {
   return typeof value === 'number' && value >= 1 && (Number.isInteger(value) || value === Number.POSITIVE_INFINITY)
     ? undefined
-    : 'a whole number >= 1';
+    : 'an integer >= 1';
 }
 
 export function countOrNone(value: unknown): string | undefined {
-  return value === 0 || count(value) === undefined ? undefined : 'a whole number >= 0';
+  return value === 0 || count(value) === undefined ? undefined : 'an integer >= 0';
 }
 
-/** Infinite, too: that is no bound. */
+/** Accepts `Infinity`, which means no limit. */
 export function duration(value: unknown): string | undefined {
   return typeof value === 'number' && value >= 0 ? undefined : 'a number of milliseconds >= 0';
 }
@@ -56,7 +64,7 @@ export function positive(value: unknown): string | undefined {
 }
 
 export function fraction(value: unknown): string | undefined {
-  return typeof value === 'number' && value > 0 && value <= 1 ? undefined : 'a number above 0 and at most 1';
+  return typeof value === 'number' && value > 0 && value <= 1 ? undefined : 'a number > 0 and <= 1';
 }
 
 export function callable(value: unknown): string | undefined {
@@ -64,10 +72,10 @@ export function callable(value: unknown): string | undefined {
 }
 
 export function text(value: unknown): string | undefined {
-  return typeof value === 'string' ? undefined : 'text';
+  return typeof value === 'string' ? undefined : 'a string';
 }
 
-/** By its shape: there are signals of other realms, and of polyfills. */
+/** Checks the shape, because the signal may come from another realm or a polyfill. */
 export function abortSignal(value: unknown): string | undefined {
   const signal = value as Partial<AbortSignal> | null;
   return typeof signal === 'object' && typeof signal?.aborted === 'boolean' && signal.addEventListener !== undefined
@@ -75,9 +83,9 @@ export function abortSignal(value: unknown): string | undefined {
     : 'an AbortSignal';
 }
 
-export function surroundings(value: unknown): string | undefined {
+export function runtime(value: unknown): string | undefined {
   const env = value as { readonly clock?: unknown; readonly timers?: unknown; readonly random?: unknown } | null;
   return typeof env === 'object' && env?.clock && env.timers && env.random
     ? undefined
-    : 'an Env, with clock, timers and random';
+    : 'an object with clock, timers and random';
 }

@@ -4,7 +4,7 @@ import { World } from '@quorate/sim/world';
 
 type Sleep = (ms: number) => Promise<void>;
 
-/** Runs `work` as code of a simulated process, in virtual time, and gives what it gives. */
+/** Runs `work` in a simulated process, in virtual time, and returns its result. */
 export function simulated<T>(work: (env: Env, sleep: Sleep) => Promise<T>, withinMs = 3_600_000): Promise<T> {
   const world = new World({ seed: 3n });
   const result = new Promise<T>((resolve, reject) => {

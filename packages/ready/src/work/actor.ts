@@ -1,30 +1,37 @@
 import { ActorError, LocalActors } from '@quorate/patterns/actors';
-import { checkFunction, checkOptions, count, positive, type Rules, surroundings } from '../platform/options.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { checkFunction, checkOptions, count, positive, type Rules, runtime } from '../platform/options.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
-export interface ActorOptions extends InSurroundings {
-  /** How long a call waits for its answer, its turn included. Default 30,000. */
+/** Options of {@link actor}. */
+export interface ActorOptions extends RuntimeOptions {
+  /** Timeout of a call, including its time in the mailbox, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** Calls that wait for their turn; beyond, they are refused. Default 10,000. */
+  /** Maximum number of calls in the mailbox. Further calls are rejected. Default 10,000. */
   readonly waitingMax?: number | undefined;
 }
 
-/** Gets the state, and gives the next one. What it throws reaches the caller, and leaves the state as it was. */
+/** Receives the current state and returns the next. If it throws, the call rejects and the state is not replaced. */
 export type ActorHandler<S> = (state: S, ...values: never[]) => PromiseLike<S> | S;
 
-/** A method for each handler, which gives the state after it. */
+/** An object with one method per handler. Each method resolves with the new state. */
 export type Actor<S, H> = {
   readonly [K in keyof H]: H[K] extends (state: S, ...values: infer V) => unknown
     ? (...values: V) => Promise<S>
     : never;
 };
 
-const RULES: Rules<ActorOptions> = { env: surroundings, timeoutMs: positive, waitingMax: count };
+const RULES: Rules<ActorOptions> = { env: runtime, timeoutMs: positive, waitingMax: count };
 const NAME = 'actor';
 
 /**
- * Keeps a state that only its handlers change, one call after the other in this process: whatever a handler waits for, no other one runs meanwhile. So a handler must not wait for
- * a call of its own actor.
+ * Creates an in-process actor: a state that is changed by one handler at a time, even if handlers are asynchronous. A
+ * handler must not await a call to its own actor, because that call would wait for it.
+ *
+ * @example
+ * const account = actor({ balance: 0 }, {
+ *   deposit: (state, amount: number) => ({ balance: state.balance + amount }),
+ * });
+ * await account.deposit(5); // { balance: 5 }
  */
 export function actor<S, H extends Readonly<Record<string, ActorHandler<S>>>>(
   state: S,
@@ -33,10 +40,10 @@ export function actor<S, H extends Readonly<Record<string, ActorHandler<S>>>>(
 ): Actor<S, H> {
   checkOptions('actor', options, RULES);
   const { timeoutMs = 30_000, waitingMax: messagesMax = 10_000 } = options;
-  const actors = new LocalActors<readonly [name: string, values: never[]], S>(surroundingsOf(options), {
+  const actors = new LocalActors<readonly [name: string, values: never[]], S>(runtimeOf(options), {
     name: NAME,
     timeoutMs,
-    // What failed has changed nothing.
+    // A handler that throws has not replaced the state, so the actor needs no restart.
     onFailure: () => 'resume',
   });
   let current = state;
@@ -50,15 +57,16 @@ export function actor<S, H extends Readonly<Record<string, ActorHandler<S>>>>(
   };
   actors.spawn(NAME, () => handle, { mailbox: { messagesMax } });
   const methods = Object.entries(handlers).map(([name, handler]) => {
-    checkFunction('actor', `the handler ${name}`, handler);
-    // Else whoever awaits the actor itself would call it.
-    if (name === 'then') throw new TypeError('actor: a handler cannot be called "then", for promises are told by that');
+    checkFunction('actor', `handler ${name}`, handler);
+    // With a `then` method, awaiting the actor would call that handler.
+    if (name === 'then')
+      throw new TypeError('actor: a handler cannot be named "then", because the actor would be mistaken for a promise');
     return [name, (...values: never[]) => actors.ask(NAME, [name, values]).catch(thrown)];
   });
   return Object.fromEntries(methods);
 }
 
-/** To the caller it is a function that threw. */
+/** Rethrows a handler's own error instead of the `ActorError` that wraps it. */
 function thrown(error: unknown): never {
   throw error instanceof ActorError && error.code === 'failed' ? error.cause : error;
 }

@@ -1,32 +1,41 @@
 import { PhiAccrualDetector } from '@quorate/patterns/detection';
-import { checkOptions, count, duration, positive, type Rules, surroundings } from '../platform/options.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
-import { Stalls } from './stalls.ts';
+import { checkOptions, count, duration, positive, type Rules, runtime } from '../platform/options.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
+import { PauseDetector } from './pause-detector.ts';
 
-export interface FailureDetectorOptions extends InSurroundings {
-  /** How often peers are expected to be heard, until it is known how often they are. Default 1,000. */
+/** Options of {@link failureDetector}. */
+export interface FailureDetectorOptions extends RuntimeOptions {
+  /** Expected heartbeat interval until the real one has been measured, in milliseconds. Default 1,000. */
   readonly intervalMs?: number | undefined;
-  /** Silence that is normal besides: a busy process, a lost message. Longer means fewer mistakes, and later news. Default 3,000. */
+  /**
+   * Additional silence to tolerate, such as a garbage collection or a lost message, in milliseconds. A larger value
+   * means fewer false suspicions and slower detection. Default 3,000.
+   */
   readonly pauseMs?: number | undefined;
-  /** How sure it must be: 8 means one mistake in 10^8, as far as the past tells. Default 8. */
+  /** The phi value at which a peer is suspected. 8 means an estimated error probability of 10^-8. Default 8. */
   readonly threshold?: number | undefined;
-  /** Default 10,000. */
+  /** Maximum number of peers. A heartbeat from a further peer throws a `RangeError`. Default 10,000. */
   readonly peersMax?: number | undefined;
 }
 
+/** Tracks the heartbeats of peers and reports which have probably failed. */
 export interface FailureDetector {
-  /** Something came from that peer: a heartbeat, or any other message. */
-  heard(peer: string): void;
-  /** Those that are silent for longer than their past explains. */
+  /** Records a heartbeat, or any other message, from `peer`. */
+  heartbeat(peer: string): void;
+  /** Returns the peers that have been silent for unusually long. */
   suspects(): string[];
-  /** False when it is suspected, and when nothing was ever heard of it. */
+  /** Returns false if `peer` is suspected or has never sent a heartbeat. */
   isAlive(peer: string): boolean;
-  /** It has left: its silence means nothing any more. */
+  /** Stops monitoring `peer`. */
+  remove(peer: string): void;
+  /** @deprecated Use {@link FailureDetector.heartbeat}. */
+  heard(peer: string): void;
+  /** @deprecated Use {@link FailureDetector.remove}. */
   forget(peer: string): void;
 }
 
 const RULES: Rules<FailureDetectorOptions> = {
-  env: surroundings,
+  env: runtime,
   intervalMs: positive,
   pauseMs: duration,
   threshold: positive,
@@ -34,37 +43,43 @@ const RULES: Rules<FailureDetectorOptions> = {
 };
 
 /**
- * Tells from what this process hears of its peers which of them have probably failed: it learns how often each is heard, so that slow ones are given more time. It may be wrong,
- * and others may think otherwise: to agree on who is gone takes a cluster.
+ * Creates a phi accrual failure detector. It learns each peer's heartbeat interval and suspects peers that are overdue.
+ * A suspicion can be wrong, and other processes may disagree; agreeing on membership requires consensus.
+ *
+ * @example
+ * const peers = failureDetector();
+ * socket.on('message', () => peers.heartbeat('node-b'));
+ * const down = peers.suspects();
  */
 export function failureDetector(options: FailureDetectorOptions = {}): FailureDetector {
   checkOptions('failureDetector', options, RULES);
   const { intervalMs: firstIntervalMs = 1_000, pauseMs: acceptablePauseMs = 3_000, threshold = 8 } = options;
   const { peersMax = 10_000 } = options;
-  const env = surroundingsOf(options);
+  const env = runtimeOf(options);
   const peers = new Map<string, PhiAccrualDetector>();
-  // Silence while this process stood still says nothing about the others.
-  const stalls = new Stalls(env, (delayMs, now) => {
+  // Time during which this process was paused must not count as silence of its peers.
+  const pauses = new PauseDetector(env, (delayMs, now) => {
     for (const detector of peers.values()) detector.stalled(delayMs, now);
   });
-  return {
-    heard(peer) {
+  const methods: Omit<FailureDetector, 'heard' | 'forget'> = {
+    heartbeat(peer) {
       let detector = peers.get(peer);
       if (detector === undefined) {
         if (peers.size >= peersMax)
           throw new RangeError(
-            `failureDetector: ${peersMax} peers are known, as many as peersMax allows; forget those that left`,
+            `failureDetector: peersMax (${peersMax}) is reached; call remove() for peers that have left`,
           );
         detector = new PhiAccrualDetector({ firstIntervalMs, acceptablePauseMs, threshold });
         peers.set(peer, detector);
       }
-      detector.heartbeat(stalls.now());
+      detector.heartbeat(pauses.now());
     },
     suspects() {
-      const now = stalls.now();
+      const now = pauses.now();
       return [...peers].flatMap(([peer, detector]) => (detector.available(now) ? [] : [peer]));
     },
-    isAlive: (peer) => peers.get(peer)?.available(stalls.now()) ?? false,
-    forget: (peer) => void peers.delete(peer),
+    isAlive: (peer) => peers.get(peer)?.available(pauses.now()) ?? false,
+    remove: (peer) => void peers.delete(peer),
   };
+  return { ...methods, heard: methods.heartbeat, forget: methods.remove };
 }

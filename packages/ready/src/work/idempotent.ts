@@ -1,54 +1,57 @@
 import { fieldOf } from '@quorate/patterns/base';
 import { IdempotencyKeys } from '@quorate/patterns/transactions';
-import { ownCopy } from '../calls/own-copy.ts';
-import { successful } from '../platform/answers.ts';
-import {
-  callable,
-  checkFunction,
-  checkOptions,
-  count,
-  positive,
-  type Rules,
-  surroundings,
-} from '../platform/options.ts';
-import { type InSurroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { cloneIfResponse } from '../calls/clone-response.ts';
+import { callable, checkFunction, checkOptions, count, positive, type Rules, runtime } from '../platform/options.ts';
+import { throwIfNotOk } from '../platform/response-error.ts';
+import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
-export interface IdempotentOptions extends InSurroundings {
-  /** How long an answer is kept. Longer than anybody repeats a request. Default 24 hours. */
+/** Options of {@link idempotent}. */
+export interface IdempotentOptions extends RuntimeOptions {
+  /** How long a result is kept, in milliseconds. It should exceed the time in which clients retry. Default 24 hours. */
   readonly keepMs?: number | undefined;
-  /** How many answers are kept; beyond, the oldest is forgotten. Default 100,000. */
+  /** Maximum number of stored results. The oldest is evicted first. Default 100,000. */
   readonly keysMax?: number | undefined;
-  /** Whether what failed may be done again when its key comes again. Default: when the error has `outcome: 'not-applied'`, as the refusals of limits and breakers have: so give each effect a key of its own. */
+  /**
+   * Decides whether work that failed may run again for the same key. By default it may if the error has `outcome:
+   * 'not-applied'`, as rejections by limiters and circuit breakers do. Use one key per side effect, because that
+   * outcome describes only the call that threw.
+   */
   readonly mayRepeat?: ((error: unknown) => boolean) | undefined;
 }
 
-/** Gives what `work` gives, or what it gave or threw when the key came before; while it is under way, what it will give. */
+/**
+ * Runs `work` unless `key` has been seen. A duplicate gets the first call's result or error, waiting for it if needed.
+ */
 export type Idempotent = <T>(key: string, work: () => PromiseLike<T> | T) => Promise<T>;
 
 type Reply = { readonly isError: false; readonly value: unknown } | { readonly isError: true; readonly value: unknown };
 
-const RULES: Rules<IdempotentOptions> = { env: surroundings, keepMs: positive, keysMax: count, mayRepeat: callable };
+const RULES: Rules<IdempotentOptions> = { env: runtime, keepMs: positive, keysMax: count, mayRepeat: callable };
 
 /**
- * Does the work for a key once in this process, however often the request comes: repetitions get the same answer, an error included. Keys of different work must differ:
- * `order:7:charge`.
+ * Creates an in-process store of idempotency keys. Work runs once per key, and duplicates get the same result or error.
+ * Use different keys for different operations.
+ *
+ * @example
+ * const once = idempotent();
+ * const receipt = await once('order:7:charge', () => charge(order));
  */
 export function idempotent(options: IdempotentOptions = {}): Idempotent {
   checkOptions('idempotent', options, RULES);
-  const { clock } = surroundingsOf(options);
+  const { clock } = runtimeOf(options);
   const { keepMs, keysMax = 100_000, mayRepeat = hadNoEffect } = options;
   const keys = new IdempotencyKeys<Reply>({
     keysMax,
     whenFull: 'forget-oldest',
-    // Whoever waits for it would wait for nothing.
+    // Never expire a key in progress: duplicates are waiting for its result.
     abandonMs: Number.POSITIVE_INFINITY,
     ...(keepMs === undefined ? {} : { keepMs }),
   });
-  const underWay = new Map<string, Promise<Reply>>();
+  const inFlight = new Map<string, Promise<Reply>>();
 
-  const carryOut = async (key: string, ticket: number, work: () => unknown): Promise<Reply> => {
+  const execute = async (key: string, ticket: number, work: () => unknown): Promise<Reply> => {
     const { reply, isForgotten } = await replyOf(work, mayRepeat);
-    underWay.delete(key);
+    inFlight.delete(key);
     if (isForgotten) keys.release(key, ticket);
     else keys.record(key, ticket, reply, clock.monotonic());
     return reply;
@@ -58,18 +61,18 @@ export function idempotent(options: IdempotentOptions = {}): Idempotent {
     const verdict = keys.receive(key, '', clock.monotonic());
     if (verdict.kind === 'replay') return verdict.reply;
     if (verdict.kind === 'full')
-      throw new RangeError(`idempotent: ${keysMax} requests are under way, as many as keysMax allows; try again later`);
-    if (verdict.kind !== 'new') return underWay.get(String(key))!;
-    const reply = carryOut(String(key), verdict.ticket, work);
-    underWay.set(String(key), reply);
+      throw new RangeError(`idempotent: keysMax (${keysMax}) requests are in progress; try again later`);
+    if (verdict.kind !== 'new') return inFlight.get(String(key))!;
+    const reply = execute(String(key), verdict.ticket, work);
+    inFlight.set(String(key), reply);
     return reply;
   };
 
   return async <T>(key: string, work: () => PromiseLike<T> | T): Promise<T> => {
-    checkFunction('idempotent', 'the work', work);
+    checkFunction('idempotent', 'work', work);
     const reply = await replyTo(key, work);
     if (reply.isError) throw reply.value;
-    return ownCopy(reply.value as T);
+    return cloneIfResponse(reply.value as T);
   };
 }
 
@@ -77,7 +80,7 @@ async function replyOf(
   work: () => unknown,
   mayRepeat: (error: unknown) => boolean,
 ): Promise<{ readonly reply: Reply; readonly isForgotten: boolean }> {
-  // Async also where the work throws at once: whoever comes meanwhile finds it under way.
+  // Settle asynchronously even if `work` throws synchronously, so that the key is registered as in flight first.
   const begun = (async () => work())();
   try {
     const value = await begun;
@@ -91,10 +94,10 @@ async function replyOf(
   }
 }
 
-/** Of what `fetch` gives, the answer itself says whether there was an effect. */
+/** Whether `value` is a `Response` whose failure status allows the work to run again. */
 function wasRefused(value: unknown, mayRepeat: (error: unknown) => boolean): boolean {
   try {
-    successful(value);
+    throwIfNotOk(value);
     return false;
   } catch (error) {
     return mayRepeat(error);

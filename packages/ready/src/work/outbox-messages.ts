@@ -1,17 +1,19 @@
-/** Where messages are stored: a table of the database that has the state, so that both are written in one transaction. */
+/** The storage of an outbox, usually a table that the application writes in the same transaction as its own data. */
 export interface OutboxMessages<M> {
-  /** The oldest that are there, in order, at most so many. Those that have an `id` are told apart by it. */
+  /**
+   * Returns up to `limit` of the oldest messages, in order. Messages are identified by their `id`, if they have one.
+   */
   read(limit: number): PromiseLike<readonly M[]> | readonly M[];
-  /** It has been sent: delete it. */
+  /** Deletes a message that has been published or passed to `giveUp`. */
   sent(message: M): unknown;
 }
 
 export interface OutboxSource<M> extends OutboxMessages<M> {
-  /** Looking costs nothing, and nobody else changes it unseen. */
+  /** True for an in-memory array, which is not polled. */
   readonly isList: boolean;
 }
 
-/** A list stands for itself: what is sent is taken out of it. */
+/** Adapts an array or a user-supplied store. Sent messages are removed from the array. */
 export function sourceOf<M>(messages: M[] | OutboxMessages<M>): OutboxSource<M> {
   if (Array.isArray(messages)) {
     const sent = (message: M): void => {
@@ -21,11 +23,11 @@ export function sourceOf<M>(messages: M[] | OutboxMessages<M>): OutboxSource<M> 
     return { isList: true, read: (limit) => messages.slice(0, limit), sent };
   }
   if (typeof messages?.read !== 'function' || typeof messages.sent !== 'function')
-    throw new TypeError('outbox: the messages must be a list, or an object with the functions read and sent');
+    throw new TypeError('outbox: messages must be an array, or an object with read() and sent() methods');
   return { isList: false, read: (limit) => messages.read(limit), sent: (message) => messages.sent(message) };
 }
 
-/** What tells one message from another, also when a database gives it again as another object. */
+/** A message's `id`, or else the message itself. A database returns a new object for the same row on each read. */
 export function identityOf(message: unknown): unknown {
   return (message as { readonly id?: unknown } | null | undefined)?.id ?? message;
 }

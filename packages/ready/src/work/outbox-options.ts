@@ -1,30 +1,40 @@
 import type { OnEvent } from '../platform/events.ts';
-import type { InSurroundings } from '../platform/surroundings.ts';
+import type { RuntimeOptions } from '../platform/runtime.ts';
 
-export interface OutboxOptions<M> extends InSurroundings {
-  /** Messages with the same key are sent in order, those of different keys beside each other. Default: all in order, one at a time. */
+/** Options of `outbox`. */
+export interface OutboxOptions<M> extends RuntimeOptions {
+  /**
+   * Returns a message's ordering key. Messages with the same key are published in order, and different keys
+   * concurrently. By default all messages are published in order, one at a time.
+   */
   readonly keyOf?: ((message: M) => string) | undefined;
-  /** How long `publish` may take. Then the message is sent again. Default 30,000. */
+  /** Timeout of `publish`, in milliseconds. After it, the message is published again. Default 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** How often a table is asked for new messages. Default 1,000. */
+  /** Interval at which a store is polled for new messages, in milliseconds. Default 1,000. */
   readonly pollMs?: number | undefined;
-  /** Gets a message that failed `attemptsMax` times, or with an error whose `retryable` is false; then the next one is sent. Default: it is tried for ever, and holds up those behind it. */
+  /**
+   * Dead-letter handler. Receives a message that has failed `attemptsMax` times, or with an error whose `retryable` is
+   * false. The relay then continues. Without it, the message is retried indefinitely and blocks those behind it.
+   */
   readonly giveUp?: ((message: M, why: string) => unknown) | undefined;
-  /** Default 10, where there is a `giveUp`. */
+  /** Number of attempts before a message goes to `giveUp`, which must be set too. Default 10. */
   readonly attemptsMax?: number | undefined;
+  /** Listener for failures. None by default. */
   readonly onEvent?: OnEvent<OutboxEvent<M>> | undefined;
 }
 
+/** Reports a failed attempt to publish a message (`failed`) or to read the store (`unread`). */
 export type OutboxEvent<M> =
   | { readonly kind: 'failed'; readonly message: M; readonly attempt: number; readonly error: unknown }
-  /** The messages could not be read; they are asked for again. */
+  /** Reading the store failed. It will be read again. */
   | { readonly kind: 'unread'; readonly error: unknown };
 
-export interface OutboxSender {
-  /** There is a new message: it is sent now. A table is looked at now and then anyway, a list is not. */
+/** A running outbox relay. */
+export interface OutboxRelay {
+  /** Checks for new messages now. Call it after adding to an array, which is not polled. */
   wake(): void;
-  /** Resolves when all messages have been sent. */
+  /** Resolves when all messages have been published. */
   idle(): Promise<void>;
-  /** Sends no more. Resolves when what is under way has ended. */
+  /** Stops the relay. Resolves when the calls in flight have finished. */
   close(): Promise<void>;
 }

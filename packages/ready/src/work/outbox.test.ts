@@ -9,8 +9,8 @@ interface Message {
 }
 const message = (id: number, order = 'a'): Message => ({ id, order });
 
-describe('an outbox', () => {
-  test('reads and sends in the context in which it was made, not in the transaction of who wakes it', async () => {
+describe('outbox', () => {
+  test('reads and publishes in the async context of its creation, not that of the caller of wake()', async () => {
     const [scope, seen, rows] = [new AsyncLocalStorage<string>(), new Set<unknown>(), new Set<Message>()];
     const noted = <T>(value: T): T => seen.add(scope.getStore()) && value;
     const table = { read: () => noted([...rows]), sent: (row: Message) => noted(rows.delete(row)) };
@@ -21,7 +21,7 @@ describe('an outbox', () => {
     await relay.close();
     expect([rows.size, ...seen]).toEqual([0, 'start']);
   });
-  test('sends what is in a list, in order, and takes it out', async () => {
+  test('publishes the messages of an array in order and removes them', async () => {
     const messages = ['one', 'two', 'two'];
     const sent: string[] = [];
     const relay = outbox(messages, (text) => void sent.push(text));
@@ -31,7 +31,7 @@ describe('an outbox', () => {
     expect(sent).toEqual(['one', 'two', 'two', 'three']);
     expect(messages).toEqual([]);
   });
-  test('tries again after an error that is no text, and whose getter throws', () =>
+  test('retries after an error that cannot be converted to a string and has a throwing getter', () =>
     simulated(async (env) => {
       const errors = [Object.create(null, { retryable: { get: () => JSON.parse('') } })];
       const messages = ['one'];
@@ -40,7 +40,7 @@ describe('an outbox', () => {
       await relay.idle();
       expect([errors, messages]).toEqual([[], []]);
     }));
-  test('tries a message until it is taken, and keeps those of its key behind it, but no others', () =>
+  test('retries a message until it succeeds, blocking only later messages with the same key', () =>
     simulated(async (env) => {
       let failures = 3;
       const sent: number[] = [];
@@ -53,7 +53,7 @@ describe('an outbox', () => {
       await relay.idle();
       expect(sent).toEqual([3, 1, 2]);
     }));
-  test('finds new rows of a table, which gives other objects each time, and sends each once', () =>
+  test('polls a table that returns new objects on each read, and publishes each row once', () =>
     simulated(async (env, sleep) => {
       const rows = new Map([1, 2, 3].map((id) => [id, message(id)]));
       const sent: number[] = [];
@@ -83,7 +83,7 @@ describe('an outbox', () => {
       await sleep(5_000);
       expect(sent).toHaveLength(4);
     }));
-  test('does not take an answer without success for one', () =>
+  test('treats a Response that is not ok as a failure', () =>
     simulated(async (env) => {
       const statuses = [503, 429, 200];
       const publish = (): Response => new Response(null, { status: statuses.shift()! });
@@ -91,21 +91,21 @@ describe('an outbox', () => {
       await outbox(messages, publish, { env }).idle();
       expect([statuses, messages]).toEqual([[], []]);
     }));
-  test('hands over a message that nobody takes, where it is told to whom', () =>
+  test('passes a message that keeps failing to giveUp', () =>
     simulated(async (env) => {
-      const givenUp: unknown[] = [];
+      const aborted: unknown[] = [];
       const attempts: number[] = [];
       const relay = outbox(['poison', 'good'], (text) => (text === 'poison' ? Promise.reject(new Error('no')) : 1), {
         env,
         attemptsMax: 3,
-        giveUp: (text, why) => givenUp.push([text, why]),
+        giveUp: (text, why) => aborted.push([text, why]),
         onEvent: (event) => event.kind === 'failed' && attempts.push(event.attempt),
       });
       await relay.idle();
-      expect(givenUp).toEqual([['poison', 'no']]);
+      expect(aborted).toEqual([['poison', 'no']]);
       expect(attempts).toEqual([1, 2, 3]);
     }));
-  test('sends a message again that was not answered in time, and tells the first attempt', () =>
+  test('publishes again after a timeout, and aborts the first attempt', () =>
     simulated(async (env) => {
       const signals: AbortSignal[] = [];
       const publish = (_message: string, { signal }: { readonly signal: AbortSignal }): Promise<void> | undefined => {
@@ -115,8 +115,8 @@ describe('an outbox', () => {
       await outbox(['a'], publish, { env, timeoutMs: 1_000 }).idle();
       expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
     }));
-  test('refuses a bound without a place for what is beyond it', () => {
+  test('rejects attemptsMax without giveUp, and an invalid store', () => {
     expect(() => outbox([], () => 1, { attemptsMax: 3 })).toThrow('outbox: attemptsMax needs giveUp');
-    expect(() => outbox({} as never, () => 1)).toThrow('must be a list, or an object with the functions read and sent');
+    expect(() => outbox({} as never, () => 1)).toThrow('must be an array, or an object with read() and sent() methods');
   });
 });

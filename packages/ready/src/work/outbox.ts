@@ -1,21 +1,13 @@
 import type { CallContext } from '@quorate/patterns/resilience';
-import {
-  callable,
-  checkFunction,
-  checkOptions,
-  count,
-  positive,
-  type Rules,
-  surroundings,
-} from '../platform/options.ts';
+import { callable, checkFunction, checkOptions, count, positive, type Rules, runtime } from '../platform/options.ts';
 import { type OutboxMessages, sourceOf } from './outbox-messages.ts';
-import type { OutboxOptions, OutboxSender } from './outbox-options.ts';
-import { Sender } from './outbox-sender.ts';
+import type { OutboxOptions, OutboxRelay } from './outbox-options.ts';
+import { Relay } from './outbox-relay.ts';
 
-export type { OutboxEvent, OutboxOptions, OutboxSender } from './outbox-options.ts';
+export type { OutboxEvent, OutboxOptions, OutboxRelay } from './outbox-options.ts';
 
 const RULES: Rules<OutboxOptions<unknown>> = {
-  env: surroundings,
+  env: runtime,
   keyOf: callable,
   timeoutMs: positive,
   pollMs: positive,
@@ -25,17 +17,27 @@ const RULES: Rules<OutboxOptions<unknown>> = {
 };
 
 /**
- * Sends the messages that a program stored together with what they speak of, each at least once, in order, as long as this process runs; what is left then is sent when one begins
- * again. A message may come twice, so its receiver has to tell by its id. Run one sender for a table. It reads and sends in the asynchronous context of this call.
+ * Starts the relay of a transactional outbox. It publishes stored messages in order and at least once, so receivers
+ * should deduplicate by id. Messages that remain when the process exits are published by the next relay.
+ *
+ * Run only one relay per store. It reads and publishes in the async context of this call.
+ *
+ * @example
+ * const relay = outbox(
+ *   { read: (limit) => oldestRows(limit), sent: (row) => deleteRow(row.id) },
+ *   (row) => fetch(url, { method: 'POST', body: row.body }),
+ * );
  */
 export function outbox<M>(
   messages: M[] | OutboxMessages<M>,
   publish: (message: M, call: CallContext) => unknown,
   options: OutboxOptions<M> = {},
-): OutboxSender {
-  checkFunction('outbox', 'what publishes', publish);
+): OutboxRelay {
+  checkFunction('outbox', 'publish', publish);
   checkOptions('outbox', options, RULES as Rules<OutboxOptions<M>>);
   if (options.attemptsMax !== undefined && options.giveUp === undefined)
-    throw new TypeError('outbox: attemptsMax needs giveUp, a function that takes a message which failed so often');
-  return new Sender(sourceOf(messages), publish, options);
+    throw new TypeError(
+      'outbox: attemptsMax needs giveUp, the function that receives a message after its last attempt',
+    );
+  return new Relay(sourceOf(messages), publish, options);
 }

@@ -10,36 +10,39 @@ import {
   type SagaUndo,
   type SagaStep as Step,
 } from '@quorate/patterns/transactions';
-import { successful } from '../platform/answers.ts';
-import { abortSignal, checkFunction, checkOptions, count, type Rules, surroundings } from '../platform/options.ts';
+import { abortSignal, checkFunction, checkOptions, count, type Rules, runtime } from '../platform/options.ts';
 import { randomName } from '../platform/random-name.ts';
-import { type InSurroundings, type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { throwIfNotOk } from '../platform/response-error.ts';
+import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 
 /**
- * What to do, and what undoes it, if there is something to undo. Both get the input, and `key`, to be passed on as the idempotency key of the request; `undo` also gets the
- * `result` of the first, which is missing when that failed.
+ * A step of a saga: an action and an optional compensation. Both receive the saga's input and a `key` to use as the
+ * idempotency key of their request. `undo` also receives the action's `result`, which is undefined if the action
+ * failed.
  */
 export type SagaStep<I, R> = readonly [
   run: (input: I, call: SagaCall) => PromiseLike<R> | R,
   undo?: (input: I, call: SagaUndo & { readonly result: Awaited<R> | undefined }) => unknown,
 ];
 
-export interface SagaOptions extends InSurroundings {
-  /** How often a step is tried before the saga turns back; more than once is for steps that heed their key. Default 1. */
+/** Options of {@link saga}. */
+export interface SagaOptions extends RuntimeOptions {
+  /** Number of attempts per step before the saga compensates. Raise it only if the steps are idempotent. Default 1. */
   readonly attemptsMax?: number | undefined;
-  /** How often an undo is tried, waiting longer each time: there is no other way back. Default 10. */
+  /** Number of attempts per compensation, with exponential backoff. Default 10. */
   readonly undoAttemptsMax?: number | undefined;
-  /** Aborted: turns back after the step that is under way. */
+  /** When it aborts, the saga finishes the current step and then compensates. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The saga did not come to its end. `cause` is what the step threw. */
+/** Thrown when a saga does not complete. `cause` is the error of the step or compensation that failed. */
 export class SagaError extends Error {
   override readonly name = 'SagaError';
-  /** `undone`: nothing of it is left. `stuck`: an undo failed to the last, and somebody has to look at it. */
+  /** `undone`: every step was compensated. `stuck`: a compensation failed on every attempt and needs manual repair. */
   readonly code: 'undone' | 'stuck';
+  /** `not-applied` if the saga was fully compensated, otherwise `unknown`. */
   readonly outcome: 'not-applied' | 'unknown';
-  /** The step that failed, from 0. */
+  /** Zero-based index of the step that failed, or -1 if the saga was aborted. */
   readonly step: number;
 
   constructor(code: SagaError['code'], step: number, message: string, cause: unknown) {
@@ -51,17 +54,22 @@ export class SagaError extends Error {
 }
 
 const RULES: Rules<SagaOptions> = {
-  env: surroundings,
+  env: runtime,
   attemptsMax: count,
   undoAttemptsMax: count,
   signal: abortSignal,
 };
 
 /**
- * Takes the steps one after the other; when one fails, undoes what was done, last first, and throws. It does so as long as this process runs: what was done when it ends stays.
+ * Runs the steps in order and returns their results. If one fails, compensates in reverse order and throws a {@link
+ * SagaError}. A `Response` that is not `ok` counts as a failure. Progress is kept only in memory, so nothing is
+ * compensated if the process exits.
  *
- * The step that failed is undone too, since its effect may be there though no answer came; not so when its error has `outcome: 'not-applied'`. The refusals of limits and breakers
- * have, so give each effect a step of its own. An answer of `fetch` without success is a failure. Gives the results of all steps.
+ * The failed step is compensated too, because it may have taken effect, unless its error has `outcome: 'not-applied'`.
+ * Rejections by limiters and circuit breakers have that outcome, so give each side effect its own step.
+ *
+ * @example
+ * const [flight, hotel] = await saga([[bookFlight, cancelFlight], [bookHotel, cancelHotel]], trip);
  */
 export async function saga<I, R extends readonly unknown[] | []>(
   steps: { readonly [K in keyof R]: SagaStep<I, R[K]> },
@@ -70,7 +78,7 @@ export async function saga<I, R extends readonly unknown[] | []>(
 ): Promise<{ -readonly [K in keyof R]: Awaited<R[K]> }> {
   checkOptions('saga', options, RULES);
   const { attemptsMax = 1, undoAttemptsMax: insistMax = 10, signal } = options;
-  const env = surroundingsOf(options);
+  const env = runtimeOf(options);
   const pairs = steps as unknown as readonly SagaStep<I, unknown>[];
   const run = new Run(pairs);
   const plan = new SagaPlan(run.steps, { attemptsMax, insistMax });
@@ -81,7 +89,7 @@ export async function saga<I, R extends readonly unknown[] | []>(
   throw run.error(end.kind === 'stuck' ? 'stuck' : 'undone', signal);
 }
 
-/** Steps have the names of their places. */
+/** A step's name is its index. */
 const nameOf = (at: number): string => `${at}`;
 
 interface Failure {
@@ -91,18 +99,18 @@ interface Failure {
 }
 
 class Run<I> {
-  /** As the kernel wants them. */
+  /** The steps in the form that `SagaPlan` expects. */
   readonly steps: readonly Step<I, unknown>[];
-  /** The kernel keeps the texts of errors alone, since its log may be on a disk. */
+  /** The original errors. The saga's log records only their messages, because it is designed to be persisted. */
   #failure: Failure | undefined;
   #undoFailure: Failure | undefined;
 
   constructor(pairs: readonly SagaStep<I, unknown>[]) {
-    if (!Array.isArray(pairs)) throw new TypeError('saga: the steps must be a list of pairs, [[run, undo], …]');
+    if (!Array.isArray(pairs)) throw new TypeError('saga: steps must be an array of pairs, [[run, undo], …]');
     this.steps = pairs.map((pair, at) => {
       const [run, undo] = Array.isArray(pair) ? pair : [];
-      checkFunction('saga', `what step ${at} runs`, run);
-      if (undo !== undefined) checkFunction('saga', `what undoes step ${at}`, undo);
+      checkFunction('saga', `the action of step ${at}`, run);
+      if (undo !== undefined) checkFunction('saga', `the compensation of step ${at}`, undo);
       return {
         kind: 'compensatable',
         name: nameOf(at),
@@ -119,7 +127,7 @@ class Run<I> {
     call: SagaCall,
   ): Promise<unknown> {
     try {
-      return successful(await run(input, call));
+      return throwIfNotOk(await run(input, call));
     } catch (cause) {
       this.#failure = { at, what: run.name || `step ${at}`, cause };
       throw cause;
@@ -128,10 +136,10 @@ class Run<I> {
 
   async #undo(at: number, [, undo]: SagaStep<I, unknown>, scope: SagaScope<I, unknown>, call: SagaUndo): Promise<void> {
     try {
-      successful(await undo?.(scope.input, { ...call, result: scope.results.get(nameOf(at)) }));
+      throwIfNotOk(await undo?.(scope.input, { ...call, result: scope.results.get(nameOf(at)) }));
     } catch (cause) {
-      // Should it succeed in the end, what counts is why it was needed.
-      this.#undoFailure = { at, what: undo!.name || `the undo of step ${at}`, cause };
+      // Kept apart from `#failure`, which is the error to report if a later attempt at this compensation succeeds.
+      this.#undoFailure = { at, what: undo!.name || `the compensation of step ${at}`, cause };
       throw cause;
     }
   }
@@ -139,15 +147,15 @@ class Run<I> {
   error(code: SagaError['code'], signal: AbortSignal | undefined): SagaError {
     const failure = (code === 'stuck' ? this.#undoFailure : undefined) ?? this.#failure;
     if (failure === undefined)
-      return new SagaError(code, -1, 'the saga was aborted, and what was done is undone', signal?.reason);
+      return new SagaError(code, -1, 'the saga was aborted; its steps were compensated', signal?.reason);
     const { at, what, cause } = failure;
     const why = cause instanceof Error ? cause.message : String(cause);
-    const state = code === 'undone' ? 'what was done is undone' : 'what was done before is still there';
+    const state = code === 'undone' ? 'the saga was compensated' : 'earlier steps were not compensated';
     return new SagaError(code, at, `${what} failed (${why}); ${state}`, cause);
   }
 }
 
-/** A saga of one process needs no more: when the process ends, nobody goes on with it. */
+/** An in-memory saga log. That suffices here, because no other process resumes the saga. */
 class MemoryLog<I> implements SagaLog<I, unknown> {
   readonly #records: SagaRecord<I, unknown>[] = [];
 
@@ -161,7 +169,7 @@ class MemoryLog<I> implements SagaLog<I, unknown> {
   }
 }
 
-function pauses({ clock, timers, random }: Surroundings): (starts: number) => Promise<void> {
+function pauses({ clock, timers, random }: Runtime): (starts: number) => Promise<void> {
   const backoff = new Backoff({ capMs: 5_000, jitter: { kind: 'equal' } });
   const stream = random.stream('saga');
   return (starts) =>

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { simulated } from '../platform/simulated.fixture.ts';
 import { actor, failureDetector, idempotent, SagaError, saga } from './index.ts';
 
-describe('a saga', () => {
+describe('saga', () => {
   const trip = 'Rome';
   const done: string[] = [];
   const step = (name: string, error?: Error) => (to: string) => {
@@ -11,7 +11,7 @@ describe('a saga', () => {
     if (error !== undefined) throw error;
     return name.length;
   };
-  test('gives the results of its steps', async () => {
+  test('returns the results of its steps', async () => {
     const results = await saga([[step('fly'), step('stay')], [step('lodge')]], trip);
     expect(results satisfies [number, number]).toEqual([3, 5]);
     const book = async (to: string): Promise<{ id: number; to: string }> => ({ id: 7, to });
@@ -19,7 +19,7 @@ describe('a saga', () => {
     const [flight, hotel, key] = await saga([[book, cancel], [book], [() => 'key']], trip);
     expect([flight.id + hotel.id, key.length]).toEqual([14, 3]);
   });
-  test('undoes what was done when a step fails, last first, that step included', async () => {
+  test('compensates in reverse order when a step fails, including the failed step', async () => {
     done.length = 0;
     const failing = saga(
       [
@@ -29,11 +29,11 @@ describe('a saga', () => {
       ],
       trip,
     );
-    await expect(failing).rejects.toThrow('step 1 failed (full); what was done is undone');
+    await expect(failing).rejects.toThrow('step 1 failed (full); the saga was compensated');
     await expect(failing).rejects.toMatchObject({ code: 'undone', outcome: 'not-applied', cause: new Error('full') });
     expect(done).toEqual(['book Rome', 'reserve Rome', 'release Rome', 'unbook Rome']);
   });
-  test('tells the undo what there is to undo, and leaves out a step that certainly had no effect', async () => {
+  test('passes the result to the compensation, and skips a step whose outcome is not-applied', async () => {
     const undone: unknown[] = [];
     const refused = Object.assign(new Error('refused'), { outcome: 'not-applied' });
     const failing = saga(
@@ -46,7 +46,7 @@ describe('a saga', () => {
     await expect(failing).rejects.toThrow(SagaError);
     expect(undone).toEqual(['ticket 7']);
   });
-  test('insists on an undo, and says so when it must be left to people', () =>
+  test('retries a compensation, and reports the saga as stuck if it keeps failing', () =>
     simulated(async (env) => {
       let tries = 0;
       const cancel = (): never => {
@@ -57,10 +57,10 @@ describe('a saga', () => {
         env,
         undoAttemptsMax: 4,
       });
-      await expect(failing).rejects.toThrow('cancel failed (away); what was done before is still there');
+      await expect(failing).rejects.toThrow('cancel failed (away); earlier steps were not compensated');
       expect(tries).toBe(4);
     }));
-  test('takes an answer without success for a failure, as what `fetch` gives', async () => {
+  test('treats a Response that is not ok as a failure', async () => {
     const undone: string[] = [];
     const answer = (status: number) => () => new Response(null, { status });
     const pay = (status: number) =>
@@ -71,11 +71,11 @@ describe('a saga', () => {
         ],
         trip,
       );
-    await expect(pay(402)).rejects.toThrow('the answer has status 402');
-    await expect(pay(503)).rejects.toThrow('the answer has status 503');
+    await expect(pay(402)).rejects.toThrow('the response has HTTP status 402');
+    await expect(pay(503)).rejects.toThrow('the response has HTTP status 503');
     expect(undone).toEqual(['book', 'pay 503', 'book']);
   });
-  test('turns back when it is aborted', async () => {
+  test('compensates when it is aborted', async () => {
     const controller = new AbortController();
     const undone: string[] = [];
     const aborted = saga(
@@ -89,22 +89,22 @@ describe('a saga', () => {
     await expect(aborted).rejects.toMatchObject({ code: 'undone', cause: new Error('changed my mind') });
     expect(undone).toEqual(['first']);
   });
-  test('refuses what is no step, by its place', async () => {
+  test('rejects an invalid step and names its index', async () => {
     await expect(saga([[step('a')], ['b' as never]], trip)).rejects.toThrow(
-      "saga: what step 1 runs must be a function, not 'b'",
+      "saga: the action of step 1 must be a function, not 'b'",
     );
   });
 });
 
-describe('idempotent work', () => {
-  test('is done once for each key, and all get its answer', async () => {
+describe('idempotent', () => {
+  test('runs once per key, and duplicates get the same result', async () => {
     const once = idempotent();
     let charges = 0;
     const charge = async (): Promise<number> => ++charges;
     expect(await Promise.all([once('a', charge), once('a', charge), once('b', charge)])).toEqual([1, 1, 2]);
     expect(await once('a', charge)).toBe(1);
   });
-  test('gives its error again, unless that says that it had no effect', async () => {
+  test('replays an error, unless its outcome is not-applied', async () => {
     const once = idempotent();
     let calls = 0;
     const fail = (outcome: string) => () => {
@@ -116,7 +116,7 @@ describe('idempotent work', () => {
     await expect(once('b', fail('not-applied'))).rejects.toThrow('failure 2');
     expect(await once('b', () => 'done')).toBe('done');
   });
-  test('gives each who asks an answer of `fetch` of its own, and a refused one to nobody else', async () => {
+  test('gives each caller its own Response, and does not store a 4xx response', async () => {
     const once = idempotent();
     const ask = (): Promise<Response> => once('a', () => new Response('tea'));
     expect(await Promise.all([ask(), ask()].map(async (answer) => (await answer).text()))).toEqual(['tea', 'tea']);
@@ -124,7 +124,7 @@ describe('idempotent work', () => {
     expect((await once('b', () => new Response(null, { status: 429 }))).status).toBe(429);
     expect((await once('b', () => new Response(null, { status: 201 }))).status).toBe(201);
   });
-  test('is forgotten when its time is over, or when there are too many', () =>
+  test('evicts results after keepMs, or beyond keysMax', () =>
     simulated(async (env, sleep) => {
       let calls = 0;
       const work = (): number => ++calls;
@@ -138,13 +138,13 @@ describe('idempotent work', () => {
     }));
 });
 
-describe('a failure detector', () => {
-  test('suspects who falls silent, and gives more time to who is seldom heard', () =>
+describe('failureDetector', () => {
+  test('suspects a silent peer, and allows more time for one with a longer heartbeat interval', () =>
     simulated(async (env, sleep) => {
       const peers = failureDetector({ env });
       for (let second = 0; second < 120; second++) {
-        peers.heard('often');
-        if (second % 10 === 0) peers.heard('seldom');
+        peers.heartbeat('often');
+        if (second % 10 === 0) peers.heartbeat('seldom');
         await sleep(1_000);
       }
       expect(peers.suspects()).toEqual([]);
@@ -155,12 +155,12 @@ describe('a failure detector', () => {
         false,
         false,
       ]);
-      peers.forget('often');
+      peers.remove('often');
       expect(peers.suspects()).toEqual([]);
     }));
 });
 
-test('a failure detector suspects nobody for a time in which its own process stood still', () => {
+test('a failure detector does not suspect peers for time during which its own process was paused', () => {
   let now = 0;
   let armed: { readonly when: number; readonly fn: () => void } | undefined;
   const env = {
@@ -178,7 +178,7 @@ test('a failure detector suspects nobody for a time in which its own process sto
     for (const end = now + ms; now < end; now += 100) if (armed !== undefined && armed.when <= now) armed.fn();
   };
   for (let second = 0; second < 20; second++) {
-    peers.heard('b');
+    peers.heartbeat('b');
     pass(1_000);
   }
   now += 60_000;
@@ -187,7 +187,7 @@ test('a failure detector suspects nobody for a time in which its own process sto
   expect(peers.suspects()).toEqual(['b']);
 });
 
-describe('an actor', () => {
+describe('actor', () => {
   const handlers = {
     deposit: (state: { balance: number }, amount: number) => ({ balance: state.balance + amount }),
     async withdraw(state: { balance: number }, amount: number) {
@@ -196,27 +196,27 @@ describe('an actor', () => {
       return { balance: state.balance - amount };
     },
   };
-  test('handles one call after the other, whatever they wait for', async () => {
+  test('handles one call at a time, even with asynchronous handlers', async () => {
     const account = actor({ balance: 0 }, handlers);
     const states = await Promise.all([account.deposit(5), account.withdraw(3), account.deposit(1)]);
     expect(states).toEqual([{ balance: 5 }, { balance: 2 }, { balance: 3 }]);
   });
-  test('keeps its state when a handler throws, and its caller gets what was thrown', async () => {
+  test('keeps its state when a handler throws, and rejects with that error', async () => {
     const account = actor({ balance: 1 }, handlers);
     await expect(account.withdraw(3)).rejects.toThrow(new RangeError('not enough'));
     expect(await account.deposit(0)).toEqual({ balance: 1 });
   });
-  test('has the types of its handlers', () => {
+  test('infers its method types from the handlers', () => {
     const account = actor(
       { balance: 1 },
       { deposit: (state, amount: number) => ({ balance: state.balance + amount }) },
     );
     const call: (amount: number) => Promise<{ balance: number }> = account.deposit;
-    // @ts-expect-error: it takes a number.
+    // @ts-expect-error: the argument is a number.
     const wrong: (amount: string) => Promise<{ balance: number }> = account.deposit;
     expect([call, wrong]).toHaveLength(2);
   });
-  test('cannot have a handler by which promises are told', () => {
-    expect(() => actor(1, { then: (state) => state })).toThrow('a handler cannot be called "then"');
+  test('rejects a handler named "then"', () => {
+    expect(() => actor(1, { then: (state) => state })).toThrow('a handler cannot be named "then"');
   });
 });

@@ -1,22 +1,24 @@
 import { Instant } from '@quorate/patterns/base';
-import type { Surroundings } from '../platform/surroundings.ts';
+import type { Runtime } from '../platform/runtime.ts';
 
-/** How often the clock is looked at, and how late that may be. */
+/** Interval of the watchdog timer. If it is at least `LATE_MS` late, the process counts as having been paused. */
 const BEAT_MS = 500;
 const LATE_MS = 250;
-/** Who asks for the time no more has probably been given up: then nothing is left that would keep it in memory. */
+/**
+ * The watchdog stops after this long without a call of `now()`, so that an unused detector can be garbage-collected.
+ */
 const UNUSED_MAX_MS = 120_000;
 
-/** Notices that this process stood still (a machine that slept, a long computation): a timer that should have fired long ago has not. */
-export class Stalls {
-  readonly #env: Pick<Surroundings, 'clock' | 'timers'>;
+/** Detects that this process was paused, for example by system sleep or a long computation, from an overdue timer. */
+export class PauseDetector {
+  readonly #env: Pick<Runtime, 'clock' | 'timers'>;
   readonly #stalled: (delayMs: number, now: Instant) => void;
-  /** When the timer should fire; undefined while there is none. */
+  /** When the timer is due. Undefined while no timer is set. */
   #beatAt: Instant | undefined;
   #usedAt: Instant = Instant.of(0);
 
-  /** `stalled` is told for how long, before anybody gets the time after it. */
-  constructor(env: Pick<Surroundings, 'clock' | 'timers'>, stalled: (delayMs: number, now: Instant) => void) {
+  /** `stalled` is called with the length of each pause, before `now()` returns a time after that pause. */
+  constructor(env: Pick<Runtime, 'clock' | 'timers'>, stalled: (delayMs: number, now: Instant) => void) {
     this.#env = env;
     this.#stalled = stalled;
   }
@@ -32,7 +34,7 @@ export class Stalls {
   #look(now: Instant): void {
     const delayMs = now - this.#beatAt!;
     if (delayMs < LATE_MS) return;
-    // Once for each: the timer, which is still to fire, is not late any more.
+    // Report each pause once: move the due time, so that the pending timer does not count as late too.
     this.#beatAt = now;
     this.#stalled(delayMs, now);
   }

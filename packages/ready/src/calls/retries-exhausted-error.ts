@@ -1,11 +1,13 @@
-/** No attempt succeeded, and there is no further one. What the last one failed with is the `cause`. */
-export class GaveUpError extends Error {
+/** Thrown by `retry` and `resilient` when every attempt has failed. `cause` is the error of the last attempt. */
+export class RetriesExhaustedError extends Error {
+  /** The former name of this class, kept for programs that compare it. */
   override readonly name = 'GaveUpError';
   readonly code = 'gave-up';
+  /** The number of attempts that were made. */
   readonly attempts: number;
-  /** Whoever tries this again multiplies the attempts. */
+  /** Always false: retrying this error in an outer layer would multiply the attempts. */
   readonly retryable = false;
-  /** Some attempt may have had its effect. */
+  /** Always `unknown`: any of the attempts may have taken effect. */
   readonly outcome = 'unknown';
 
   constructor(attempts: number, cause: unknown, why: string) {
@@ -14,7 +16,7 @@ export class GaveUpError extends Error {
   }
 }
 
-/** `fetch` says what was wrong only in the cause of its error. */
+/** The error's message and that of its cause. `fetch` reports the actual problem only in the cause. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? `${error.message} (${error.cause.message})` : error.message;

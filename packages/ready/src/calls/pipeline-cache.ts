@@ -1,36 +1,36 @@
 /**
- * A call like `retry(work, { attemptsMax: 5 })` has the same options each time that it is made, in an object of its own. What was made for the last ones serves
- * again, so that it costs no more than a policy that is kept.
+ * Caches the pipeline that was built for the most recent options. A call such as `retry(work, { attemptsMax: 5 })`
+ * passes equal options in a new object each time. With this cache it is as cheap as reusing a policy object.
  */
 import { abortSignal, checkOptions, type Rules } from '../platform/options.ts';
-import { type InSurroundings, type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
 import type { CallOptions } from './guard.ts';
 
 type Settings = { readonly [name: string]: unknown };
 
-export class LastMade<O extends InSurroundings & CallOptions, T> {
-  readonly #form: string;
+export class PipelineCache<O extends RuntimeOptions & CallOptions, T> {
+  readonly #functionName: string;
   readonly #rules: Rules<O>;
-  readonly #make: (options: O, env: Surroundings) => T;
+  readonly #make: (options: O, env: Runtime) => T;
   #settings: Settings | undefined;
   #count = 0;
   #made: T | undefined;
 
-  constructor(form: string, rules: Rules<O>, make: (options: O, env: Surroundings) => T) {
-    this.#form = form;
+  constructor(functionName: string, rules: Rules<O>, make: (options: O, env: Runtime) => T) {
+    this.#functionName = functionName;
     this.#rules = rules;
     this.#make = make;
   }
 
-  /** Throws for what is no option. */
+  /** Returns the pipeline for `options`. Throws a `TypeError` if they are invalid. */
   of(options: O): T {
     if (this.#made !== undefined && this.#isLast(options as object as Settings)) {
       if (options.signal !== undefined && abortSignal(options.signal) !== undefined)
-        checkOptions(this.#form, options, this.#rules);
+        checkOptions(this.#functionName, options, this.#rules);
       return this.#made;
     }
-    checkOptions(this.#form, options, this.#rules);
-    const made = this.#make(options, surroundingsOf(options));
+    checkOptions(this.#functionName, options, this.#rules);
+    const made = this.#make(options, runtimeOf(options));
     this.#keep(options as object as Settings, made);
     return made;
   }
@@ -48,7 +48,7 @@ export class LastMade<O extends InSurroundings & CallOptions, T> {
 
   #keep(options: Settings, made: T): void {
     const { signal: _, ...settings } = options;
-    // A function or an `env` may hold much, which would stay in memory until the next call.
+    // Do not cache callbacks or an `env`: they could keep large object graphs alive until the next call.
     if (Object.values(settings).some((value) => typeof value === 'object' || typeof value === 'function')) return;
     this.#settings = settings;
     this.#count = Object.keys(settings).length;

@@ -1,42 +1,45 @@
-/** Runs `OutboxRelay` over a list or a table: it has the order, the attempts and the waits; here is what is done. */
+/** Drives the outbox relay state machine, which decides order, retries and delays. This class performs its I/O. */
 import { fieldOf, Instant, OwnContext, reasonOf } from '@quorate/patterns/base';
 import { Call, type CallContext } from '@quorate/patterns/resilience';
 import {
   type OutboxEntry,
-  OutboxRelay,
   type OutboxRelayEffect,
   type OutboxRelayInput,
+  OutboxRelay as RelayKernel,
 } from '@quorate/patterns/transactions';
-import { successful } from '../platform/answers.ts';
 import { channelOf } from '../platform/events.ts';
-import { type Surroundings, surroundingsOf } from '../platform/surroundings.ts';
+import { throwIfNotOk } from '../platform/response-error.ts';
+import { type Runtime, runtimeOf } from '../platform/runtime.ts';
 import { identityOf, type OutboxSource } from './outbox-messages.ts';
-import type { OutboxEvent, OutboxOptions, OutboxSender } from './outbox-options.ts';
+import type { OutboxEvent, OutboxOptions, OutboxRelay } from './outbox-options.ts';
 
 type Publish<M> = (message: M, call: CallContext) => unknown;
 type Effect<M, K> = OutboxRelayEffect<M> & { readonly kind: K };
 
-export class Sender<M> implements OutboxSender {
-  readonly #env: Surroundings;
+export class Relay<M> implements OutboxRelay {
+  readonly #env: Runtime;
   readonly #source: OutboxSource<M>;
   readonly #publish: Publish<M>;
   readonly #options: OutboxOptions<M>;
   readonly #events: ReturnType<typeof channelOf<OutboxEvent<M>>>;
-  readonly #relay: OutboxRelay<M>;
-  /** Read and not yet sent, by position. */
+  readonly #relay: RelayKernel<M>;
+  /** Messages that have been read but not yet published, by position. */
   readonly #entries = new Map<number, OutboxEntry<M>>();
-  /** The same, by what tells one message from another: a table gives them again each time. */
+  /** The identities of those messages. The store returns them again on every read. */
   readonly #known = new Set<unknown>();
-  /** Sent since a read began, which may bring them once more. */
-  readonly #lately = new Set<unknown>();
-  /** The last attempt to send each. */
+  /** Identities of the messages published since the current read began, which that read may still return. */
+  readonly #recentlySent = new Set<unknown>();
+  /** The latest publish attempt of each message, by position. */
   readonly #calls = new Map<number, Call>();
-  readonly #underWay = new Set<Promise<void>>();
-  /** Who wakes it may be within a transaction that is rolled back. */
+  readonly #inFlight = new Set<Promise<void>>();
+  /**
+   * The async context in which the relay was created. A caller of `wake()` may be inside a transaction that must not be
+   * used.
+   */
   readonly #context = new OwnContext();
   #positions = 0;
   #reading: number | undefined;
-  /** The last read has found nothing new. */
+  /** True if the last read found no new messages. */
   #isEmpty = false;
   #isClosed = false;
   #timer: Disposable | undefined;
@@ -44,13 +47,13 @@ export class Sender<M> implements OutboxSender {
   #waiters: (() => void)[] = [];
 
   constructor(source: OutboxSource<M>, publish: Publish<M>, options: OutboxOptions<M>) {
-    this.#env = surroundingsOf(options);
+    this.#env = runtimeOf(options);
     this.#source = source;
     this.#publish = publish;
     this.#options = options;
     this.#events = channelOf(options.onEvent);
     const { timeoutMs = 30_000, giveUp, attemptsMax = 10 } = options;
-    this.#relay = new OutboxRelay({
+    this.#relay = new RelayKernel({
       sendMs: timeoutMs,
       attemptsMax: giveUp === undefined ? Number.POSITIVE_INFINITY : attemptsMax,
       whenPoisoned: 'skip',
@@ -74,7 +77,7 @@ export class Sender<M> implements OutboxSender {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
     this.#poll?.[Symbol.dispose]();
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
     this.#wakeWaiters();
   }
 
@@ -83,25 +86,25 @@ export class Sender<M> implements OutboxSender {
     const effects: OutboxRelayEffect<M>[] = [];
     this.#relay.step(input, this.#env.clock.monotonic(), effects);
     for (const effect of effects) {
-      // What is acknowledged has been deleted, one by one.
+      // Nothing to do: `#settle` has already deleted each message.
       if (effect.kind === 'acknowledge') continue;
       if (effect.kind === 'read') this.#reading = effect.id;
       const work: Promise<void> = this.#context
-        .run(() => this.#carryOut(effect))
-        .finally(() => this.#underWay.delete(work));
-      this.#underWay.add(work);
+        .run(() => this.#execute(effect))
+        .finally(() => this.#inFlight.delete(work));
+      this.#inFlight.add(work);
     }
     this.#arm();
     if (this.#isEmpty && this.#reading === undefined && this.#entries.size === 0) this.#wakeWaiters();
   }
 
-  #carryOut(effect: Exclude<OutboxRelayEffect<M>, { readonly kind: 'acknowledge' }>): Promise<void> {
+  #execute(effect: Exclude<OutboxRelayEffect<M>, { readonly kind: 'acknowledge' }>): Promise<void> {
     if (effect.kind === 'send') return this.#send(effect);
     return effect.kind === 'read' ? this.#read(effect) : this.#giveUp(effect);
   }
 
   async #read({ id, limit }: Effect<M, 'read'>): Promise<void> {
-    this.#lately.clear();
+    this.#recentlySent.clear();
     let found: readonly M[] = [];
     let isRead = false;
     try {
@@ -110,7 +113,7 @@ export class Sender<M> implements OutboxSender {
     } catch (error) {
       this.#events?.publish({ kind: 'unread', error });
     }
-    // It was asked again since, and that answer counts.
+    // A newer read has started, so this result is obsolete.
     if (this.#reading !== id) return;
     this.#reading = undefined;
     const entries = found.flatMap((message) => this.#entryOf(message) ?? []);
@@ -118,10 +121,10 @@ export class Sender<M> implements OutboxSender {
     this.#step({ kind: 'entries', entries, id });
   }
 
-  /** Undefined for a message that is known. */
+  /** Creates the entry for a new message. Returns undefined if the message has been seen already. */
   #entryOf(message: M): OutboxEntry<M> | undefined {
     const identity = identityOf(message);
-    if (this.#known.has(identity) || this.#lately.has(identity)) return undefined;
+    if (this.#known.has(identity) || this.#recentlySent.has(identity)) return undefined;
     this.#positions += 1;
     const position = this.#positions;
     const entry = { position, id: position, key: this.#options.keyOf?.(message) ?? '', message };
@@ -132,11 +135,11 @@ export class Sender<M> implements OutboxSender {
 
   async #send({ entry, attempt }: Effect<M, 'send'>): Promise<void> {
     const { position, message } = entry;
-    this.#calls.get(position)?.cancel(new Error('outbox: there was no answer in time, and the message is sent again'));
+    this.#calls.get(position)?.cancel(new Error('outbox: publish timed out; the message will be published again'));
     const call = new Call(NOTHING, attempt, undefined);
     this.#calls.set(position, call);
     try {
-      successful(await this.#publish(message, call));
+      throwIfNotOk(await this.#publish(message, call));
       await this.#settle(entry);
       this.#step({ kind: 'delivered', position });
     } catch (error) {
@@ -167,8 +170,8 @@ export class Sender<M> implements OutboxSender {
     this.#entries.delete(position);
     this.#calls.delete(position);
     this.#known.delete(identity);
-    if (this.#reading !== undefined) this.#lately.add(identity);
-    // There may be another one that is the same text.
+    if (this.#reading !== undefined) this.#recentlySent.add(identity);
+    // The array may contain an equal message, which was skipped as a duplicate while this one was pending.
     if (this.#source.isList) this.wake();
   }
 
