@@ -5,16 +5,18 @@ import { Machines } from './guide/machines.ts';
 import { type Block, blocksOf } from './guide/pages.ts';
 
 const page = (name: string): readonly Block[] =>
-  blocksOf(fileURLToPath(new URL(`../../docs/operating/${name}`, import.meta.url)));
+  blocksOf(fileURLToPath(new URL(`../../docs/production/${name}`, import.meta.url)));
 
 describe.skipIf(process.platform !== 'linux')('a running cluster is given certificates, and then users', () => {
   const machines = new Machines();
   afterAll(() => machines[Symbol.asyncDispose]());
   Object.assign(machines.settings, { QUORATE_ELECTION_TIMEOUT_MS: '1000', QUORATE_HEARTBEAT_INTERVAL_MS: '100' });
-  const blocks = page('certificates.md');
+  const security = page('security.md');
+  const users = security.filter(({ heading }) => heading === 'Enable authentication');
+  const blocks = security.filter((block) => !users.includes(block));
 
   beforeAll(async () => {
-    const settingUp = page('setting-up.md').filter(({ heading }) => heading === 'Three machines');
+    const settingUp = page('deployment.md').filter(({ heading }) => heading === 'systemd');
     for (const block of settingUp.filter(({ file }) => file !== undefined)) {
       for (const [at, machine] of ['a', 'b', 'c'].entries()) {
         const text = block.text
@@ -35,10 +37,7 @@ describe.skipIf(process.platform !== 'linux')('a running cluster is given certif
     expect(said).toBe('greeting\thello\n');
   });
 
-  test.each(page('users.md').map((block) => [block.place.split('/').at(-1), block] as const))(
-    '%s',
-    async (_, block) => {
-      await machines.carryOut(block);
-    },
-  );
+  test.each(users.map((block) => [block.place.split('/').at(-1), block] as const))('%s', async (_, block) => {
+    await machines.carryOut(block);
+  });
 });

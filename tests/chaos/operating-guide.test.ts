@@ -8,11 +8,14 @@ import { type Block, blocksOf } from './guide/pages.ts';
 
 const page = (name: string): readonly Block[] =>
   blocksOf(fileURLToPath(new URL(`../../docs/${name}`, import.meta.url)));
-const operating = page('operating.md');
-const settingUp = page('operating/setting-up.md');
-const changes = page('operating/changes.md');
-const copies = page('operating/copies.md');
-const running = page('operating/running.md');
+const troubleshooting = page('production/troubleshooting.md');
+// The page marks its Docker and Kubernetes examples as untested.
+const deployment = page('production/deployment.md').filter(({ heading }) => !/^(Docker|Kubernetes)$/.test(heading));
+const nodes = page('cluster/running-nodes.md');
+const client = page('cluster/client.md');
+const monitoring = page('production/monitoring.md');
+const upgrades = page('production/upgrades.md');
+const backups = page('production/backup-restore.md');
 
 // Machines are loopback addresses of their own, which only Linux has without being asked.
 describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
@@ -52,7 +55,7 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
       'kill -9 $(systemctl show quorate)\nwhile kill -0 $(systemctl show quorate) 2>/dev/null; do sleep 0.05; done',
     );
 
-  const files = settingUp.filter(({ file }) => file !== undefined);
+  const files = deployment.filter(({ file }) => file !== undefined);
   /** "On the other machines `name` and `host` are theirs, and the rest is the same." */
   async function prepare(machine: string, host: string): Promise<void> {
     for (const block of files) {
@@ -70,25 +73,27 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
   beforeAll(prepareOthers);
 
   test('setting up', async () => {
-    await follow(settingUp, 'Three machines');
-    await follow(settingUp, 'Settings');
-    await follow(operating, 'Operating');
+    await follow(deployment, 'systemd');
+    await follow(nodes, 'Options');
+    await follow(troubleshooting, 'Troubleshooting');
   });
 
   test.each([
-    [running, 'Monitoring'],
-    [running, 'History and quota'],
-    [running, 'Leases'],
-    [running, 'Several keys at once'],
-    [changes, 'Restart one after the other'],
-    [changes, 'Upgrade'],
-    [changes, 'Add a member'],
-    [changes, 'Remove a member'],
-    [changes, 'Move a member'],
-    [changes, 'Choose the leader'],
+    [monitoring, 'Health checks'],
+    [monitoring, 'Alerts'],
+    [monitoring, 'CRDT stores'],
+    [nodes, 'Compact history'],
+    [client, 'Leases'],
+    [client, 'Transactions'],
+    [nodes, 'Restart the cluster'],
+    [upgrades, 'Upgrade a cluster'],
+    [nodes, 'Add a member'],
+    [nodes, 'Remove a member'],
+    [nodes, "Change a member's address"],
+    [nodes, 'Transfer leadership'],
   ])('by day, %#', (blocks, heading) => follow(blocks, heading));
   test('what is to be watched is measured', async () => {
-    const rules = running.find(({ language }) => language === 'yaml')!.text;
+    const rules = monitoring.find(({ language }) => language === 'yaml')!.text;
     const metrics = await on('a', `curl -s http://${machines.address('a')}:7411/metrics`);
     const watched = [...rules.matchAll(/quorate_\w+/g)].map(([name]) => name);
     expect(watched.filter((name) => !metrics.includes(`# HELP ${name.replace(/_bucket$/, '')} `))).toEqual([]);
@@ -97,22 +102,22 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
     test('nobody leads', async () => {
       await crash('b');
       await crash('c');
-      await follow(operating, 'Nobody leads');
+      await follow(troubleshooting, 'No leader');
     });
     test('the quota is used up', async () => {
       await on('a', 'quorate member lead a');
       await on('a', 'head -c 400000 /dev/zero > large; for i in 1 2 3; do quorate put logs/$i - < large; done');
-      await follow(operating, 'The quota is used up');
+      await follow(troubleshooting, 'Quota exceeded');
     });
     test('a disk is full or fails', async () => {
       // tests/chaos/disk.test.ts has disks that do: this is what such a node leaves behind.
       await crash('b');
-      await follow(operating, 'A disk is full or fails');
+      await follow(troubleshooting, 'Disk full or failing');
     });
     test('a disk was replaced', async () => {
       await crash('b');
       wipe('b');
-      await follow(operating, 'A disk was replaced');
+      await follow(troubleshooting, 'Replace a disk');
       // It is one of the nodes of which "A node does not vote" says that they say so.
       await on('b', "until journalctl -u quorate | grep 'no data.*neither vote'; do sleep 0.1; done");
     });
@@ -120,20 +125,20 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
       await crash('b');
       rmSync(`${data('b')}/log`, { recursive: true });
       await on('b', 'systemctl start quorate');
-      await follow(operating, 'A node does not vote');
+      await follow(troubleshooting, 'A node does not vote');
     });
     test('data is damaged', async () => {
       await crash('b');
       writeFileSync(`${data('b')}/quorate.json`, '{}');
       await on('b', 'systemctl start quorate');
-      await follow(operating, 'Data is damaged');
+      await follow(troubleshooting, 'Damaged data directory');
     });
     test('an address is in use', async () => {
       await on('b', 'systemctl stop quorate');
       const other = createServer();
       await new Promise<void>((resolve) => other.listen(7410, machines.address('b'), resolve));
       await on('b', 'systemctl start quorate');
-      await follow(operating, 'An address is in use', () => other.close());
+      await follow(troubleshooting, 'Address in use', () => other.close());
     });
     test('a data directory is in use', async () => {
       await on('b', 'systemctl stop quorate');
@@ -142,28 +147,28 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
         `echo $$ > by-hand; exec quorate serve --config etc/quorate/node.json >said 2>&1`,
       );
       await on('b', 'until grep -q "node started" said; do sleep 0.1; done; systemctl start quorate');
-      await follow(operating, 'A data directory is in use', async () => {
+      await follow(troubleshooting, 'Data directory in use', async () => {
         await on('b', 'kill $(cat by-hand)');
         await byHand;
       });
     });
     test('a node was removed', async () => {
       await on('a', 'quorate member remove c');
-      await follow(operating, 'A node was removed');
+      await follow(troubleshooting, 'Rejoin a removed node');
     });
-    test('clients are refused', () => follow(operating, 'Clients are refused'));
-    test('writes are slow', () => follow(operating, 'Writes are slow'));
+    test('clients are refused', () => follow(troubleshooting, 'Clients are rejected'));
+    test('writes are slow', () => follow(troubleshooting, 'Slow writes'));
     test('nobody releases a lock', async () => {
       const holder = machines.shell('b', 'exec quorate lock jobs/nightly');
       await on('a', 'until quorate lock jobs/nightly --show; do :; done');
       const next = machines.shell('c', 'exec quorate lock jobs/nightly -- echo mine');
-      await follow(operating, 'Nobody releases a lock');
+      await follow(troubleshooting, 'A lock is never released');
       expect((await holder).said).toContain('no longer held');
       expect((await next).said).toBe('mine\n');
     });
     test('all of it is taken back to a copy', async () => {
-      await follow(copies, 'Save');
-      await follow(copies, 'Restore');
+      await follow(backups, 'Back up');
+      await follow(backups, 'Restore');
     });
     test('a majority is gone for good', async () => {
       await prepareOthers();
@@ -172,25 +177,25 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
         await crash(machine);
         wipe(machine);
       }
-      await follow(operating, 'A majority is gone for good');
+      await follow(troubleshooting, 'Recover from quorum loss');
     });
     test('a member is gone for good', async () => {
       await crash('c');
       wipe('c');
       // "Prepare the new machine like the others."
       await prepare('d', '10.0.0.4');
-      await follow(operating, 'A member is gone for good');
+      await follow(troubleshooting, 'Replace a lost member');
     });
   });
 
   test('a page that shows something else than what happens is found out', async () => {
-    const block = { ...running[0]!, machines: ['a'], text: 'echo 3 deleted; false' };
+    const block = { ...monitoring[0]!, machines: ['a'], text: 'echo 3 deleted; false' };
     await machines.carryOut({ ...block, output: '12 deleted' });
-    await expect(machines.carryOut({ ...block, output: '3 kept' })).rejects.toThrow(/running.md:/);
+    await expect(machines.carryOut({ ...block, output: '3 kept' })).rejects.toThrow(/monitoring.md:/);
     await expect(machines.carryOut({ ...block, output: undefined })).rejects.toThrow(/status 1/);
   });
   test('there is no command in the guide that was not tried', () => {
-    const all = [operating, settingUp, changes, copies, running].flat();
+    const all = [troubleshooting, deployment, nodes, client, monitoring, upgrades, backups].flat();
     expect(all.filter((block) => !done.has(block)).map(({ place }) => place)).toEqual([]);
   });
 });

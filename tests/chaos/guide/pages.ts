@@ -23,14 +23,15 @@ export function blocksOf(path: string): readonly Block[] {
   let fence: { readonly indent: string; readonly language: string; readonly line: number } | undefined;
   let lines: string[] = [];
   for (const [at, line] of readFileSync(path, 'utf8').split('\n').entries()) {
-    const [, indent, language] = /^( *)```(\w*)$/.exec(line) ?? [];
+    const [, indent, language] = /^( *)```(\w*)[\w ]*$/.exec(line) ?? [];
     if (fence === undefined && indent !== undefined) {
       fence = { indent, language: language ?? '', line: at + 1 };
       lines = [];
     } else if (fence !== undefined && indent !== undefined) {
       const text = lines.join('\n');
       if (fence.language === 'text') blocks.push({ ...blocks.pop()!, output: text });
-      else blocks.push(blockOf(`${path}:${fence.line}`, heading, fence.language, text));
+      // tools/docs/readme-examples.integration.test.ts runs the TypeScript examples.
+      else if (fence.language !== 'ts') blocks.push(blockOf(`${path}:${fence.line}`, heading, fence.language, text));
       fence = undefined;
     } else if (fence !== undefined) lines.push(line.slice(fence.indent.length));
     else if (line.startsWith('#')) heading = line.replace(/^#+ /, '');

@@ -1,7 +1,7 @@
 /** Did it happen? `unknown` means that it may have, and may still. */
 export type Outcome = 'not-applied' | 'applied' | 'unknown';
 
-/** Stable codes; each has a heading in `docs/errors.md`. */
+/** Stable codes; each has a row in `docs/reference/errors.md`. */
 export type CoreErrorCode =
   | 'key-empty'
   | 'value-provided'

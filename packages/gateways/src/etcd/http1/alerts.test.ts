@@ -24,7 +24,7 @@ const READ_BY_ALERTS: readonly string[] = [
   'grpc_server_handling_seconds_bucket',
 ];
 
-/** With the reason, which `docs/operating/etcd.md` gives too. */
+/** With the reason, which `docs/cluster/etcd-compatibility.md` gives too. */
 const WITHOUT_A_MEANING: Readonly<Record<string, string>> = {
   etcd_disk_backend_commit_duration_seconds_bucket: 'there is no database file beside the log',
 };
