@@ -1,7 +1,7 @@
 import { fieldOf } from '@quorate/patterns/base';
 import type { Fence } from './ports.ts';
 
-/** Stable codes; each has a row in `docs/errors.md`. */
+/** Stable codes; each has a row in `docs/reference/database-errors.md`. */
 export type EngineErrorCode =
   | 'invalid-argument'
   | 'not-prepared'
