@@ -1,6 +1,6 @@
 /**
- * One listener per signal, however many wait for it. A request's signal goes to all of its calls, and a lease's to all that lives by it, and Node.js warns of
- * a leak from the eleventh listener on.
+ * A listener for `onAbort`, which registers only one event listener per signal however many callers wait for it. A
+ * signal is often shared by many calls, and Node.js warns of a leak when it has more than ten listeners.
  */
 export interface AbortListener {
   handleEvent(): void;
@@ -26,7 +26,8 @@ class Listeners {
   }
 
   handleEvent(): void {
-    // Who leaves because of another one hears nothing more, and nobody is kept for as long as the signal lives.
+    // Iterate over the live set, so that a listener removed by an earlier one is skipped. Remove each listener, so that
+    // the signal does not retain it.
     for (const listener of this.#all) {
       this.remove(listener);
       listener.handleEvent();

@@ -1,4 +1,6 @@
-/** A broken invariant: a defect of this program, never an outcome of the outside world. Whoever catches it must stop. */
+/**
+ * Thrown when an invariant is violated. It indicates a bug rather than an external failure, so the caller must stop.
+ */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }

@@ -1,11 +1,11 @@
 /**
- * Byte strings as map keys: one UTF-16 unit per byte (0 to 255), so that comparing, hashing and equality of strings are those
- * of the bytes, at the speed of the engine's strings and with half the memory of arrays. Never for text or for display.
+ * Binary strings store one byte (0 to 255) per UTF-16 code unit, so that byte sequences can serve as map keys. They
+ * compare and hash like the bytes, at native string speed and with half the memory of arrays. Do not use them as text.
  */
 
-/** Runs up to this length become one flat string in one call; longer ones are concatenated from such runs. */
+/** Chunks up to this length are converted to a flat string in one call. Longer inputs are concatenated from chunks. */
 const RUN = 128;
-/** One argument array per length, reused: `fromCharCode.apply` on a plain array of the right length is the fastest way there is. */
+/** One reusable argument array per length: `fromCharCode.apply` is fastest on a plain array of the exact length. */
 const runs: number[][] = Array.from({ length: RUN + 1 }, (_, length) => new Array<number>(length).fill(0));
 
 function run(bytes: Uint8Array, start: number, length: number): string {
@@ -22,7 +22,10 @@ export function binaryFromBytes(bytes: Uint8Array, start: number = 0, end: numbe
   return text;
 }
 
-/** The bytes of short text, if all of them are ASCII: at most `RUN`. What takes a loop to put together costs again when it is first used as a key. */
+/**
+ * Decodes at most `RUN` bytes as ASCII, or returns undefined if any is not ASCII. The result is a flat string; one
+ * built by concatenation would have to be flattened on its first use as a key.
+ */
 export function asciiFromBytes(bytes: Uint8Array, start: number, length: number): string | undefined {
   const units = runs[length]!;
   for (let i = 0; i < length; i++) {
@@ -33,7 +36,7 @@ export function asciiFromBytes(bytes: Uint8Array, start: number, length: number)
   return String.fromCharCode.apply(null, units);
 }
 
-/** The bytes of a binary string. A unit above 255 loses its high byte. */
+/** Converts a binary string to bytes. A code unit above 255 loses its high byte. */
 export function bytesFromBinary(binary: string): Uint8Array {
   const bytes = new Uint8Array(binary.length);
   for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);

@@ -10,6 +10,6 @@ export const Instant: { of(ms: number): Instant; add(at: Instant, ms: number): I
   add: (at, ms) => (at + ms) as Instant,
 };
 
-/** Milliseconds since the Unix epoch, on a clock that people set. Never used to order events or to measure durations. */
+/** Milliseconds since the Unix epoch, on a clock that can jump. Never use it to order events or measure durations. */
 export type WallTime = Brand<number, 'WallTime'>;
 export const WallTime: { of(ms: number): WallTime } = { of: (ms) => ms as WallTime };

@@ -1,17 +1,18 @@
 /**
- * Compact binary records: a writer that grows and a reader that is bounded and total. Integers are LEB128 varints
- * (up to 2^53 − 1, shortest form only), fixed-width ones are little-endian, byte strings and text carry their length.
+ * A writer and a bounds-checked reader for compact binary records. Integers are LEB128 varints (up to 2^53 − 1,
+ * shortest form only), fixed-width numbers are little-endian, and byte strings and text are length-prefixed.
  *
- * The reader copies nothing: `bytes` and `rest` are views of its input, and plain ones, also of a Node.js buffer, whose `slice` would be no copy. Whatever the input, it either returns a value or
- * throws `BytesError`; it never reads outside its bounds, and never allocates more than the input is long.
+ * The reader does not copy: `bytes` and `rest` return views of its input. They are plain `Uint8Array`s even if the
+ * input is a Node.js `Buffer`, whose `slice` would not copy. For any input, the reader either returns a value or throws
+ * `BytesError`. It never reads out of bounds, and never allocates more than the length of the input.
  */
 import { assert } from './assert.ts';
 import { asciiFromBytes, binaryFromBytes } from './binary.ts';
 
-/** The bytes are not what the reader was asked for: truncated, out of range, or not in the shortest form. */
+/** Thrown for malformed input: truncated, out of range, or not in the shortest form. */
 export class BytesError extends Error {
   override readonly name = 'BytesError';
-  /** Offset into the reader's input at which it gave up. */
+  /** The offset in the reader's input at which decoding failed. */
   readonly offset: number;
   constructor(message: string, offset: number) {
     super(`${message} at byte ${offset}`);
@@ -22,13 +23,13 @@ export class BytesError extends Error {
 const EMPTY: Uint8Array = new Uint8Array(0);
 const encoder: TextEncoder = new TextEncoder();
 const decoder: TextDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-/** Below this many characters a loop over ASCII beats a call of `TextEncoder`. */
+/** Up to this many characters, a loop over ASCII is faster than `TextEncoder`. */
 const SHORT_TEXT = 24;
-/** The same for `TextDecoder`. */
+/** Up to this many bytes, a loop over ASCII is faster than `TextDecoder`. */
 const SHORT_READ = 20;
 /** 2^53 takes eight groups of seven bits. */
 const VARINT_BYTES_MAX = 8;
-/** 2^63 − 1 takes nine. */
+/** 2^63 − 1 takes nine groups of seven bits. */
 const LONG_BYTES_MAX = 9;
 
 /** How many bytes `ByteWriter.uint` takes for `value`. */
@@ -38,7 +39,7 @@ export function uintSize(value: number): number {
   return size;
 }
 
-/** Appends to a buffer that doubles as needed. `take` hands the bytes over without a copy. */
+/** Writes binary records to a buffer that grows as needed. `take` returns a record without copying it. */
 export class ByteWriter {
   #buffer: Uint8Array;
   #view: DataView;
@@ -84,7 +85,7 @@ export class ByteWriter {
     this.#end += 4;
   }
 
-  /** Overwrites four bytes written earlier, `offset` counted from the start of the record: for lengths known last. */
+  /** Overwrites four bytes at `offset` from the start of the record. Use it for a length that is known only later. */
   patchU32(offset: number, value: number): void {
     assert(offset >= 0 && offset + 4 <= this.length, 'patchU32 must stay within the record');
     this.#view.setUint32(this.#start + offset, value, true);
@@ -97,7 +98,7 @@ export class ByteWriter {
     this.#end += 8;
   }
 
-  /** A safe integer ≥ 0: 1 byte below 128, at most 8. */
+  /** Writes a non-negative safe integer as a varint: 1 byte below 128, and at most 8. */
   uint(value: number): void {
     if ((value & 0x7f) === value) {
       this.u8(value);
@@ -108,7 +109,7 @@ export class ByteWriter {
     this.#varint(value);
   }
 
-  /** An integer from 0 to 2^63 − 1, in the form in which `uint` writes the safe ones. */
+  /** Writes an integer from 0 to 2^63 − 1, in the same encoding as `uint`. */
   long(value: bigint): void {
     assert(value >= 0n && value === BigInt.asUintN(63, value), 'long needs an integer from 0 to 2^63 − 1');
     this.reserve(LONG_BYTES_MAX);
@@ -117,26 +118,26 @@ export class ByteWriter {
     this.#buffer[this.#end++] = Number(rest);
   }
 
-  /** Any safe integer; the first byte carries the sign and six bits, so −64 to 63 take one. */
+  /** Writes a signed safe integer. The first byte holds the sign and six bits, so −64 to 63 take one byte. */
   int(value: number): void {
     assert(Number.isSafeInteger(value), 'int needs a safe integer');
     this.reserve(VARINT_BYTES_MAX + 1);
     const sign = value < 0 ? 0x40 : 0;
-    // −1 − value, so that zero has one form and the smallest integer fits.
+    // Encode negatives as −1 − value, so that zero has only one encoding and the smallest integer fits.
     const magnitude = value < 0 ? -1 - value : value;
     const rest = Math.floor(magnitude / 0x40);
     this.#buffer[this.#end++] = sign | (magnitude % 0x40) | (rest > 0 ? 0x80 : 0);
     if (rest > 0) this.#varint(rest);
   }
 
-  /** The bytes as they are, without a length. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
     this.reserve(bytes.length);
     this.#buffer.set(bytes, this.#end);
     this.#end += bytes.length;
   }
 
-  /** A length, then the bytes. */
+  /** Writes bytes with a length prefix. */
   bytes(bytes: Uint8Array): void {
     this.uint(bytes.length);
     this.raw(bytes);
@@ -151,38 +152,38 @@ export class ByteWriter {
     this.#end += length;
   }
 
-  /** A length in bytes, then UTF-8. A lone surrogate is written as U+FFFD. */
+  /** Writes length-prefixed UTF-8. A lone surrogate is written as U+FFFD. */
   text(text: string): void {
     if (text.length <= SHORT_TEXT && this.#ascii(text)) return;
     this.bytes(encoder.encode(text));
   }
 
-  /** What was written, as a view; the writer goes on behind it and never touches it again. */
+  /** Ends the record and returns a view of it. The writer continues after it and never overwrites it. */
   take(): Uint8Array {
     const taken = this.#buffer.subarray(this.#start, this.#end);
     this.#start = this.#end;
     return taken;
   }
 
-  /** What was written, as a view that is good until the next write: the writer begins anew in the same buffer. For what is used at once. */
+  /** Ends the record and returns a temporary view of it. The next write reuses the memory, so consume it first. */
   lend(): Uint8Array {
     const lent = this.#buffer.subarray(this.#start, this.#end);
     this.#end = this.#start;
     return lent;
   }
 
-  /** What was written, in bytes of its own; the writer begins anew in the same buffer. For many small records that are kept. */
+  /** Ends the record and returns a copy, reusing the buffer. Suits many small records that are retained. */
   copy(): Uint8Array {
     return this.lend().slice();
   }
 
-  /** Takes back what was written beyond the record's first `length` bytes. */
+  /** Shortens the current record to `length` bytes. */
   truncate(length: number): void {
     assert(length >= 0 && length <= this.length, 'truncate must stay within the record');
     this.#end = this.#start + length;
   }
 
-  /** Forgets what was written since the last `take`. */
+  /** Discards the current record. */
   reset(): void {
     this.#end = this.#start;
   }
@@ -221,7 +222,7 @@ export class ByteReader {
   readonly #input: Uint8Array;
   readonly #end: number;
   #at: number;
-  /** Whether `long` takes more than `uint` does. A reader that must read as one from before there were such integers sets it to false. */
+  /** Whether `long` accepts values above 2^53 − 1. Set it to false to decode like versions that predate `long`. */
   takesLong = true;
 
   constructor(input: Uint8Array, offset: number = 0, end: number = input.length) {
@@ -275,7 +276,7 @@ export class ByteReader {
     return value;
   }
 
-  /** An integer from 0 to 2^63 − 1: a number when that is safe. */
+  /** Reads an integer from 0 to 2^63 − 1. Returns a number if it is a safe integer, and a bigint otherwise. */
   long(): number | bigint {
     if (!this.takesLong) return this.uint();
     const start = this.#at;
@@ -292,7 +293,7 @@ export class ByteReader {
     return this.#fail(`an integer is longer than ${LONG_BYTES_MAX} bytes`);
   }
 
-  /** The varint from `start` up to here. */
+  /** Decodes the varint between `start` and the current offset as a bigint. */
   #exact(start: number): bigint {
     let value = 0n;
     for (let at = this.#at - 1; at >= start; at--) value = (value << 7n) | BigInt(this.#input[at]! & 0x7f);
@@ -306,12 +307,12 @@ export class ByteReader {
     return (first & 0x40) === 0 ? magnitude : -1 - magnitude;
   }
 
-  /** How many items follow, when each takes at least `itemBytesMin`: so a claim is never larger than the input can hold. */
+  /** Reads an item count, and checks that the remaining input can hold that many items of `itemBytesMin` or more. */
   count(itemBytesMin: number = 1): number {
     return this.atLeast(this.uint(), itemBytesMin);
   }
 
-  /** The count itself, when so many items can follow. */
+  /** Returns `count` after checking that the remaining input can hold that many items. */
   atLeast(count: number, itemBytesMin: number): number {
     if (count * itemBytesMin > this.remaining)
       this.#fail(`truncated: ${count} items claimed, ${this.remaining} bytes left`);
@@ -326,12 +327,12 @@ export class ByteReader {
     return length === 0 ? EMPTY : this.#input.subarray(start, this.#at);
   }
 
-  /** A length of at most `max`, then that many bytes, as a view. */
+  /** Reads at most `max` length-prefixed bytes, and returns a view of them. */
   bytes(max: number = Number.MAX_SAFE_INTEGER): Uint8Array {
     return this.raw(this.uint(max));
   }
 
-  /** A length of at most `max`, then that many bytes, as a binary string. */
+  /** Reads at most `max` length-prefixed bytes as a binary string. */
   binary(max: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.uint(max);
     this.#need(length);
@@ -340,7 +341,7 @@ export class ByteReader {
     return binaryFromBytes(this.#input, start, this.#at);
   }
 
-  /** A length of at most `maxBytes`, then UTF-8, which must be valid. */
+  /** Reads at most `maxBytes` of length-prefixed UTF-8, which must be valid. */
   text(maxBytes: number = Number.MAX_SAFE_INTEGER): string {
     const start = this.#at;
     const length = this.uint(maxBytes);
@@ -360,7 +361,7 @@ export class ByteReader {
     }
   }
 
-  /** Passes over `length` bytes. */
+  /** Skips `length` bytes. */
   skip(length: number): void {
     this.#need(length);
     this.#at += length;
@@ -371,7 +372,7 @@ export class ByteReader {
     return this.raw(this.remaining);
   }
 
-  /** Nothing may be left. */
+  /** Throws `BytesError` if any input remains. */
   expectEnd(): void {
     if (this.#at !== this.#end) this.#fail(`${this.remaining} bytes too many`);
   }

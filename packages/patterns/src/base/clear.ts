@@ -1,4 +1,4 @@
-/** Empties a list and keeps its memory, for one that is filled again at once: setting its length to zero would give that back. O(n). */
+/** Empties an array that is about to be refilled. Unlike `length = 0`, this keeps its backing store. O(n). */
 export function clear(list: unknown[]): void {
   while (list.length > 0) list.pop();
 }

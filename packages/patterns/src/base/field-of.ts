@@ -1,4 +1,7 @@
-/** A field of whatever was thrown. Undefined also where its getter throws, as `get status() { return this.response.status }` does without a response. */
+/**
+ * Reads a property of any thrown value. Returns undefined if its getter throws, as `get status() { return
+ * this.response.status }` does when there is no response.
+ */
 export function fieldOf(error: unknown, name: string): unknown {
   try {
     return Object(error)[name];

@@ -1,8 +1,10 @@
 /**
- * Finds what has been in a map the longest, for maps that are emptied from that end: queues by key, caches that forget. O(1), amortised. An engine keeps a
- * place for each key that was taken out, up to as many as there are keys, and whoever begins anew looks at all of them; this goes on where it was.
+ * Finds the oldest entry of a `Map` in amortised O(1), for maps used as FIFO queues or caches. JavaScript engines leave
+ * a hole for each deleted key, up to as many as there are live keys, and a new iterator scans all the holes. This class
+ * reuses one iterator instead.
  *
- * A key moves to the end by being taken out and put in again. One whose value is replaced where it stands may be passed over once: call `restart` then.
+ * To move a key to the end, delete it and set it again. A key whose value is replaced in place may be skipped once;
+ * call `restart` in that case.
  */
 export class FirstIn<K, V> {
   readonly #map: Map<K, V>;
@@ -13,7 +15,7 @@ export class FirstIn<K, V> {
     this.#map = map;
   }
 
-  /** Undefined when the map is empty. */
+  /** The oldest entry, or undefined if the map is empty. */
   get entry(): readonly [key: K, value: V] | undefined {
     const found = this.#found;
     if (found !== undefined && this.#map.get(found[0]) === found[1]) return found;
@@ -21,12 +23,12 @@ export class FirstIn<K, V> {
     return this.#found;
   }
 
-  /** Takes it out. */
+  /** Removes and returns the oldest entry. */
   take(): readonly [key: K, value: V] | undefined {
     const { entry } = this;
     if (entry === undefined) return undefined;
     this.#map.delete(entry[0]);
-    // It may come back at once, at the end, and look the same.
+    // Clear the cache: the same key and value may be inserted again, and would then be the newest entry.
     this.#found = undefined;
     return entry;
   }
@@ -36,7 +38,7 @@ export class FirstIn<K, V> {
     this.#found = undefined;
   }
 
-  /** Undefined at the end, after which it begins anew. */
+  /** Advances the iterator. Returns undefined at the end, and starts a new iterator on the next call. */
   #next(): readonly [K, V] | undefined {
     this.#entries ??= this.#map.entries();
     const { value } = this.#entries.next();

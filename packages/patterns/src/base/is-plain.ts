@@ -1,4 +1,4 @@
-/** Whether it is an object that has nothing but its fields; also one of another realm, whose class is not this one. */
+/** Whether the value is a plain object, including one from another realm. */
 export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);

@@ -1,60 +1,67 @@
 /**
- * What is asked of every kernel, to be tried on each one here and on those you write. No test framework, no clock; randomness is yours.
+ * A kernel: a deterministic state machine without I/O. `tryKernel` tests the contract that every kernel must meet,
+ * including your own. It needs no test framework or clock, only a source of randomness.
  *
  *     const broken = tryKernel({ open: () => ({ kernel, answer, move, unfinished }) }, random);
  *     if (broken !== undefined) throw new Error(broken);
  *
- * While there is trouble, the kernel's process pauses for any time, what it sends and what comes back is delayed, dropped and repeated, and numbers
- * are handed over that are none. Then all is well: every question has its answer within `answerMs`, and what was begun has to be finished.
+ * In the fault phase, the process pauses for arbitrary times, messages are delayed, dropped and duplicated, and inputs
+ * contain invalid numbers. In the recovery phase, every request gets its response within `answerMs`, and the kernel
+ * must finish all the work that it started.
  */
 import type { Instant } from './brand.ts';
 import { atNoTime, oddly } from './odd-number.ts';
 
 export interface Kernel<I, E> {
   step(input: I, now: Instant, out: E[]): void;
-  /** When a tick is next useful. */
+  /** When the next tick is due, or undefined if no timer is running. */
   readonly deadline: Instant | undefined;
 }
 
-/** A kernel, and those that it has to do with. */
+/** A kernel under test, with a model of its environment. */
 export interface KernelRun<I, E> {
   readonly kernel: Kernel<I, E>;
-  /** What happens to it by itself: somebody asks for something, a peer calls. Undefined when there is nothing now. Not called once all is well. */
+  /** Generates a spontaneous input, such as a client request, or undefined for none. Called only in the fault phase. */
   move?(now: number): I | undefined;
-  /** All is well from now on: end what trouble you make yourself, such as a cut. Gives what the kernel hears of that, if anything. */
+  /** Called when recovery starts. End any faults that the model injects, and return the inputs that this causes. */
   calm?(now: number): readonly I[];
-  /** What comes of an effect out there, when it arrives. Whoever is asked keeps its state here; each answer goes its own way back. */
+  /** Models the recipient of an effect, and returns its responses. Each response is delivered independently. */
   answer?(effect: E, now: number): readonly I[];
-  /** True for an effect that never leaves the process: it arrives once, in order, and so do its answers. */
+  /** Whether an effect stays within the process. Such effects and their responses arrive exactly once, in order. */
   isLocal?(effect: E): boolean;
-  /** A promise that does not hold at this moment, in words. Asked after every step. */
+  /** Describes a violated safety property, if any. Called after every step. */
   broken?(now: number): string | undefined;
-  /** What should have come about by now, in words. Asked when all has been well for `calmMs`. */
+  /** Describes a violated liveness property, if any. Called `calmMs` after recovery starts. */
   unfinished?(now: number): string | undefined;
 }
 
 export interface KernelSubject<I, E> {
   /** `random(n)` gives an integer from 0 to n − 1. */
   open(random: (bound: number) => number): KernelRun<I, E>;
-  /** The input that tells the time. Default: `{ kind: 'tick' }`. */
+  /** The input that signals the passage of time. Default: `{ kind: 'tick' }`. */
   readonly tick?: I;
-  /** The longest pause, and the longest way of a message. Default: a minute. */
+  /** The longest process pause and the longest message delay. Default: one minute. */
   readonly pauseMaxMs?: number;
-  /** For how long all is well before what was begun has to be finished. Default: ten minutes. */
+  /** The length of the recovery phase, by the end of which all work must be finished. Default: ten minutes. */
   readonly calmMs?: number;
-  /** How long an answer takes at most, there and back, when all is well: more for a service that is slow, and yet well. Default: `ANSWER_MS`. */
+  /**
+   * The longest round-trip time during recovery. Raise it to model a slow but healthy service. Default: `ANSWER_MS`.
+   */
   readonly answerMs?: number;
-  /** Answers that come twice are part of the trouble. Default: true. */
+  /** Whether the fault phase duplicates messages. Default: true. */
   readonly repeats?: boolean;
 }
 
-/** So long an answer takes at most, there and back, when all is well and nothing else is said. */
+/** The default for the longest round-trip time during recovery, in milliseconds. */
 export const ANSWER_MS = 20;
-/** So many ticks at one time may be needed to have done all that is due. */
+/** The most ticks that a kernel may need at one instant to process everything that is due. */
 const TICKS_MAX = 1_000;
 const MINUTE_MS = 60_000;
 
-/** Tries a kernel through `moves` (default 60) moments of trouble, and then in peace. Returns what is broken, in words; undefined when all holds. */
+/**
+ * Runs a kernel through `moves` (default 60) random steps with faults, and then through a recovery phase. Returns a
+ * description of the first violation, or undefined if there is none.
+ */
 export function tryKernel<I extends object, E>(
   subject: KernelSubject<I, E>,
   random: (bound: number) => number,
@@ -63,7 +70,7 @@ export function tryKernel<I extends object, E>(
   return new Trial(subject, random).run(moves);
 }
 
-/** Something on its way: an effect to those out there, or an input to the kernel. */
+/** A message in flight: an effect to the environment, or an input to the kernel. */
 type Mail<I, E> = { readonly at: number } & ({ readonly effect: E } | { readonly input: I; readonly isLocal: boolean });
 
 class Trial<I extends object, E> {
@@ -77,9 +84,9 @@ class Trial<I extends object, E> {
   #mail: Mail<I, E>[] = [];
   #isCalm = false;
   #broken: string | undefined;
-  /** Whether other numbers than times are tried, too. */
+  /** Whether invalid numbers are also injected into the inputs' fields, and not only into `now`. */
   readonly #mayMislead: boolean;
-  /** A number that is none was accepted as what somebody wants: only progress can be asked of the kernel now. */
+  /** Set once the kernel accepts an invalid number. The model's safety and liveness checks are skipped from then on. */
   #isMisled = false;
 
   constructor(subject: KernelSubject<I, E>, random: (bound: number) => number) {
@@ -96,7 +103,7 @@ class Trial<I extends object, E> {
     for (let i = 0; i < moves && this.#broken === undefined; i++) this.#trouble();
     this.#isCalm = true;
     const end = this.#now + (this.#subject.calmMs ?? 10 * MINUTE_MS);
-    // What is still on its way arrives now, late.
+    // Deliver the delayed messages that are still in flight.
     this.#mail = this.#mail.map((mail) => ({ ...mail, at: Math.min(mail.at, this.#now + this.#answerMs) }));
     if (this.#broken === undefined) for (const input of this.#run.calm?.(this.#now) ?? []) this.#step(input);
     while (this.#broken === undefined && this.#next() <= end) {
@@ -106,10 +113,10 @@ class Trial<I extends object, E> {
     }
     this.#now = end;
     const unfinished = this.#broken === undefined && !this.#isMisled ? this.#run.unfinished?.(end) : undefined;
-    return this.#broken ?? (unfinished === undefined ? undefined : `all is well again, and yet ${unfinished}`);
+    return this.#broken ?? (unfinished === undefined ? undefined : `after recovery: ${unfinished}`);
   }
 
-  /** When something happens next. */
+  /** The time of the next delivery or kernel deadline. */
   #next(): number {
     return this.#mail.reduce(
       (least, { at }) => Math.min(least, at),
@@ -120,7 +127,7 @@ class Trial<I extends object, E> {
   #trouble(): void {
     switch (this.#random(8)) {
       case 0:
-        // The process stands still; what came meanwhile and what is due are there at once, in either order.
+        // Pause the process. Afterwards, messages and timers are due together and are handled in either order.
         this.#now += this.#random(this.#pauseMaxMs);
         break;
       case 1:
@@ -143,7 +150,7 @@ class Trial<I extends object, E> {
     this.#tickWhatIsDue();
   }
 
-  /** What is on its way and due; among others, what was sent first does not come first. */
+  /** Delivers the messages that are due. Their random delays reorder them. */
   #deliver(): void {
     const due = this.#mail.filter(({ at }) => at <= this.#now);
     this.#mail = this.#mail.filter(({ at }) => at > this.#now);
@@ -159,7 +166,7 @@ class Trial<I extends object, E> {
       const { deadline } = this.#run.kernel;
       if (deadline === undefined || deadline > this.#now) return;
       if (ticks === TICKS_MAX) {
-        this.#broken = `at ${this.#now} its deadline is ${deadline}, however often it is told the time`;
+        this.#broken = `at ${this.#now} the deadline is still ${deadline}, however many ticks the kernel receives`;
         return;
       }
       this.#step(this.#tick);
@@ -171,13 +178,16 @@ class Trial<I extends object, E> {
     try {
       this.#run.kernel.step(input, this.#now as Instant, out);
     } catch (error) {
-      this.#broken = `at ${this.#now} it throws on ${JSON.stringify(input)}: ${error}`;
+      this.#broken = `at ${this.#now} the kernel throws on ${JSON.stringify(input)}: ${error}`;
       return;
     }
     this.#stepped(out, () => JSON.stringify(input));
   }
 
-  /** The kernel has to refuse with an error that names the argument, and be as before, so that it then takes what was meant; or to go on. */
+  /**
+   * Injects an invalid number. The kernel must either carry on, or throw an error that names the argument and leave its
+   * state unchanged. In that case the valid input is delivered next.
+   */
   #handOverOddly(meant: I): void {
     const { kernel } = this.#run;
     const { input, now, name, value } = this.#mayMislead ? oddly(meant, this.#now, this.#random) : atNoTime(meant);
@@ -187,9 +197,9 @@ class Trial<I extends object, E> {
       kernel.step(input, now as Instant, out);
     } catch (error) {
       const text = error instanceof Error ? error.message : String(error);
-      if (!text.includes(name)) this.#broken = `given ${value} as ${name} it says only: ${text}`;
+      if (!text.includes(name)) this.#broken = `the error for ${value} as ${name} does not name the argument: ${text}`;
       else if (kernel.deadline !== before)
-        this.#broken = `it refused ${value} as ${name}, and yet its deadline went from ${before} to ${kernel.deadline}`;
+        this.#broken = `the kernel rejected ${value} as ${name}, but its deadline changed from ${before} to ${kernel.deadline}`;
       else this.#step(meant);
       return;
     }
@@ -199,13 +209,13 @@ class Trial<I extends object, E> {
 
   #stepped(out: readonly E[], cause: () => string): void {
     for (const effect of out) this.#carryOut(effect);
-    if (Number.isNaN(this.#run.kernel.deadline)) this.#broken ??= `its deadline is no time any more after ${cause()}`;
+    if (Number.isNaN(this.#run.kernel.deadline)) this.#broken ??= `the deadline is NaN after ${cause()}`;
     else if (!this.#isMisled) this.#broken ??= this.#run.broken?.(this.#now);
   }
 
   #carryOut(effect: E): void {
     if (this.#run.isLocal?.(effect) !== true) this.#send({ effect });
-    // In the order in which they were given out, and never within a step.
+    // Queue local responses in order, rather than re-entering the kernel during a step.
     else
       for (const input of this.#run.answer?.(effect, this.#now) ?? [])
         this.#mail.push({ input, isLocal: true, at: this.#now });
@@ -222,7 +232,7 @@ class Trial<I extends object, E> {
     for (let i = 0; i < copies; i++) this.#mail.push({ ...what, at: this.#now + this.#delayMs() });
   }
 
-  /** Mostly short; now and then as long as a pause, so that an answer comes when nobody waits for it any more. */
+  /** Usually short, but sometimes as long as a pause, so that a response arrives after its request has timed out. */
   #delayMs(): number {
     return 1 + (this.#random(4) === 0 ? this.#random(this.#pauseMaxMs) : this.#random(100));
   }

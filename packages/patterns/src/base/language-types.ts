@@ -1,6 +1,7 @@
 /**
- * What the types of these packages speak of and a compiler may not know: `AbortSignal` comes with browsers' types or those of Node.js, and `Disposable` with newer
- * libraries of the language. Declared as they are there, they merge with them; where there are none, these packages still compile.
+ * Globals that these packages' types refer to but that a user's compiler settings may lack. `AbortSignal` comes from
+ * the DOM or Node.js types, and `Disposable` from newer `lib` versions. These declarations merge with the real ones
+ * where they exist, and stand in for them otherwise.
  */
 declare global {
   interface AbortSignal {}

@@ -1,6 +1,6 @@
 /**
- * Numbers from outside. A guard is one comparison, and builds its message only when it refuses. `NaN` compares false with everything, and text, as settings
- * often are, would be joined to a time instead of added.
+ * Validation of numeric arguments. Each check builds its message only on failure. The checks reject `NaN`, which
+ * compares false with everything, and strings (common in configuration), which `+` would concatenate.
  */
 import { InvariantError } from './assert.ts';
 
@@ -21,14 +21,14 @@ export function expectFinite(name: string, value: number): void {
 }
 
 /**
- * Throws for a time that is none, such as what came out of a missing setting: it is neither due nor past, so that a kernel that kept it would wait for ever,
- * or forget all it holds.
+ * Throws unless `time` is finite. A missing option easily yields `NaN`, which is neither before nor after any time, so
+ * a kernel that stored it would wait forever or expire everything.
  */
 export function expectTime(time: number, name: string = 'now'): void {
   if (!Number.isFinite(time)) refuse(name, 'a finite number of milliseconds', time);
 }
 
-/** What a `RandomNumber` gave. The end of the range is let pass: nothing here breaks on it. */
+/** Validates the result of a `RandomNumber`. Exactly 1 is tolerated, because no caller breaks on it. */
 export function expectFraction(name: string, value: number): number {
   if (!(value >= 0 && value <= 1)) refuse(name, 'a number in [0, 1)', value);
   return value;

@@ -1,7 +1,7 @@
-/** Numbers that are none, are too large, or are not what was meant. */
+/** Numbers that are likely to be invalid: not finite, negative, fractional or too large. */
 const ODD = [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, -1, 0.5, 2 ** 31, 2 ** 53, 1e300] as const;
 
-/** An input with an odd number in it, under that name; or a time that is none, with the name `now`. */
+/** An input and a time, in which the field `name` (or the time, if `name` is `now`) was replaced with `value`. */
 interface Odd<I> {
   readonly input: I;
   readonly now: number;
@@ -9,11 +9,14 @@ interface Odd<I> {
   readonly value: number;
 }
 
-/** `random(n)` gives an integer from 0 to n − 1. */
+/**
+ * Replaces one numeric field of `input`, or the time, with an invalid number. `random(n)` returns an integer from 0 to
+ * n − 1.
+ */
 export function oddly<I extends object>(input: I, now: number, random: (bound: number) => number): Odd<I> {
   const names = Object.keys(input).filter((name) => typeof (input as Record<string, unknown>)[name] === 'number');
   const name = names[random(names.length + 1)];
-  // A clock that goes back, or far ahead, is no matter of one call: only what is no time at all is tried there.
+  // Only NaN is tried for the time. A clock that jumps would affect later calls too, not just this one.
   if (name === undefined) return atNoTime(input);
   const value = ODD[random(ODD.length)]!;
   return { input: { ...input, [name]: value }, now, name, value };

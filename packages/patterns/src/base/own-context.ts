@@ -1,6 +1,8 @@
 /**
- * The asynchronous context in which it is made: the application may keep a tenant there, or a transaction. A promise holds it, since all libraries
- * follow those. An `AsyncResource` would be an open handle to test runners, and let work change it for all that comes after.
+ * Captures the async context at construction, and runs work in it later. Applications keep values such as a tenant or a
+ * transaction in that context. A pending promise holds it, because every context library propagates through promises.
+ * An `AsyncResource` would appear as an open handle to test runners, and would let one task change the context for
+ * later ones.
  */
 export class OwnContext {
   readonly #waiting: (() => void)[] = [];
@@ -10,7 +12,7 @@ export class OwnContext {
     this.#sleep();
   }
 
-  /** Begins `work` there in a moment, in the order of the calls. */
+  /** Runs `work` asynchronously in the captured context. Tasks start in the order of the calls. */
   run<T>(work: () => Promise<T>): Promise<T> {
     return new Promise((resolve) => {
       this.#waiting.push(() => resolve(Promise.resolve().then(work)));

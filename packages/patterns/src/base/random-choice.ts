@@ -1,11 +1,11 @@
 import { assert } from './assert.ts';
 
-/** A uniform number in [0, 1). `float` of a stream of `@quorate/env` fits. */
+/** A function that returns a uniform number in [0, 1), such as `float` of a random stream from `@quorate/env`. */
 export type RandomNumber = () => number;
 
 /**
- * 32 uniform bits, as an unsigned integer, of a function that returns them, signed or not, or of one that returns a fraction, as `Math.random` does: below 1
- * it is a fraction. Throws for what is no number.
+ * Returns 32 uniform bits as an unsigned integer. `random` may return 32-bit integers (signed or unsigned), or
+ * fractions below 1 like `Math.random`. Throws `RangeError` if its result is not finite.
  */
 export function randomBits(random: RandomNumber): number {
   const drawn = random();
@@ -14,7 +14,10 @@ export function randomBits(random: RandomNumber): number {
   return drawn >>> 0;
 }
 
-/** What `random` gives. Throws for what is not in [0, 1): of a place in a list it would make one beyond the end, of a time one that never comes. */
+/**
+ * Calls `random`, and throws `RangeError` unless the result is in [0, 1). Any other value would yield an out-of-range
+ * index or timeout.
+ */
 export function randomFraction(random: RandomNumber): number {
   const drawn = random();
   if (!(drawn >= 0 && drawn < 1)) refuse(drawn);

@@ -1,12 +1,12 @@
 import { fieldOf } from './field-of.ts';
 
 const FIELDS = ['message', 'errors', 'cause', 'code', 'name'];
-/** Who wraps an error in itself says it once. */
+/** Limits recursion, because an error can be its own cause. */
 const DEPTH_MAX = 5;
 
 /**
- * What went wrong, as one text, whatever was thrown. `fetch` says it only in the `cause` of its error, and a connection to several addresses only in `errors`; what was
- * thrown may also be nothing, or an object that is no text.
+ * Returns a one-string description of any thrown value. It includes `cause`, where `fetch` puts the real reason, and
+ * `errors`, where a failed connection to several addresses does. It also handles `undefined` and arbitrary objects.
  */
 export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
   try {
@@ -14,14 +14,14 @@ export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
     let text = typeof message === 'string' ? message : '';
     if (text === '' && Array.isArray(errors) && depth > 0)
       text = errors.map((each) => reasonOf(each, depth - 1)).join(', ');
-    // Work has failed, and then the end of its `using` too.
+    // A `using` block threw, and then its disposal threw as well.
     const { suppressed, error: later } = Object(error);
     if (name === 'SuppressedError' && depth > 0)
       text = `${reasonOf(suppressed, depth - 1)}, then ${reasonOf(later, depth - 1)}`;
     if (text === '') text = String(code ?? (error instanceof Error ? name : error));
     if (text === '[object Object]') text = jsonOf(error as object);
     if (text === '[object Response]') text = `status ${Object(error).status}`;
-    // It is written into journals and tables, which refuse what is too large.
+    // Truncate the text: it is stored in journals and tables that have size limits.
     if (text.length > 10_000) text = `${text.slice(0, 10_000)}…`;
     if (cause === undefined || cause === null || depth === 0) return text;
     const why = reasonOf(cause, depth - 1);
@@ -31,7 +31,9 @@ export function reasonOf(error: unknown, depth: number = DEPTH_MAX): string {
   }
 }
 
-/** Of what contains itself, as the response of an HTTP client does, or a BigInt: its simple fields. */
+/**
+ * Serialises an object. If it is circular (like an HTTP client's response) or holds a BigInt, keeps only primitives.
+ */
 function jsonOf(object: object): string {
   try {
     return JSON.stringify(object);

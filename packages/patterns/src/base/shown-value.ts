@@ -1,6 +1,6 @@
 const LENGTH_MAX = 40;
 
-/** For errors: what was given, short, and so that the text "5" is told from the number 5. */
+/** Formats a value briefly for an error message. Strings are quoted, to distinguish "5" from 5. */
 export function shownValue(value: unknown): string {
   if (typeof value === 'string')
     return JSON.stringify(value.length > LENGTH_MAX ? `${value.slice(0, LENGTH_MAX)}…` : value);

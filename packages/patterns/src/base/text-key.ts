@@ -1,7 +1,10 @@
 /**
- * The text that a key stands for, where keys are hashed or put in order. Rows of a database have numbers for ids: to a function that asks a key for its
- * length and its characters they would all be one and the same key. So a number is its digits, here as on every wire, and 7 is the key '7'. Whatever else is
- * no text would be one key as well, and is refused: `TypeError`. `what` it is, in the error.
+ * Normalises a key to a string for hashing or sorting. Database ids are often numbers, and code that reads a key's
+ * length and characters would treat all numbers as the same key. A number therefore becomes its decimal form, as on the
+ * wire: 7 is the key '7'.
+ *
+ * @param what Names the argument in the error message.
+ * @throws TypeError if the key is not a string, a finite number or a bigint.
  */
 export function textKey(key: string, what: string = 'a key'): string {
   return typeof key === 'string' ? key : textOfOther(key, what);

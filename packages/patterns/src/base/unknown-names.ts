@@ -1,4 +1,7 @@
-/** What is wrong with names that nobody knows, and `where` each stands; undefined when all are known. */
+/**
+ * Describes the names in `given` that are not in `known`, or returns undefined if there are none. `where` adds each
+ * name's location to the message.
+ */
 export function objectionToNames(
   given: readonly string[],
   known: readonly string[],
@@ -10,7 +13,7 @@ export function objectionToNames(
   return `unknown ${named.join(', ')}: known are ${known.join(', ')}`;
 }
 
-/** To be put behind what was said of `name`; empty when nothing known is near. */
+/** Returns a "did you mean" suffix for an error message, or an empty string if no known name is similar. */
 export function hintFor(name: string, known: readonly string[]): string {
   const meant = nearest(name, known);
   return meant === undefined ? '' : ` (did you mean "${meant}"?)`;
@@ -27,7 +30,7 @@ function nearest(name: string, known: readonly string[]): string | undefined {
   return best;
 }
 
-/** Letters to insert, delete or replace (Levenshtein 1966; Wagner and Fischer, "The String-to-String Correction Problem", 1974). */
+/** The edit distance (Levenshtein 1966; Wagner and Fischer, "The String-to-String Correction Problem", 1974). */
 function distance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {

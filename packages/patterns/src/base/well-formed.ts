@@ -2,17 +2,17 @@ import { InvariantError } from './assert.ts';
 import { textKey } from './text-key.ts';
 
 /**
- * Throws for text with half of a surrogate pair: UTF-8 cannot hold it, so that whoever reads it back has another text, and two that differed may have
- * become one. `what` it is, in the error.
+ * Throws if `text` contains a lone surrogate. UTF-8 cannot represent one, so the text would change when stored, and two
+ * distinct strings could become equal. `what` names the argument in the error message.
  */
 export function expectWellFormed(text: string, what: string): void {
-  // Known to every engine that is supported, though not yet to the compiler's library.
+  // Every supported runtime has this method, but the TypeScript `lib` in use does not declare it.
   const { isWellFormed } = text as string & { isWellFormed(): boolean };
   if (!isWellFormed.call(text))
     throw new InvariantError(`${what} must be well-formed text, without half of a surrogate pair`);
 }
 
-/** What a key, or a name, is once it has been written and read back: its text (see `textKey`), which is refused unless it is well-formed. */
+/** Normalises a key or name with `textKey`, and throws unless the result survives a round trip through UTF-8. */
 export function wellFormedKey(key: string, what: string): string {
   const text = textKey(key, what);
   expectWellFormed(text, what);

@@ -1,4 +1,4 @@
-/** For messages that repeat what was given: without what stands where an address has a password (`//user:password@host`). */
+/** Redacts the passwords of URLs (`//user:password@host`) in text that is quoted in a message. */
 export function withoutPasswords(text: string): string {
   return text.replace(/([^\s/:@"',]+):[^\s/@"']+@/g, '$1:…@');
 }

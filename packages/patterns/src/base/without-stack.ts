@@ -1,9 +1,10 @@
-/** V8's own knob; other engines have none, and ignore it. */
+/** `stackTraceLimit` is specific to V8. Other engines ignore it. */
 const stacks = Error as { stackTraceLimit?: number };
 
 /**
- * Makes an error that carries no stack: for refusals, which are answers, and may come thousands of times a second. Walking the stack
- * costs more than all the rest of saying no, and shows only who carried the answer. `create` must not run other code.
+ * Creates an error without a stack trace. Use it for expected rejections, which may occur thousands of times per
+ * second: capturing the stack costs more than the rest of the rejection, and shows only library internals. `create`
+ * must not run unrelated code.
  */
 export function withoutStack<E extends Error>(create: () => E): E {
   const limit = stacks.stackTraceLimit;

@@ -1,13 +1,14 @@
 /**
- * How stale a read of a partial quorum (R + W ≤ N) is likely to be. Bailis et al., "Probabilistically Bounded Staleness for Practical Partial
- * Quorums", VLDB 2012: closed forms (section 3) and the WARS model of messages (section 4), here run as a Monte Carlo simulation.
+ * How stale a read from a partial quorum (R + W ≤ N) is likely to be. Bailis et al., "Probabilistically Bounded
+ * Staleness for Practical Partial Quorums", VLDB 2012: the closed forms (section 3), and the WARS latency model
+ * (section 4) as a Monte Carlo simulation.
  *
- * The closed forms know nothing of time: they hold for copies that are never repaired, and bound what real ones do from below. The simulation takes
- * the four delays of an operation from the caller. It assumes, as the paper does, that reads and writes go to all N copies and that nothing else
- * (read repair, anti-entropy) helps.
+ * The closed forms ignore time. They assume that replicas are never repaired, so they are a lower bound on real
+ * freshness. The simulation takes an operation's four delays from the caller. Like the paper, it assumes that reads and
+ * writes go to all N replicas, and that there is no read repair or anti-entropy.
  */
 
-/** Delays in milliseconds. One copy's: of a write to it, its acknowledgement, a read to it, and the response. */
+/** The four WARS delays of a replica in milliseconds: write request, acknowledgement, read request and response. */
 export interface StalenessDelays {
   readonly write: (copy: number) => number;
   readonly acknowledge: (copy: number) => number;
@@ -20,16 +21,16 @@ export interface StalenessOptions {
   readonly read: number;
   readonly write: number;
   /**
-   * Sampled anew for each copy and each operation: where chance comes in. A function is called for each round and gives its delays, which may then depend on each other. A copy with an infinite
-   * `read` is not asked.
+   * Delay samplers, called for each replica in each round. Pass a function to create new samplers per round, so that a
+   * round's delays can be correlated. A replica whose `read` delay is infinite is not queried.
    */
   readonly delays: StalenessDelays | (() => StalenessDelays);
   readonly rounds: number;
 }
 
 /**
- * The probability that a read asks none of the W copies that acknowledged the latest write: C(N − W, R) / C(N, R). 0 when R + W > N. Section 3.1.
- * O(R).
+ * The probability that a read reaches none of the W replicas that acknowledged the latest write: C(N − W, R) / C(N, R).
+ * It is 0 when R + W > N. Section 3.1. O(R).
  */
 export function missProbability(copies: number, read: number, write: number): number {
   check(copies, read, write);
@@ -40,13 +41,13 @@ export function missProbability(copies: number, read: number, write: number): nu
 
 /** The probability that a read returns one of the latest `versions` versions: 1 − miss^k. Section 3.1. */
 export function kFreshness(copies: number, read: number, write: number, versions: number): number {
-  if (!(versions >= 1)) throw new RangeError(`versions must be a number from 1 on, got ${versions}`);
+  if (!(versions >= 1)) throw new RangeError(`versions must be at least 1, got ${versions}`);
   return 1 - missProbability(copies, read, write) ** versions;
 }
 
 /**
- * The probability that a client's read is not older than its last one, when it reads `readsPerSecond` times and all together write
- * `writesPerSecond` times: 1 − miss^(1 + writes / reads). Section 3.2.
+ * The probability that a client's read is not older than its previous one, given its read rate and the write rate of
+ * all clients: 1 − miss^(1 + writes / reads). Section 3.2.
  */
 export function monotonicReads(
   copies: number,
@@ -56,13 +57,14 @@ export function monotonicReads(
   readsPerSecond: number,
 ): number {
   if (!(writesPerSecond >= 0 && readsPerSecond > 0))
-    throw new RangeError(`there must be reads, and no negative writes, got ${readsPerSecond} and ${writesPerSecond}`);
+    throw new RangeError(`readsPerSecond must be positive and writesPerSecond non-negative, got ${readsPerSecond} and ${writesPerSecond}`);
   return 1 - missProbability(copies, read, write) ** (1 + writesPerSecond / readsPerSecond);
 }
 
 /**
- * The probability that a read t milliseconds after an acknowledgement returns that write or a later one, when `reached[c]` is the probability that by
- * then at least c copies have it, for c from 0 to N (1 up to W). Section 3.4, equation 4. O(N · R).
+ * The probability that a read t milliseconds after a write's acknowledgement returns that write or a later one.
+ * `reached[c]` is the probability that at least c replicas have the write by then, for c from 0 to N (it is 1 for c ≤
+ * W). Section 3.4, equation 4. O(N · R).
  */
 export function tFreshness(copies: number, read: number, write: number, reached: readonly number[]): number {
   if (reached.length !== copies + 1)
@@ -70,27 +72,27 @@ export function tFreshness(copies: number, read: number, write: number, reached:
       `reached must have ${copies + 1} probabilities, for 0 to ${copies} copies, got ${reached.length}`,
     );
   let missed = 0;
-  // Nobody misses what all copies have.
+  // Stop before N: a read cannot miss a write that all replicas have.
   for (let has = write; has < copies; has++)
     missed += (reached[has]! - reached[has + 1]!) * missProbability(copies, read, has);
   return 1 - missed;
 }
 
-/** What a simulation found. All times in milliseconds. */
+/** The result of a staleness simulation. All times are in milliseconds. */
 export class Staleness {
-  /** Per round: from when on, after the acknowledgement, a read that begins then sees the write. Ascending; 0 when at once. */
+  /** For each round, how long after the acknowledgement a read must start to see the write. Sorted ascending. */
   readonly #visibleAfter: Float64Array;
   readonly #readLatency: Float64Array;
   readonly #writeLatency: Float64Array;
 
-  /** Takes its arguments over and sorts them. */
+  /** Takes ownership of the arrays and sorts them in place. */
   constructor(visibleAfterMs: Float64Array, readLatencyMs: Float64Array, writeLatencyMs: Float64Array) {
     this.#visibleAfter = visibleAfterMs.sort();
     this.#readLatency = readLatencyMs.sort();
     this.#writeLatency = writeLatencyMs.sort();
   }
 
-  /** The part of reads begun `ms` after an acknowledgement that see the write. O(log rounds). */
+  /** The fraction of reads that see a write if they start `ms` after its acknowledgement. O(log rounds). */
   freshAfter(ms: number): number {
     let low = 0;
     let high = this.#visibleAfter.length;
@@ -121,14 +123,15 @@ function quantile(ascending: Float64Array, probability: number): number {
 }
 
 /**
- * Runs the WARS model: a write is acknowledged when W copies have answered it; a read begun t later returns when R copies have answered, and is stale
- * if its request came to each of these before the write did. Section 4.1. O(rounds · N · log N); memory O(rounds).
+ * Simulates the WARS model. A write is acknowledged when W replicas have responded. A read that starts t later returns
+ * when R replicas have responded, and is stale if it reached each of them before the write did. Section 4.1. Time
+ * O(rounds · N · log N), memory O(rounds).
  */
 export function simulateStaleness(options: StalenessOptions): Staleness {
   const { copies, read, write, delays, rounds } = options;
   check(copies, read, write);
   if (!Number.isInteger(rounds) || rounds < 1)
-    throw new RangeError(`rounds must be a whole number from 1 on, got ${rounds}`);
+    throw new RangeError(`rounds must be a positive integer, got ${rounds}`);
   const visibleAfter = new Float64Array(rounds);
   const readLatency = new Float64Array(rounds);
   const writeLatency = new Float64Array(rounds);
@@ -147,7 +150,7 @@ export function simulateStaleness(options: StalenessOptions): Staleness {
     }
     const done = acknowledged.sort()[write - 1]!;
     order.sort((a, b) => answered[a]! - answered[b]!);
-    // Fresh as soon as one of the first R copies is asked after the write arrived there: done + t + asked ≥ arrived.
+    // The read is fresh if it reaches one of its first R replicas after the write: done + t + asked ≥ arrived.
     let needed = Number.POSITIVE_INFINITY;
     for (let i = 0; i < read; i++) needed = Math.min(needed, arrived[order[i]!]! - asked[order[i]!]! - done);
     visibleAfter[round] = Math.max(0, needed);

@@ -1,12 +1,12 @@
-/** A picture of a quorum's state for people: who has reached what, and what follows from it. */
+/** The width of the longest bar, in characters. */
 import { jointCommittedIndex } from './joint.ts';
 import { committedIndex } from './majority.ts';
 
 const BAR_WIDTH = 20;
 
 /**
- * One line per voter, lowest first, with a bar, then what is committed. `outgoing` adds the second half of a joint
- * quorum. For logs and tests, not for speed.
+ * Formats a quorum's progress as a bar chart: one line per voter, lowest first, then the committed index. `outgoing`
+ * adds the second half of a joint quorum. Meant for logs and tests, not for hot paths.
  *
  *     1  ████████████████████ 9
  *     2  ███████              3 < 9

@@ -1,10 +1,11 @@
 /**
- * Flexible quorums: Paxos and Raft need majorities in neither phase, only that a quorum of the first (elections) shares a member with every quorum of
- * the second (replication): q1 + q2 > n. A small q2 makes each write cheaper and elections, which are rare, dearer; and of an even number of members
- * q2 = n/2 is enough. Howard, Malkhi and Spiegelman, "Flexible Paxos: Quorum Intersection Revisited", OPODIS 2016, section 4.1.
+ * Flexible quorums. Paxos and Raft do not need majorities, only that every phase 1 quorum (election) intersects every
+ * phase 2 quorum (replication): q1 + q2 > n. A small q2 makes writes cheaper and the rare elections more expensive.
+ * With an even number of members, q2 = n/2 is enough. Howard, Malkhi and Spiegelman, "Flexible Paxos: Quorum
+ * Intersection Revisited", OPODIS 2016, section 4.1.
  *
- * Writes of two leaders need not intersect: the first phase of the later one sees the earlier one's. Where there is no first phase (plain reads and
- * writes), use `ReadWriteQuorum`, which says what that costs.
+ * The write quorums of two leaders need not intersect, because the later leader's phase 1 sees the earlier one's
+ * writes. For plain reads and writes without a phase 1, use `ReadWriteQuorum`.
  */
 import { expectDistinct, type QuorumKind, type QuorumSystem } from './quorum-system.ts';
 
@@ -21,7 +22,7 @@ export class FlexibleQuorum<Member> implements QuorumSystem<Member> {
   readonly prepare: number;
   readonly accept: number;
 
-  /** `RangeError` unless members are distinct, both are from 1 to their number and together exceed it. */
+  /** Throws `RangeError` unless the members are distinct, both sizes are from 1 to n, and their sum exceeds n. */
   constructor(options: FlexibleOptions<Member>) {
     const { members, prepare, accept } = options;
     const count = members.length;

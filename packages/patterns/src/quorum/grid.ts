@@ -1,9 +1,10 @@
 /**
- * The grid: members stand in rows and columns. A read asks one member of each column; a write one of each column and all of one column. A read and a
- * write meet in the write's full column, two writes in either's. Quorums of about √n members instead of n/2: less load, and less that may fail in the
- * wrong place. Cheung, Ammar and Ahamad, "The Grid Protocol", IEEE TKDE 1992, section 3.
+ * A grid quorum arranges the members in rows and columns. A read needs one member of each column. A write needs that,
+ * plus one complete column, where it intersects every read and every other write. Quorums have about √n members instead
+ * of n/2, which lowers the load but tolerates fewer worst-case failures. Cheung, Ammar and Ahamad, "The Grid Protocol",
+ * IEEE TKDE 1992, section 3.
  *
- * The grid may have gaps in its last row; a column is full with all that it has.
+ * The last row may be incomplete, which makes some columns shorter.
  */
 import { expectDistinct, type QuorumKind, type QuorumSystem } from './quorum-system.ts';
 
@@ -11,8 +12,10 @@ export class GridQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly columns: readonly (readonly Member[])[];
 
-  /** Members fill row after row of so many columns, the nearest to a square when absent. `RangeError` without members, for one that
-   * comes twice, and for more columns than members. */
+  /**
+   * Fills the grid row by row. By default it is as close to square as possible. Throws `RangeError` if there are no
+   * members, duplicate members, or more columns than members.
+   */
   constructor(members: readonly Member[], columnCount: number = Math.floor(Math.sqrt(members.length))) {
     if (!Number.isInteger(columnCount) || columnCount < 1 || columnCount > members.length)
       throw new RangeError(`a grid has from 1 to as many columns as members (${members.length}), got ${columnCount}`);
@@ -35,7 +38,7 @@ export class GridQuorum<Member> implements QuorumSystem<Member> {
     return kind === 'read' || anyIsFull;
   }
 
-  /** The smallest quorum of a kind that can be made of members for which `isUp` holds, or nothing: whom to ask. O(members). */
+  /** Returns the smallest quorum of members for which `isUp` holds, or undefined if there is none. O(members). */
   pick(kind: QuorumKind, isUp: (member: Member) => boolean): Member[] | undefined {
     const full = this.columns.filter((column) => column.every(isUp)).sort((a, b) => a.length - b.length)[0];
     if (kind === 'write' && full === undefined) return undefined;
@@ -50,8 +53,9 @@ export class GridQuorum<Member> implements QuorumSystem<Member> {
 }
 
 /**
- * How often a full grid of `rows` × `columns` can be read and written when each member is up with probability `up`: reads (1 − q^r)^c, writes
- * (1 − q^r)^c − (1 − q^r − p^r)^c, with p = `up` and q = 1 − p. Cheung et al., section 4. O(1).
+ * The read and write availability of a complete `rows` × `columns` grid whose members are each up with probability
+ * `up`. Reads: (1 − q^r)^c. Writes: (1 − q^r)^c − (1 − q^r − p^r)^c, with p = `up` and q = 1 − p. Cheung et al.,
+ * section 4. O(1).
  */
 export function gridAvailability(
   rows: number,

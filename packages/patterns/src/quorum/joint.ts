@@ -1,9 +1,9 @@
 /**
- * The joint quorum: while a group moves from the voters `outgoing` to `voters`, a decision needs a majority of each, so
- * that no two disjoint sets can decide at any moment of the move. Ongaro and Ousterhout, "In Search of an Understandable
- * Consensus Algorithm", section 6.
+ * Joint quorums. While a group changes its voters from `outgoing` to `voters`, a decision needs a majority of each, so
+ * that two disjoint sets can never both decide. Ongaro and Ousterhout, "In Search of an Understandable Consensus
+ * Algorithm", section 6.
  *
- * An empty `outgoing` is an ordinary majority of `voters`. Pure.
+ * If `outgoing` is empty, this is an ordinary majority of `voters`. The functions are pure.
  */
 import { committedIndex, type VoteResult, voteResult } from './majority.ts';
 
@@ -16,7 +16,7 @@ export function jointCommittedIndex<Voter>(
   return Math.min(committedIndex(voters, valueOf), committedIndex(outgoing, valueOf));
 }
 
-/** Lost as soon as one half is lost, won once both are won. */
+/** The result of a joint vote: lost as soon as either half is lost, and won once both are won. */
 export function jointVoteResult<Voter>(
   voters: readonly Voter[],
   outgoing: readonly Voter[],

@@ -1,12 +1,12 @@
 /**
- * The majority quorum: any two majorities of the same voters share a voter, so what one majority knows, the next one
- * that is asked will hear of. Gifford, "Weighted Voting for Replicated Data", SOSP 1979; Thomas, "A Majority Consensus
- * Approach to Concurrency Control for Multiple Copy Databases", TODS 1979.
+ * Majority quorums. Any two majorities of the same voters intersect, so each one learns what earlier ones decided.
+ * Gifford, "Weighted Voting for Replicated Data", SOSP 1979; Thomas, "A Majority Consensus Approach to Concurrency
+ * Control for Multiple Copy Databases", TODS 1979.
  *
- * Differs from textbook treatment in one convention: no voters at all means "no objection" (`won`, `Infinity`), so that
- * a joint quorum with an empty half is just the other half.
+ * By convention, an empty set of voters agrees to everything (`won`, `Infinity`), so that a joint quorum with an empty
+ * half behaves like its other half.
  *
- * Pure. Voters are distinct; their order does not matter.
+ * The functions are pure. Voters must be distinct, and may be in any order.
  */
 
 /** `pending`: neither outcome is certain until more votes are in. */
@@ -21,9 +21,9 @@ export function majoritySize(count: number): number {
 const scratch: number[] = [];
 
 /**
- * The highest number that a majority of `voters` has reached, when `valueOf` says what each has reached: a log index
- * (what is committed), a round (what is confirmed) or an instant (since when a majority has been heard). A voter of
- * whom nothing is known counts as 0. O(n²) in the number of voters, no allocation.
+ * The highest value that a majority of `voters` has reached. `valueOf` returns each voter's value: a match index, a
+ * confirmed heartbeat round, or a time of last contact. Use 0 for a voter whose value is unknown. O(n²) in the number
+ * of voters, and does not allocate.
  */
 export function committedIndex<Voter>(voters: readonly Voter[], valueOf: (voter: Voter) => number): number {
   const count = voters.length;
@@ -36,7 +36,7 @@ export function committedIndex<Voter>(voters: readonly Voter[], valueOf: (voter:
     for (; at > 0 && scratch[at - 1]! < value; at--) scratch[at] = scratch[at - 1]!;
     scratch[at] = value;
   }
-  // Descending: as many voters as make a majority have reached the value at this place.
+  // `scratch` is in descending order, so a majority has reached the value at this position.
   return scratch[majoritySize(count) - 1]!;
 }
 
@@ -44,7 +44,7 @@ function median(a: number, b: number, c: number): number {
   return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c));
 }
 
-/** Whether a majority of `voters` has said yes. `voteOf` is undefined for those who have not answered. O(n). */
+/** Tallies a majority vote. `voteOf` returns undefined for a voter that has not responded. O(n). */
 export function voteResult<Voter>(voters: readonly Voter[], voteOf: (voter: Voter) => boolean | undefined): VoteResult {
   let granted = 0;
   let missing = 0;

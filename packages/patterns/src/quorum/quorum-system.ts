@@ -1,18 +1,19 @@
 /**
- * What all quorums have in common: two kinds of sets, of which any of the one shares a member with any of the other. Reads and writes, or the two
- * phases of Paxos. Naor and Wool, "The Load, Capacity, and Availability of Quorum Systems", SIAM Journal on Computing 1998.
+ * A quorum system defines read quorums and write quorums (or those of the two Paxos phases), such that every read
+ * quorum intersects every write quorum. Naor and Wool, "The Load, Capacity, and Availability of Quorum Systems", SIAM
+ * Journal on Computing 1998.
  */
 
-/** `read` also is the first phase of Paxos (prepare, election), `write` the second (accept, replication). */
+/** In Paxos, `read` is phase 1 (prepare, election) and `write` is phase 2 (accept, replication). */
 export type QuorumKind = 'read' | 'write';
 
 export interface QuorumSystem<Member> {
   readonly members: readonly Member[];
-  /** Whether those members for which `has` is true are a quorum of the kind. */
+  /** Whether the members for which `has` returns true form a quorum of this kind. */
   isQuorum(kind: QuorumKind, has: (member: Member) => boolean): boolean;
 }
 
-/** `RangeError` when a member comes twice: it would be counted twice, and a quorum be smaller than it looks. */
+/** Throws `RangeError` for a duplicate member, which would be counted twice and so shrink the quorum. */
 export function expectDistinct(members: readonly unknown[]): void {
   if (new Set(members).size === members.length) return;
   const twice = members.find((member, place) => members.indexOf(member) !== place);
@@ -20,19 +21,20 @@ export function expectDistinct(members: readonly unknown[]): void {
 }
 
 export interface QuorumCheck<Member> {
-  /** Each read hears of each earlier write. */
+  /** Every read quorum intersects every write quorum. */
   readonly readsSeeWrites: boolean;
-  /** Of two writes at the same time, some member hears of both. */
+  /** Any two write quorums intersect. */
   readonly writesSeeWrites: boolean;
-  /** Two sets that should share a member and do not. */
+  /** A read quorum and a write quorum that are disjoint, if there are any. */
   readonly counterexample?: readonly [read: readonly Member[], write: readonly Member[]];
 }
 
 export const CHECKED_MEMBERS_MAX = 20;
 
 /**
- * Tries all sets: whether quorums really intersect. O(2^members · members), for tests and for configurations that people write. `RangeError` for more
- * than twenty members. The largest sets that are disjoint from a set are its complement, so that one look at each set is enough.
+ * Checks exhaustively that quorums intersect, for tests and for validating configurations. It is enough to test each
+ * set against its complement, the largest set disjoint from it. O(2^members · members). Throws `RangeError` for more
+ * than twenty members.
  */
 export function checkIntersection<Member>(system: QuorumSystem<Member>): QuorumCheck<Member> {
   let writesSeeWrites = true;
@@ -49,8 +51,8 @@ export function checkIntersection<Member>(system: QuorumSystem<Member>): QuorumC
 }
 
 /**
- * How often a quorum of a kind can be reached when each member is up with probability `up`, independently. O(2^members · members), at most twenty
- * members, else `RangeError`.
+ * The probability that a quorum of this kind is available, if each member is independently up with probability `up`.
+ * O(2^members · members). Throws `RangeError` for more than twenty members.
  */
 export function availability<Member>(system: QuorumSystem<Member>, kind: QuorumKind, up: number): number {
   if (!(up >= 0 && up <= 1)) throw new RangeError(`up must be a probability from 0 to 1, got ${up}`);
@@ -63,7 +65,10 @@ export function availability<Member>(system: QuorumSystem<Member>, kind: QuorumK
   return sum;
 }
 
-/** How many members may fail, whichever they are, before no quorum of a kind is left. O(2^members · members), at most twenty members. */
+/**
+ * The largest number of arbitrary members that can fail while a quorum of this kind remains. O(2^members · members),
+ * for at most twenty members.
+ */
 export function failuresTolerated<Member>(system: QuorumSystem<Member>, kind: QuorumKind): number {
   let fewest = system.members.length + 1;
   forAllSets(system.members, (failed) => {
@@ -75,7 +80,7 @@ export function failuresTolerated<Member>(system: QuorumSystem<Member>, kind: Qu
 
 function forAllSets<Member>(members: readonly Member[], visit: (inSet: (member: Member) => boolean) => void): void {
   if (members.length > CHECKED_MEMBERS_MAX)
-    throw new RangeError(`all sets of at most ${CHECKED_MEMBERS_MAX} members can be tried, got ${members.length}`);
+    throw new RangeError(`an exhaustive check supports at most ${CHECKED_MEMBERS_MAX} members, got ${members.length}`);
   const places = new Map(members.map((member, place) => [member, place]));
   for (let set = 0; set < 2 ** members.length; set++) visit((member) => ((set >>> places.get(member)!) & 1) === 1);
 }

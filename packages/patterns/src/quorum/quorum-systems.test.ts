@@ -254,7 +254,7 @@ describe('R, W and N', () => {
       [3, 2, 1.5],
     ] as const)
       expect(() => readWriteFacts(copies, read, write)).toThrow(RangeError);
-    for (const copies of [0, 1.5]) expect(() => readWriteFacts(copies, 1, 1)).toThrow(/copies must be a whole number/);
+    for (const copies of [0, 1.5]) expect(() => readWriteFacts(copies, 1, 1)).toThrow(/copies must be a positive integer/);
   });
 });
 
@@ -308,9 +308,9 @@ test('the least numbers that mean something are taken', () => {
 
 test('numbers that mean nothing are refused by name', () => {
   for (const copies of [0, -1, 1.5, Number.NaN])
-    expect(() => sloppyQuorum(['a', 'b'], copies, () => true)).toThrow(/copies must be a whole number from 1 on/);
+    expect(() => sloppyQuorum(['a', 'b'], copies, () => true)).toThrow(/copies must be a positive integer/);
   for (const up of [-0.1, 1.1, Number.NaN])
     expect(() => availability(new ReadWriteQuorum(['a'], 1, 1), 'read', up)).toThrow(/up must be a probability/);
-  expect(() => monotonicReads(3, 1, 1, 0, 0)).toThrow(/there must be reads/);
-  expect(() => monotonicReads(3, 1, 1, -0.5, 1)).toThrow(/no negative writes, got 1 and -0.5/);
+  expect(() => monotonicReads(3, 1, 1, 0, 0)).toThrow(/readsPerSecond must be positive/);
+  expect(() => monotonicReads(3, 1, 1, -0.5, 1)).toThrow(/writesPerSecond non-negative, got 1 and -0.5/);
 });

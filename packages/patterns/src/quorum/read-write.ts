@@ -1,7 +1,7 @@
 /**
- * N copies, W of them acknowledge a write, R of them answer a read: what these three numbers guarantee, tolerate and cost, as facts and in words. For
- * plain leaderless reads and writes (Dynamo, Cassandra, Riak); the words assume that no quorum is sloppy. DeCandia et al., "Dynamo", SOSP 2007,
- * section 4.5; Gifford, SOSP 1979.
+ * The guarantees and fault tolerance of N replicas, of which W acknowledge a write and R respond to a read. This
+ * applies to leaderless stores (Dynamo, Cassandra, Riak) with strict, not sloppy, quorums. DeCandia et al., "Dynamo",
+ * SOSP 2007, section 4.5; Gifford, SOSP 1979.
  */
 import { expectDistinct, type QuorumKind, type QuorumSystem } from './quorum-system.ts';
 
@@ -9,14 +9,17 @@ export interface ReadWriteFacts {
   readonly copies: number;
   readonly read: number;
   readonly write: number;
-  /** R + W > N: each read asks some copy that has the latest acknowledged write. Not yet linearizable: see `words`. */
+  /**
+   * R + W > N: every read reaches a replica that has the latest acknowledged write. This alone is not linearizable; see
+   * `describeReadWrite`.
+   */
   readonly readsSeeWrites: boolean;
-  /** 2 W > N: of two concurrent writes some copy hears of both, so that none can be acknowledged unseen by the other. */
+  /** 2 W > N: any two acknowledged writes share a replica, which can detect a conflict between them. */
   readonly writesSeeWrites: boolean;
-  /** Copies that may be down while reads, and writes, still succeed. */
+  /** How many replicas can be down while reads (and, below, writes) still succeed. */
   readonly readsTolerate: number;
   readonly writesTolerate: number;
-  /** Copies that may be lost for good before an acknowledged write can be. */
+  /** How many replicas can be lost permanently without losing an acknowledged write. */
   readonly lossesTolerated: number;
 }
 
@@ -24,7 +27,10 @@ export class ReadWriteQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly facts: ReadWriteFacts;
 
-  /** `RangeError` unless members are distinct and R and W whole numbers from 1 to N. Quorums that do not intersect are allowed: `facts` and `words` say what that means. */
+  /**
+   * Throws `RangeError` unless the members are distinct, and R and W are integers from 1 to N. Quorums need not
+   * intersect; `facts` reports whether they do.
+   */
   constructor(members: readonly Member[], read: number, write: number) {
     expectDistinct(members);
     this.members = [...members];
@@ -39,10 +45,10 @@ export class ReadWriteQuorum<Member> implements QuorumSystem<Member> {
   }
 }
 
-/** `RangeError` unless `copies` is a whole number from 1 on and the others are from 1 to it. O(1). */
+/** Computes the guarantees of N, R and W. Throws `RangeError` unless all are integers and 1 ≤ R, W ≤ N. O(1). */
 export function readWriteFacts(copies: number, read: number, write: number): ReadWriteFacts {
   if (!Number.isInteger(copies) || copies < 1)
-    throw new RangeError(`copies must be a whole number from 1 on, got ${copies}`);
+    throw new RangeError(`copies must be a positive integer, got ${copies}`);
   for (const [name, size] of Object.entries({ read, write }))
     if (!Number.isInteger(size) || size < 1 || size > copies)
       throw new RangeError(`${name} must be a whole number from 1 to the number of copies (${copies}), got ${size}`);
@@ -58,16 +64,16 @@ export function readWriteFacts(copies: number, read: number, write: number): Rea
   };
 }
 
-/** What it guarantees, tolerates and costs, one sentence each, for people who choose the numbers. */
+/** Explains the guarantees, fault tolerance and cost of a choice of N, R and W in English sentences. */
 export function describeReadWrite(facts: ReadWriteFacts): string[] {
   const { copies, read, write } = facts;
   return [
     facts.readsSeeWrites
       ? `A read sees the latest acknowledged write: R + W = ${read + write} is more than N = ${copies}. It may also see one that was never acknowledged, and a later read may not see that again unless reads write back what they found.`
-      : `A read can miss acknowledged writes: R + W = ${read + write} is not more than N = ${copies}. Expect stale answers until all copies have caught up.`,
+      : `A read can miss acknowledged writes: R + W = ${read + write} is not more than N = ${copies}. Expect stale reads until all copies have caught up.`,
     facts.writesSeeWrites
       ? 'Two concurrent writes always meet at some copy, which can tell that they conflict.'
-      : `Two concurrent writes can both be acknowledged without meeting: 2 W = ${2 * write} is not more than N = ${copies}. Keep siblings or use types that merge.`,
+      : `Two concurrent writes can both be acknowledged without meeting: 2 W = ${2 * write} is not more than N = ${copies}. Keep siblings or use CRDTs.`,
     `Reads go on with ${some(facts.readsTolerate)} down, writes with ${some(facts.writesTolerate)} down.`,
     facts.lossesTolerated === 0
       ? 'An acknowledged write can be lost with a single copy: only one is known to have it.'

@@ -1,27 +1,29 @@
 /**
- * The sloppy quorum: when some of a key's N home nodes are down, the next nodes of its preference list take their writes, each with a hint whom it
- * stands in for, and give them back later (hinted handoff). Writes go on as long as any N nodes are up; but a read of the home nodes need not meet such
- * a write, whatever R + W is. DeCandia et al., "Dynamo", SOSP 2007, section 4.6.
+ * Sloppy quorums. When some of a key's N home nodes are down, the next nodes in its preference list accept their
+ * writes. Each fallback node stores a hint naming the home node, and forwards the writes later (hinted handoff). Writes
+ * succeed as long as any N nodes are up, but a read from the home nodes can miss them even if R + W > N. DeCandia et
+ * al., "Dynamo", SOSP 2007, section 4.6.
  */
 
 export interface SloppyTarget<Node> {
   readonly node: Node;
-  /** The home node that it stands in for; absent for a home node. */
+  /** The home node that this fallback node replaces. Absent for a home node. */
   readonly standsInFor?: Node;
 }
 
 export interface SloppyQuorum<Node> {
-  /** Whom to ask: up to N nodes, home nodes first. */
+  /** The nodes to send the request to: at most N, home nodes first. */
   readonly targets: readonly SloppyTarget<Node>[];
-  /** How many of them are home nodes. A caller that wants to meet strict quorums (Riak's PR and PW) checks this. */
+  /** The number of home nodes among the targets. Check it to require a strict quorum, like Riak's PR and PW. */
   readonly homeNodes: number;
-  /** Home nodes that are down and for whom nobody could be found. */
+  /** The home nodes that are down and have no fallback. */
   readonly missing: readonly Node[];
 }
 
 /**
- * The targets of a request. `preference` is the key's whole preference list, the home nodes first. Each home node that is down is stood in for by the
- * next node of the list that is up and not yet used. `RangeError` unless `copies` is a whole number from 1 on. O(preference).
+ * Chooses the targets of a request. `preference` is the key's whole preference list, home nodes first. Each home node
+ * that is down is replaced by the next unused node that is up. O(preference). Throws `RangeError` unless `copies` is a
+ * positive integer.
  */
 export function sloppyQuorum<Node>(
   preference: readonly Node[],
@@ -29,7 +31,7 @@ export function sloppyQuorum<Node>(
   isUp: (node: Node) => boolean,
 ): SloppyQuorum<Node> {
   if (!Number.isInteger(copies) || copies < 1)
-    throw new RangeError(`copies must be a whole number from 1 on, got ${copies}`);
+    throw new RangeError(`copies must be a positive integer, got ${copies}`);
   const home = preference.slice(0, copies);
   const targets: SloppyTarget<Node>[] = home.filter(isUp).map((node) => ({ node }));
   const homeNodes = targets.length;

@@ -1,11 +1,12 @@
 /**
- * Weighted voting: members have votes, a quorum has enough of them together. A member with more votes counts for more, one without any only keeps a
- * copy. Reads and writes intersect when their thresholds together exceed all votes. Gifford, "Weighted Voting for Replicated Data", SOSP 1979.
+ * Weighted voting. Each member has a number of votes, and a quorum is any set whose votes reach a threshold. A member
+ * with no votes only stores a replica. Reads and writes intersect if the sum of their thresholds exceeds the total.
+ * Gifford, "Weighted Voting for Replicated Data", SOSP 1979.
  */
 import type { QuorumKind, QuorumSystem } from './quorum-system.ts';
 
 export interface WeightedOptions<Member> {
-  /** Votes of each member: whole numbers from 0 on. */
+  /** The votes of each member, as non-negative integers. */
   readonly votes: ReadonlyMap<Member, number>;
   readonly read: number;
   readonly write: number;
@@ -19,8 +20,8 @@ export class WeightedQuorum<Member> implements QuorumSystem<Member> {
   readonly #votes: ReadonlyMap<Member, number>;
 
   /**
-   * `RangeError` when votes are not whole numbers from 0 on, when a threshold cannot be reached, or when a read could miss a write
-   * (`read + write` must exceed the total) or two writes each other (`2 · write` must).
+   * Throws `RangeError` if votes are not non-negative integers, a threshold is unreachable, or quorums might not
+   * intersect. Both `read + write` and `2 · write` must exceed the total votes.
    */
   constructor(options: WeightedOptions<Member>) {
     const { votes, read, write } = options;
@@ -28,7 +29,7 @@ export class WeightedQuorum<Member> implements QuorumSystem<Member> {
     this.totalVotes = 0;
     for (const [member, own] of votes) {
       if (!Number.isSafeInteger(own) || own < 0)
-        throw new RangeError(`the votes of ${String(member)} must be a whole number from 0 on, got ${own}`);
+        throw new RangeError(`the votes of ${String(member)} must be a non-negative integer, got ${own}`);
       this.totalVotes += own;
     }
     for (const threshold of [read, write])

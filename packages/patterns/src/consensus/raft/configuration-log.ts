@@ -1,6 +1,7 @@
 /**
- * The configurations in the log: the last one is in force whether committed or not, and the one before it returns when
- * the log is truncated (section 6: "a server always uses the latest configuration in its log").
+ * Tracks the configuration entries in the log. The latest one is in effect whether or not it is committed, and the
+ * previous one takes effect again if the log is truncated (section 6: "a server always uses the latest configuration in
+ * its log").
  */
 import type { Configuration, Entry, SnapshotMark } from './types.ts';
 
@@ -10,28 +11,28 @@ interface Placed {
 }
 
 export class ConfigurationLog {
-  /** Invariant: never empty, indexes ascend; at most the entries of uncommitted changes lie behind the committed ones. */
+  /** Invariant: never empty, and in ascending index order. Only uncommitted changes follow the first element. */
   #placed: Placed[];
 
-  /** `entries` are those behind `mark`. */
+  /** `entries` are the log entries after `mark`. */
   constructor(mark: SnapshotMark, entries: readonly Entry[]) {
     this.#placed = [{ index: mark.index, configuration: mark.configuration }];
     for (const entry of entries) this.append(entry);
   }
 
-  /** The configuration in force. */
+  /** The configuration in effect. */
   get current(): Configuration {
     return this.#placed[this.#placed.length - 1]!.configuration;
   }
 
-  /** Where it was written; committed once the commit index has reached this. */
+  /** The log index of the current configuration. It is committed once the commit index reaches this. */
   get currentIndex(): number {
     return this.#placed[this.#placed.length - 1]!.index;
   }
 
   /**
-   * The one in force before, while the present one is uncommitted, else that one itself: those whom it names are told of
-   * their removal until that is committed.
+   * The previous configuration while the current one is uncommitted, otherwise the current one. The leader keeps
+   * replicating to its members, so that removed nodes learn of their removal.
    */
   get previous(): Configuration {
     return this.#placed[Math.max(0, this.#placed.length - 2)]!.configuration;
@@ -41,14 +42,17 @@ export class ConfigurationLog {
     if (entry.kind === 'configuration') this.#placed.push({ index: entry.index, configuration: entry.configuration });
   }
 
-  /** Nothing committed is truncated, so one always stays. Returns whether the configuration in force changed. */
+  /**
+   * Discards configurations at or after `index`, and returns whether the current one changed. Committed entries are
+   * never truncated, so at least one configuration remains.
+   */
   truncateFrom(index: number): boolean {
     const before = this.#placed.length;
     while (this.currentIndex >= index) this.#placed.pop();
     return this.#placed.length < before;
   }
 
-  /** Forgets what can no longer return. */
+  /** Discards configurations that a committed one has superseded. */
   committed(index: number): void {
     while (this.#placed.length > 1 && this.#placed[1]!.index <= index) this.#placed.shift();
   }

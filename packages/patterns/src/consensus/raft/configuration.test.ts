@@ -40,9 +40,9 @@ test('members are the voters of both halves and the learners', () => {
 
 test('a configuration has a voter, and names nobody twice', () => {
   expect(configurationFault(ids(1, 2), ids(3))).toBeUndefined();
-  expect(configurationFault([], ids(3))).toBe('there must be a voter');
-  expect(configurationFault(ids(1, 1), [])).toBe('a voter is named twice');
-  expect(configurationFault(ids(1), ids(2, 2))).toBe('a learner is named twice');
+  expect(configurationFault([], ids(3))).toBe('a configuration needs at least one voter');
+  expect(configurationFault(ids(1, 1), [])).toBe('a voter is listed twice');
+  expect(configurationFault(ids(1), ids(2, 2))).toBe('a learner is listed twice');
   expect(configurationFault(ids(1, 2), ids(2))).toBe('2 cannot be a voter and a learner');
 });
 

@@ -88,5 +88,5 @@ test('term and vote have a barrier of their own, so that confirmations need not 
 });
 
 test('a ticket that was never given out is a defect of the driver', () => {
-  expect(() => new Durability(0).persisted(1)).toThrow('never given out');
+  expect(() => new Durability(0).persisted(1)).toThrow('never issued');
 });

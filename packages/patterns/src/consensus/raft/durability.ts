@@ -1,17 +1,18 @@
 /**
- * Tickets: what has been asked to be made durable, and what is. The leader writes its own log in parallel with its
- * followers (thesis 10.2.1), so "in my log" and "counts" are two things, and this is where they are kept apart.
+ * Tracks which writes have been requested and which are durable. The leader writes its log in parallel with its
+ * followers (thesis 10.2.1), so an entry can be in its log without yet counting towards a quorum.
  *
- * Each step makes at most one `persist`, which collects all that the step writes. Tickets are answered in order, so one
- * number says how far the disk has come. The trap is ABA: a ticket for an entry that has been truncated since must not
- * make the entry that took its place count. Hence a truncation clips what outstanding tickets will prove.
+ * Each step emits at most one `persist` effect, which batches all of the step's writes under a ticket (a sequence
+ * number). Tickets complete in order, so one number describes the disk's progress. There is an ABA hazard: a ticket for
+ * an entry that has since been truncated must not mark the replacement entry as durable. Truncation therefore lowers
+ * the `lastIndex` of every outstanding ticket.
  */
 import { assert } from '../../base/index.ts';
 import type { Entry, HardState, RaftEffect, SnapshotMark } from './types.ts';
 
 type OpenPersist = { kind: 'persist'; ticket: number; state: HardState | undefined; entries: Entry[] };
 
-/** Once `ticket` is durable, so is the log up to `lastIndex` (0: says nothing of the log). */
+/** A pending write. Once `ticket` is durable, so is the log up to `lastIndex` (0 if it writes no entries). */
 interface Outstanding {
   readonly ticket: number;
   lastIndex: number;
@@ -20,7 +21,7 @@ interface Outstanding {
 export class Durability {
   #lastTicket = 0;
   #durableIndex: number;
-  /** Invariant: tickets ascend. Bounded by what the leader's window and the bound on uncommitted bytes let through. */
+  /** Invariant: in ascending ticket order. Bounded by the leader's in-flight window and `uncommittedBytesMax`. */
   readonly #outstanding: Outstanding[] = [];
   #open: OpenPersist | undefined;
   /** The ticket of the latest change of term or vote. */
@@ -30,29 +31,29 @@ export class Durability {
     this.#durableIndex = durableIndex;
   }
 
-  /** The log up to here is on this node's disk. */
+  /** The highest log index that is on this node's disk. */
   get durableIndex(): number {
     return this.#durableIndex;
   }
 
-  /** The ticket behind which everything written so far is durable; 0 when it is already. */
+  /** The ticket to wait for until all writes so far are durable, or 0 if they already are. */
   get barrier(): number {
     return this.#outstanding.length === 0 ? 0 : this.#lastTicket;
   }
 
-  /** The ticket behind which term and vote are durable; 0 when they are. */
+  /** The ticket to wait for until the term and vote are durable, or 0 if they already are. */
   get stateBarrier(): number {
     return this.isDurable(this.#stateTicket) ? 0 : this.#stateTicket;
   }
 
-  /** Term or vote changed. */
+  /** Persists a new term or vote. */
   state(state: HardState, out: RaftEffect[]): void {
     const open = this.#persist(out);
     open.state = state;
     this.#stateTicket = open.ticket;
   }
 
-  /** `entries` were appended to the log. The array may be kept and grown. */
+  /** Persists entries that were appended to the log. Takes ownership of the array. */
   appended(entries: Entry[], out: RaftEffect[]): void {
     const open = this.#persist(out);
     if (open.entries.length === 0) open.entries = entries;
@@ -60,13 +61,13 @@ export class Durability {
     this.#outstanding[this.#outstanding.length - 1]!.lastIndex = entries[entries.length - 1]!.index;
   }
 
-  /** The log lost `index` and all behind it: what is outstanding for them proves nothing any more. */
+  /** Records that the log was truncated from `index`. Outstanding writes of the removed entries no longer count. */
   truncatedFrom(index: number): void {
     this.#durableIndex = Math.min(this.#durableIndex, index - 1);
     for (const each of this.#outstanding) each.lastIndex = Math.min(each.lastIndex, index - 1);
   }
 
-  /** The log restarts behind a snapshot. Returns the ticket. */
+  /** Persists a received snapshot that replaces the log. Returns the write's ticket. */
   restored(mark: SnapshotMark, out: RaftEffect[]): number {
     this.#open = undefined;
     this.truncatedFrom(1);
@@ -75,9 +76,9 @@ export class Durability {
     return ticket;
   }
 
-  /** Everything up to `ticket` is durable. */
+  /** Records that all writes up to and including `ticket` are durable. */
   persisted(ticket: number): void {
-    assert(ticket <= this.#lastTicket, `ticket ${ticket} was never given out`);
+    assert(ticket <= this.#lastTicket, `ticket ${ticket} was never issued`);
     let done = 0;
     for (; done < this.#outstanding.length && this.#outstanding[done]!.ticket <= ticket; done++) {
       this.#durableIndex = Math.max(this.#durableIndex, this.#outstanding[done]!.lastIndex);
@@ -85,12 +86,12 @@ export class Durability {
     this.#outstanding.splice(0, done);
   }
 
-  /** Has `ticket` been answered? */
+  /** Whether the write with this ticket has completed. */
   isDurable(ticket: number): boolean {
     return this.#outstanding.length === 0 || ticket < this.#outstanding[0]!.ticket;
   }
 
-  /** Ends the step's `persist`: from now on it belongs to the driver. */
+  /** Closes this step's `persist` effect. The driver now owns it, so later writes start a new one. */
   close(): void {
     this.#open = undefined;
   }

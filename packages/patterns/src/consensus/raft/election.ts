@@ -1,23 +1,32 @@
 /**
  * Elections: section 5.2 and 5.4.1, pre-vote (thesis 9.6), leader stickiness (thesis 4.2.3).
  *
- *                 silence            majority would vote           majority voted
+ *                 timeout            majority would vote           majority voted
  *     follower -------------> pre-candidate -------------> candidate -------------> leader
- *        ^  silence, no pre-vote, or timeout-now ------------^   |                    |
- *        +-------- a leader or a higher term heard, or a majority refused ------------+
+ *        ^  timeout, no pre-vote, or timeout-now ------------^   |                    |
+ *        +-------- a leader or a higher term seen, or a majority rejected ------------+
  *
- * Differs from the paper: a candidate's request waits until its own vote, and so its log, is durable. Otherwise it could
- * crash, lose the tail with which it asked, ask again in the same term with a shorter log, and be elected by the late
- * answers to the first question. And who has said yes to a pre-vote lets that rival try first, for a while: those who lose touch with a leader at
- * the same time would all find a majority willing, and then split its votes.
+ * Two differences from the paper:
+ *
+ * - A candidate sends its vote requests only once its own vote, and so its log, is durable. Otherwise it could crash,
+ *   lose the log tail that it advertised, campaign again in the same term with a shorter log, and be elected by late
+ *   responses to the first request.
+ * - A node that grants a pre-vote postpones its own campaign for a while. Otherwise nodes that lose their leader at the
+ *   same time would all win the pre-vote, and then split the vote.
  */
 import { Instant, randomBits } from '../../base/index.ts';
 import type { RaftState } from './raft-state.ts';
 import type { NodeId, RaftMessage } from './types.ts';
 
-/** More committed entries than this that wait to be applied are not what a busy group has, but what a node has that has just come back. */
+/**
+ * A node with more unapplied committed entries than this is catching up, for example after a restart. A group that is
+ * merely busy stays below it.
+ */
 const BEHIND_ENTRIES = 32;
-/** So often, for half an election timeout each, such a node lets the others go first. Not for ever: it may be the only one with the whole log. */
+/**
+ * How many times a node that is catching up defers its campaign, by half an election timeout each time. There is a
+ * limit because it may be the only node with a complete log.
+ */
 const HEAD_STARTS_MAX = 8;
 
 type VoteRequest = Extract<RaftMessage, { kind: 'vote-request' }>;
@@ -29,9 +38,9 @@ export class Election {
   readonly #voteOf: (id: NodeId) => boolean | undefined;
   #timeoutAt: Instant;
   #stickyUntil: Instant;
-  /** A rival was let by since the timer was set last. */
+  /** Whether this node has yielded to another pre-candidate since the election timer was last reset. */
   #hasYielded = false;
-  /** How often the others were let go first since a leader was heard. */
+  /** How many times this node has deferred its campaign since it last heard from a leader. */
   #headStarts = 0;
   /** The ticket of this candidate's own vote. */
   #ownVoteTicket = 0;
@@ -40,19 +49,20 @@ export class Election {
     this.#raft = raft;
     this.#voteOf = (id) => this.#votes.get(id);
     this.#timeoutAt = this.#drawTimeout();
-    // A node that promised a leaseholder not to vote may have forgotten so in a crash: the promise outlives it.
+    // Before it restarted, this node may have promised a leaseholder not to vote. That promise is not persisted, so
+    // assume that it was made.
     const promised = raft.settings.leaseReads && raft.term > 0;
     this.#stickyUntil = promised ? raft.after(raft.settings.electionTimeoutMs) : Instant.of(Number.NEGATIVE_INFINITY);
   }
 
-  /** Of a node that does not lead. */
+  /** When the election timer fires, or undefined if it is stopped. Not used on the leader. */
   get deadline(): Instant | undefined {
     const { promotable, quiescence, stallGrace, leader } = this.#raft;
     if (quiescence.quiet || (!promotable && leader === undefined)) return undefined;
     return Instant.of(Math.max(stallGrace.until, this.#timeoutAt));
   }
 
-  /** A valid leader was heard: the election timeout starts again. */
+  /** Resets the election timer and leader stickiness after a message from the current leader. */
   heardLeader(): void {
     this.restartTimer();
     this.#headStarts = 0;
@@ -60,9 +70,9 @@ export class Election {
   }
 
   /**
-   * The connection to the leader broke: most likely its process died. Those who notice need not wait for silence, and
-   * give up their stickiness; those who still hear the leader refuse the pre-vote, so a broken link alone ends no reign.
-   * Not with leases, which rest on the promise to wait.
+   * Handles a broken connection to the leader, which most likely means that its process died. This node drops its
+   * stickiness and starts a pre-vote early. Nodes that still hear the leader reject the pre-vote, so one broken link
+   * cannot depose it. Disabled with lease reads, which rely on followers waiting a full election timeout.
    */
   lostTouch(): void {
     const { settings, now } = this.#raft;
@@ -80,13 +90,13 @@ export class Election {
   tick(): void {
     const due = this.deadline;
     if (due === undefined || this.#raft.now < due) return;
-    // Who may not stand for election must not believe for ever in a leader that has fallen silent: it may have been removed.
+    // A node that cannot campaign must still forget a silent leader: the node may have been removed from the group.
     if (!this.#raft.promotable) this.#raft.becomeFollower(this.#raft.term, undefined);
     else if (this.#isBehind && this.#headStarts < HEAD_STARTS_MAX) this.#giveHeadStart();
     else this.#start();
   }
 
-  /** The operator's wish. A lease may rest on this node's silence, so it is not granted while the leader is fresh. */
+  /** Starts an election on request. Ignored while the leader may hold a lease that relies on this node not voting. */
   campaign(): void {
     const { isLeader, promotable, settings } = this.#raft;
     if (isLeader || !promotable) return;
@@ -95,8 +105,8 @@ export class Election {
   }
 
   /**
-   * Thesis 3.10: the leader asks this node to take over, so neither pre-vote nor stickiness applies. It asks who has all entries: if there are none
-   * here, they were lost.
+   * Thesis 3.10: the leader is transferring leadership to this node, so neither pre-vote nor stickiness applies. A
+   * leader only sends this to a follower that has its whole log, so an empty log here means that data was lost.
    */
   timeoutNow(): void {
     const { isLeader, promotable, repair } = this.#raft;
@@ -104,15 +114,19 @@ export class Election {
   }
 
   /**
-   * Thesis 4.2.3: while a leader is fresh, a candidate must not even raise the term. Applies to every pre-vote (thesis
-   * 9.6), to votes when check-quorum keeps leaders honest, never to a transfer.
+   * Whether leader stickiness rejects this request. Thesis 4.2.3: a node that has recently heard from a leader does not
+   * even adopt the candidate's term. This applies to every pre-vote (thesis 9.6), to votes if check-quorum is enabled,
+   * and never to a leadership transfer.
    */
   ignores(request: VoteRequest): boolean {
     if (request.transfer) return false;
     return (request.preVote || this.#raft.settings.checkQuorum) && this.#sticky;
   }
 
-  /** A pre-candidate is told at once, so that it settles down. Always false: nothing more is to be done. */
+  /**
+   * Rejects an ignored pre-vote explicitly, so that the pre-candidate reverts to follower promptly. Always returns
+   * false, which tells the caller to drop the message.
+   */
   declined(from: NodeId, request: VoteRequest): false {
     if (request.preVote) {
       this.#raft.send(from, { kind: 'vote-response', term: this.#raft.term, preVote: true, granted: false });
@@ -120,7 +134,7 @@ export class Election {
     return false;
   }
 
-  /** A request of the present term, or a pre-vote for any. */
+  /** Handles a vote request for the current term, or a pre-vote request for this or a later term. */
   requested(from: NodeId, request: VoteRequest): void {
     const raft = this.#raft;
     const granted = request.preVote ? this.#wouldVote(request) : this.#mayVote(from, request);
@@ -140,12 +154,12 @@ export class Election {
   answered(from: NodeId, response: VoteResponse): void {
     const { role, term } = this.#raft;
     if (role !== (response.preVote ? 'pre-candidate' : 'candidate')) return;
-    // A granted pre-vote names the term it is good for.
+    // A granted pre-vote carries the term of the proposed election, not the responder's current term.
     if (response.term !== (response.preVote && response.granted ? term + 1 : term)) return;
     this.#count(from, response.granted);
   }
 
-  /** Something became durable: this candidate's own vote perhaps. */
+  /** Counts the candidate's own vote once it is durable. */
   persisted(): void {
     const { role, durability, id } = this.#raft;
     if (role === 'candidate' && durability.isDurable(this.#ownVoteTicket)) this.#count(id, true);
@@ -162,11 +176,14 @@ export class Election {
     return request.term > term && repair.mayElectWith(request.lastIndex) && this.#isUpToDate(request);
   }
 
-  /** To a rival whose log is as good as this node's. Once for each wait, which ends whatever rivals do: nobody is kept from standing. */
+  /**
+   * Yields to a pre-candidate whose log is at least as up-to-date as this node's. The timer is extended at most once
+   * per timeout, so rivals cannot prevent this node from campaigning.
+   */
   #giveWay(rival: NodeId, request: VoteRequest): void {
     const { id, role, log, term, now, settings } = this.#raft;
     if (role === 'pre-candidate') {
-      // Of two who ask, the one with the better log goes on, or else the one with the larger id.
+      // Of two pre-candidates, the one with the more up-to-date log continues. The larger id breaks a tie.
       const isEqual = request.lastIndex === log.lastIndex && request.lastTerm === log.lastTerm;
       if (!isEqual || rival > id) this.#raft.becomeFollower(term, undefined);
     } else if (!this.#hasYielded) {
@@ -177,7 +194,7 @@ export class Election {
 
   #mayVote(candidate: NodeId, request: VoteRequest): boolean {
     const { rules, vote, leader, repair } = this.#raft;
-    // Who follows a leader knows that this term's election is over.
+    // If a leader is known, this term's election is already decided.
     if (!repair.mayElectWith(request.lastIndex) || leader !== undefined) return false;
     return rules.mayVote(vote, candidate) && this.#isUpToDate(request);
   }
@@ -223,7 +240,7 @@ export class Election {
 
   #count(from: NodeId, granted: boolean): void {
     const raft = this.#raft;
-    // The first answer stands: a doubled request may be refused by who has voted, if its log has grown since.
+    // Keep the first response. A voter may grant a request and then reject its duplicate, if its log has grown.
     if (!this.#votes.has(from)) this.#votes.set(from, granted);
     const result = raft.rules.electionResult(raft.configuration, this.#voteOf);
     if (result === 'pending') return;
@@ -239,15 +256,18 @@ export class Election {
   }
 
   /**
-   * Pre-votes bind nobody, so they are asked for again before long: a peer may have heard the leader a moment longer than this node did, or may
-   * not have been connected yet.
+   * Returns when to retry a pre-vote. Pre-votes change no persistent state, so they are retried early: a peer may have
+   * heard from the leader slightly later than this node did, or may not have been connected yet.
    */
   #drawRepeat(): Instant {
     const quarterMs = this.#raft.settings.electionTimeoutMs / 4;
     return this.#raft.after(quarterMs + this.#draw(quarterMs));
   }
 
-  /** Who would first have to apply what it has missed leaves the others a start: elected, it could not answer anybody yet. */
+  /**
+   * Extra election delay for a node that is catching up. If elected, it could not serve clients until it had applied
+   * its backlog.
+   */
   get #handicapMs(): number {
     return this.#isBehind ? this.#raft.settings.electionTimeoutMs / 2 : 0;
   }
@@ -261,7 +281,7 @@ export class Election {
     this.#timeoutAt = this.#raft.after(this.#raft.settings.electionTimeoutMs / 2);
   }
 
-  /** Uniform in [0, boundMs), in whole milliseconds. */
+  /** Returns a uniformly random number of whole milliseconds in [0, boundMs). */
   #draw(boundMs: number): number {
     return Math.floor((randomBits(this.#raft.settings.random) / 2 ** 32) * boundMs);
   }

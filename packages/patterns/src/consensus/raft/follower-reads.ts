@@ -1,6 +1,7 @@
 /**
- * Linearizable reads on a follower: thesis 6.4, last paragraph. The follower asks the leader for a read index and waits
- * until its own state machine is there. Whatever gets lost on the way ends in `read-failed`, and the reader asks again.
+ * Linearizable reads on a follower: thesis 6.4, last paragraph. The follower requests a read index from the leader and
+ * waits until its own state machine has applied that index. A lost message results in `read-failed`, and the caller
+ * retries.
  */
 import { type Instant, type RandomNumber, randomBits } from '../../base/index.ts';
 import type { RaftState } from './raft-state.ts';
@@ -13,7 +14,7 @@ interface Pending {
 
 export class FollowerReads {
   readonly #raft: RaftState;
-  /** By token, oldest first. At most `READS_MAX`. */
+  /** Pending reads by request token, oldest first. At most `READS_MAX`. */
   readonly #pending = new Map<number, Pending>();
   #token: number;
 
@@ -22,7 +23,7 @@ export class FollowerReads {
     this.#token = firstToken(raft.settings.random);
   }
 
-  /** When the oldest question is given up. */
+  /** When the oldest pending read times out. */
   get deadline(): Instant | undefined {
     return this.#pending.values().next().value?.until;
   }
@@ -53,7 +54,7 @@ export class FollowerReads {
     }
   }
 
-  /** The leader or the term changed: the answer may never come. */
+  /** Fails all pending reads. Called when the leader or term changes, since their responses may never arrive. */
   abandon(): void {
     if (this.#pending.size === 0) return;
     this.#raft.out.push({ kind: 'read-failed', ids: [...this.#pending.values()].map(({ id }) => id) });
@@ -61,7 +62,10 @@ export class FollowerReads {
   }
 }
 
-/** A token that no earlier life of this node has used: a late answer to that one would be a stale read here. */
+/**
+ * Returns a random starting point for request tokens, so that they differ from those used before a restart. A late
+ * response to an old request would otherwise cause a stale read.
+ */
 export function firstToken(random: RandomNumber): number {
   return randomBits(random) * 2 ** 20;
 }

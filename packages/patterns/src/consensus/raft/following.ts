@@ -10,18 +10,18 @@ type Heartbeat = Extract<RaftMessage, { kind: 'heartbeat' }>;
 
 export class Following {
   readonly #raft: RaftState;
-  /** The term of the leader that the two below are about. */
+  /** The term to which the two indexes below apply. */
   #leaderTerm = 0;
-  /** Up to here the log was compared with the leader's since this node started. */
+  /** The highest index verified against the leader's log since this process started. */
   #agreedIndex = 0;
-  /** Up to here the leader has had the word of this node that their logs agree, perhaps from before its start. */
+  /** The highest index that the leader believes this node has acknowledged, possibly before a restart. */
   #promisedIndex = 0;
 
   constructor(raft: RaftState) {
     this.#raft = raft;
   }
 
-  /** The sender leads the present term. */
+  /** Recognises `leader` as the leader of the current term. */
   follow(leader: NodeId): void {
     const raft = this.#raft;
     if (raft.isLeader) throw new InvariantError(`${leader} and this node both lead term ${raft.term}`);
@@ -35,7 +35,7 @@ export class Following {
     if (repair.intercepts(from)) return;
     const lastIndex = request.prevIndex + request.entries.length;
     if (lastIndex <= commitIndex) return this.#accept(from, commitIndex);
-    // What is committed agrees with every later leader (section 5.4.3), so the comparison starts behind it.
+    // Committed entries match the log of every later leader (section 5.4.3), so compare only what follows them.
     const behindCommit = request.prevIndex < commitIndex;
     const agrees = behindCommit || !this.#raft.rules.conflicts(log.termAt(request.prevIndex), request.prevTerm);
     if (!agrees) {
@@ -52,19 +52,23 @@ export class Following {
     this.follow(from);
     const raft = this.#raft;
     if (raft.repair.intercepts(from)) return;
-    // The leader counts on this log up to `commit`; while it is being repaired that may be an old belief.
+    // The leader believes that this log matches up to `commit`. During a repair, that belief may be out of date.
     if (!raft.repair.damaged && this.#agreesAt(message.commit)) raft.commitTo(message.commit);
     if (message.quiesce) raft.quiescence.agree(message.commit);
     raft.out.push({
       kind: 'send',
       to: from,
       message: { kind: 'heartbeat-response', term: raft.term, round: message.round },
-      // Not behind entries, but a node that confirms a term must not forget it: a lease may rest on that.
+      // Wait for the term to be durable, but not for entries. The leader's lease may rely on this node remembering the
+      // term after a crash.
       after: raft.rules.promiseAfter(raft.durability.stateBarrier),
     });
   }
 
-  /** A message from a leader that this node has left behind: it must learn so, or the two would never meet again. */
+  /**
+   * Responds to a leader of an earlier term with the current term, so that it steps down. Otherwise this node could
+   * never rejoin the group.
+   */
   outdated(from: NodeId, message: AppendRequest | Heartbeat): void {
     const { term } = this.#raft;
     if (message.kind === 'heartbeat') this.#raft.send(from, { kind: 'heartbeat-response', term, round: 0 });
@@ -72,8 +76,10 @@ export class Following {
   }
 
   /**
-   * A node that was started with an older copy of its disk may hold other entries than those that it has acknowledged. So the leader's belief is enough only for what was
-   * compared since the start, and for an entry of its own term, which is the same everywhere. What is missing altogether is found out by committing it.
+   * Whether a heartbeat's commit index can be trusted. A node restarted from an old copy of its disk may hold different
+   * entries from those it acknowledged. The leader's view is therefore trusted only for entries verified since the
+   * restart, and for an entry of the current term, which is identical on all nodes. If the entry is missing altogether,
+   * this returns true so that `commitTo` reports the data loss.
    */
   #agreesAt(commit: number): boolean {
     const { log, term } = this.#raft;
@@ -90,7 +96,9 @@ export class Following {
     this.#promisedIndex = 0;
   }
 
-  /** Everything up to `index` agrees with the leader. The answer leaves once it is durable. */
+  /**
+   * Acknowledges that the log matches the leader's up to `index`. The response is sent once the entries are durable.
+   */
   #accept(from: NodeId, index: number): void {
     const raft = this.#raft;
     this.#ofThisTerm();
@@ -99,7 +107,7 @@ export class Following {
     raft.promise(from, { kind: 'append-accepted', term: raft.term, matchIndex: index });
   }
 
-  /** Section 5.3, steps 3 and 4: from the first entry that differs on, the leader's log replaces this one. */
+  /** Section 5.3, steps 3 and 4: truncates the log at the first conflicting entry, and appends the rest. */
   #take({ entries }: AppendRequest, skip: number): void {
     const { log, rules } = this.#raft;
     for (let at = skip; at < entries.length; at++) {
@@ -112,8 +120,9 @@ export class Following {
   }
 
   /**
-   * The hint is the last place where the logs may meet: not behind this log's end, not in a term that the leader's log
-   * has left behind at that index, not before what is committed. Skips whole terms; the leader does the same on its side.
+   * Rejects an append request with a hint: the highest index at which the logs might match. The hint is within this
+   * log, has a term of at most `prevTerm`, and is not below the commit index. It skips whole terms, and the leader does
+   * the same on its side.
    */
   #reject(from: NodeId, request: AppendRequest): void {
     const { log, term, commitIndex } = this.#raft;

@@ -1,9 +1,11 @@
 /**
- * The leader's heartbeats and what their answers prove: that a quorum still follows (check-quorum, thesis 6.2), that it
- * followed after a read came (ReadIndex rounds, thesis 6.4), and until when it will follow nobody else (lease, 6.4.1).
+ * The leader's heartbeats, and what their responses prove: that a quorum is still reachable (check-quorum, thesis 6.2),
+ * that this node was still the leader after a read arrived (ReadIndex, thesis 6.4), and that no other leader can be
+ * elected before a certain time (lease, thesis 6.4.1).
  *
- * Every broadcast is a numbered round. An answer to a round confirms all earlier ones. Regular rounds fall on multiples
- * of the interval on the driver's clock, so that those of all groups on a node leave in one frame per peer.
+ * Every broadcast is a numbered round. A response to one round also confirms all earlier ones. Periodic rounds are
+ * aligned to multiples of the interval on the driver's clock, so that the heartbeats of all groups on a node share one
+ * frame per peer.
  */
 import { Instant } from '../../base/index.ts';
 import type { Progress } from './progress.ts';
@@ -12,7 +14,7 @@ import type { NodeId, RaftMessage } from './types.ts';
 
 type Heartbeat = Extract<RaftMessage, { kind: 'heartbeat' }>;
 
-/** How long a follower may wait to hear that something is committed when no append request carries the news. */
+/** The longest delay before followers are sent a new commit index, if no append request carries it sooner. */
 const COMMIT_NOTICE_MS = 1;
 const NEVER = Instant.of(Number.POSITIVE_INFINITY);
 
@@ -22,12 +24,15 @@ export class Heartbeats {
   readonly #roundSentOf: (id: NodeId) => number;
   readonly #contactOf: (id: NodeId) => number;
   #round = 0;
-  /** When round `#firstRound + i` was sent. Kept for lease reads only, and no longer than a lease can last. */
+  /** `#sentAt[i]` is when round `#firstRound + i` was sent. Kept only for lease reads, for one election timeout. */
   #sentAt: Instant[] = [];
   #firstRound = 1;
   #nextAt = Instant.of(0);
   #noticeAt = NEVER;
-  /** A transfer's timeout-now overrides stickiness for good, however late it arrives: no lease in this term any more. */
+  /**
+   * Set once timeout-now has been sent. That message overrides stickiness however late it arrives, so the lease is
+   * unsafe for the rest of the term.
+   */
   #leaseForfeited = false;
 
   constructor(raft: RaftState) {
@@ -48,12 +53,15 @@ export class Heartbeats {
     return this.#raft.rules.quorumReached(this.#raft.configuration, this.#roundOf);
   }
 
-  /** The latest instant since which a quorum has been heard of. */
+  /** The latest time by which the leader had heard from a quorum. */
   get quorumContactAt(): number {
     return this.#raft.rules.quorumReached(this.#raft.configuration, this.#contactOf);
   }
 
-  /** Thesis 6.4.1. Measured from when the round was sent, which was before any promise began. */
+  /**
+   * Whether the leader's lease is valid (thesis 6.4.1). The lease is measured from when the round was sent, which
+   * precedes the start of every follower's stickiness period.
+   */
   get leaseHolds(): boolean {
     const { settings, rules, configuration, now } = this.#raft;
     if (!settings.leaseReads || this.#leaseForfeited) return false;
@@ -61,7 +69,7 @@ export class Heartbeats {
     return rules.leaseHolds(sentAt, now, settings.electionTimeoutMs, settings.clockDriftMs);
   }
 
-  /** A new leader: nothing is confirmed in this term. */
+  /** Resets the rounds at the start of this node's leadership. */
   start(): void {
     this.#round = 0;
     this.#sentAt = [];
@@ -84,7 +92,7 @@ export class Heartbeats {
     }
   }
 
-  /** The leader was quiet. */
+  /** Resumes heartbeats after quiescence. */
   resume(): void {
     this.#schedule();
     this.sendRound();
@@ -98,22 +106,22 @@ export class Heartbeats {
     return this.#round;
   }
 
-  /** The last words before the leader goes quiet. */
+  /** Sends the final heartbeat before the group quiesces. */
   sendQuiesce(): void {
     this.#broadcast(true);
   }
 
-  /** Followers will be told soon, by the next append request or by a heartbeat. */
+  /** Schedules a heartbeat to announce the new commit index, unless an append request carries it first. */
   commitAdvanced(): void {
     this.#noticeAt = Instant.of(Math.min(this.#noticeAt, this.#raft.after(COMMIT_NOTICE_MS)));
   }
 
-  /** Everybody who can be told was told by append requests. */
+  /** Cancels the scheduled announcement, because append requests have carried the commit index. */
   commitCarried(): void {
     this.#noticeAt = NEVER;
   }
 
-  /** Tells those who do not know yet how far the log is committed. */
+  /** Sends the commit index to the followers that do not have it yet. */
   sendCommit(): void {
     this.#noticeAt = NEVER;
     for (const peer of this.#raft.replication.peers) {
@@ -163,10 +171,10 @@ export class Heartbeats {
     for (const peer of this.#raft.replication.peers) shared = this.#send(peer, quiesce, shared);
   }
 
-  /** Reuses `shared` when it says the same, so that it can be encoded once. */
+  /** Sends a heartbeat to one peer. Reuses `shared` if it is identical, so that the driver encodes it only once. */
   #send(peer: Progress, quiesce: boolean, shared: Heartbeat | undefined): Heartbeat {
     const { term, commitIndex } = this.#raft;
-    // Not beyond what the follower is known to hold: its log may yet differ behind that.
+    // Cap the commit index at the follower's match index: its log may still diverge after that.
     const commit = Math.min(peer.match, commitIndex);
     const message =
       shared?.commit === commit ? shared : ({ kind: 'heartbeat', term, commit, round: this.#round, quiesce } as const);

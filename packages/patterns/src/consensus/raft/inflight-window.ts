@@ -1,6 +1,6 @@
 /**
- * What has been sent to one follower and not yet acknowledged, bounded in messages and in bytes (thesis 10.2.1 on
- * pipelining). A ring buffer that grows to what is really used.
+ * The unacknowledged append requests to one follower, limited by count and by bytes (pipelining, thesis 10.2.1). Stored
+ * in a ring buffer that grows on demand.
  */
 export class InflightWindow {
   readonly #messagesMax: number;
@@ -25,12 +25,12 @@ export class InflightWindow {
     return this.#bytes;
   }
 
-  /** The last message may overshoot the bytes: otherwise one that is larger than the window could never leave. */
+  /** The last message may exceed the byte limit. Otherwise a message larger than the window could never be sent. */
   get full(): boolean {
     return this.#count >= this.#messagesMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** A message whose last entry is `lastIndex` left. */
+  /** Records a sent message whose last entry is `lastIndex`. */
   add(lastIndex: number, bytes: number): void {
     if (this.#count === this.#capacity) this.#grow();
     const at = (this.#start + this.#count) % this.#capacity;
@@ -40,7 +40,7 @@ export class InflightWindow {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index` is acknowledged. */
+  /** Frees the messages acknowledged up to and including `index`. */
   freeTo(index: number): void {
     while (this.#count > 0 && this.#lastIndexes[this.#start]! <= index) {
       this.#bytes -= this.#sizes[this.#start]!;
@@ -54,7 +54,7 @@ export class InflightWindow {
     this.#bytes = 0;
   }
 
-  /** The ring is full: turns it so that it starts at its first place, and makes room behind its end. */
+  /** Grows the full ring, first rotating it so that the oldest element is at position 0. */
   #grow(): void {
     const turned = (ring: number[]): number[] => [...ring.slice(this.#start), ...ring.slice(0, this.#start)];
     this.#lastIndexes = turned(this.#lastIndexes);

@@ -37,7 +37,7 @@ describe('a log', () => {
 
   test('cannot lose what it has forgotten', () => {
     const log = new RaftLog(markAt(3, 1), entriesOf([1], 4));
-    expect(() => log.truncateFrom(3)).toThrow('a forgotten entry cannot be truncated');
+    expect(() => log.truncateFrom(3)).toThrow('a compacted entry cannot be truncated');
   });
 
   test('leaves out what ends before the snapshot or contradicts it', () => {

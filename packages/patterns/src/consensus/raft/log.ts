@@ -1,18 +1,18 @@
 /**
- * The part of the log that is in memory: everything behind a forgotten prefix of which only the last index and term are
- * kept (section 7). What is durable is `durability.ts`'s business, what is committed the core's.
+ * The in-memory part of the log. Of the compacted prefix, only the last index and term are kept (section 7).
+ * `durability.ts` tracks what is durable, and `raft-state.ts` what is committed.
  *
  *     base            mark                       last
  *      |  kept for slow  |                         |
  *      |    followers    |                         |
  *      x [ ............ . ....................... ]
- *     forgotten        the newest snapshot replaces all up to here
+ *     compacted        the latest snapshot covers the log up to here
  */
 import { assert, InvariantError } from '../../base/index.ts';
 import { TermRuns } from './term-runs.ts';
 import type { Entry, SnapshotMark } from './types.ts';
 
-/** What an entry costs besides its data: object, array slot, framing. */
+/** Estimated size of an entry apart from its data: the object, its array slot and its framing. */
 export const ENTRY_OVERHEAD_BYTES: number = 32;
 
 export function entrySizeBytes(entry: Entry): number {
@@ -23,7 +23,7 @@ export function entrySizeBytes(entry: Entry): number {
 }
 
 export class RaftLog {
-  /** Invariant: `#entries[i].index === #base + 1 + i`, and terms do not fall. */
+  /** Invariant: `#entries[i].index === #base + 1 + i`, and terms never decrease. */
   #entries: Entry[];
   #base: number;
   #terms: TermRuns;
@@ -31,9 +31,9 @@ export class RaftLog {
   #sizeBytes = 0;
 
   /**
-   * `entries` follow on `mark` or on an index before it, without gaps. Throws `InvariantError` otherwise. They are left
-   * out when they end before `mark` or contradict it: a crash can keep the snapshot and lose the rewrite of a tail that
-   * was never committed.
+   * `found` must be contiguous and start at or before `mark.index + 1`; otherwise this throws `InvariantError`. The
+   * entries are discarded if they end before `mark` or conflict with it. That happens when a crash preserves the
+   * snapshot but loses the overwrite of an uncommitted tail.
    */
   constructor(mark: SnapshotMark, found: readonly Entry[]) {
     const entries = followsOn(mark, found) ? found : [];
@@ -41,7 +41,7 @@ export class RaftLog {
     assert(first === undefined || first.index <= mark.index + 1, 'entries must follow on the snapshot without a gap');
     this.#mark = mark;
     this.#entries = [];
-    // The term before the first kept entry is not known, so that entry can only serve as the one before the others.
+    // The term preceding the first retained entry is unknown, so that entry can only serve as the base of the log.
     const spare = first !== undefined && first.index > 1 && first.index <= mark.index;
     this.#base = first === undefined ? mark.index : spare ? first.index : first.index - 1;
     const baseTerm = first === undefined || first.index > mark.index ? mark.term : spare ? first.term : 0;
@@ -53,7 +53,7 @@ export class RaftLog {
     return this.#mark;
   }
 
-  /** The last index that is forgotten but whose term is known. */
+  /** The last compacted index. Its entry is gone, but its term is known. */
   get baseIndex(): number {
     return this.#base;
   }
@@ -70,7 +70,7 @@ export class RaftLog {
     return this.#sizeBytes;
   }
 
-  /** Undefined for an index that is forgotten or not yet written. */
+  /** Returns the term of an entry, or undefined if `index` is before the base or after the end of the log. */
   termAt(index: number): number | undefined {
     return index < this.#base || index > this.lastIndex ? undefined : this.#terms.termAt(index);
   }
@@ -79,12 +79,12 @@ export class RaftLog {
     return this.#entries[index - this.#base - 1];
   }
 
-  /** From `from` to `to`, both included; both lie in the log. */
+  /** Returns the entries from `from` to `to` inclusive. Both must be within the log. */
   slice(from: number, to: number): Entry[] {
     return this.#entries.slice(from - this.#base - 1, to - this.#base);
   }
 
-  /** The last index of a run from `from` on that holds at most `bytesMax`, but at least one entry. */
+  /** Returns the last index of a batch that starts at `from` and fits in `bytesMax`. A batch has at least one entry. */
   lastWithin(from: number, bytesMax: number): number {
     let index = from;
     let bytes = 0;
@@ -110,25 +110,25 @@ export class RaftLog {
     }
   }
 
-  /** Apart, so that no message is made for entries that fit. */
+  /** Kept out of `append` so that the hot path does not build an error message. */
   #misfit({ index, term }: Entry): never {
     throw new InvariantError(`entry ${index}@${term} does not follow on ${this.lastIndex}@${this.lastTerm}`);
   }
 
-  /** `index` is at most the next one. */
+  /** Removes the entries from `index` on. `index` must be at most `lastIndex + 1`. */
   truncateFrom(index: number): void {
-    assert(index > this.#base, 'a forgotten entry cannot be truncated');
+    assert(index > this.#base, 'a compacted entry cannot be truncated');
     this.#sizeBytes -= this.bytesOf(index, this.lastIndex);
     this.#entries.length = index - this.#base - 1;
     this.#terms.truncateFrom(index);
   }
 
-  /** The last index at or below `index` with a term of at most `term`; below `baseIndex` when there is none. */
+  /** Returns the highest index up to `index` whose term is at most `term`, or one below `baseIndex` if none is. */
   lastIndexAtMost(index: number, term: number): number {
     return this.#terms.lastIndexAtMost(Math.min(index, this.lastIndex), term);
   }
 
-  /** Takes `mark` as the newest snapshot and forgets what lies before `keepFrom`. O(entries kept). */
+  /** Records `mark` as the latest snapshot and discards the entries before `keepFrom`. O(entries kept). */
   compact(mark: SnapshotMark, keepFrom: number): void {
     if (mark.index > this.#mark.index) this.#mark = mark;
     const base = Math.min(keepFrom - 1, this.#mark.index);
@@ -139,7 +139,7 @@ export class RaftLog {
     this.#base = base;
   }
 
-  /** Starts anew behind a received snapshot. */
+  /** Discards all entries and continues after a received snapshot. */
   restart(mark: SnapshotMark): void {
     this.#mark = mark;
     this.#entries = [];

@@ -1,11 +1,11 @@
 import { InvariantError } from '../../base/index.ts';
 
 /**
- * The leader knows that this node had acknowledged what its log does not hold: its disk holds an older state than it once did. The node must stop, and be
- * `damaged` at its next start.
+ * Thrown when this node lacks an entry that it acknowledged to the leader, which means that its disk has reverted to an
+ * older state. The node must stop, and be restarted with `damaged` set.
  */
 export class LostDataError extends InvariantError {
-  /** How far it had acknowledged, at least. */
+  /** An index that the node is known to have acknowledged. */
   readonly commit: number;
 
   constructor(commit: number, lastIndex: number) {

@@ -1,7 +1,7 @@
 /**
- * Changes of configuration as the leader drives them: section 6, thesis 4.2 and 4.3. A change is in force from the moment
- * it is in the log. The leader leaves a joint configuration by itself; if it is not part of the new one, it leads, without
- * counting itself, until that is committed, and then hands over (thesis 4.2.2).
+ * Membership changes on the leader: section 6, thesis 4.2 and 4.3. A configuration takes effect as soon as it is
+ * appended. The leader leaves a joint configuration automatically. If it is not in the new configuration, it keeps
+ * leading, without counting itself, until that is committed, and then transfers leadership (thesis 4.2.2).
  */
 import { changeTo, configurationFault, isJoint, isVoter, leaveJoint } from './configuration.ts';
 import type { RaftState } from './raft-state.ts';
@@ -23,20 +23,20 @@ export class Membership {
     replication.append(this.#entry(changeTo(configuration, voters, learners)));
   }
 
-  /** The configuration in force is another one: an entry was appended, or truncated. */
+  /** Called when the current configuration changes because an entry was appended or truncated. */
   changed(): void {
     const { configuration, out, isLeader, replication } = this.#raft;
     out.push({ kind: 'configuration', configuration, committed: false });
     if (isLeader) replication.reconcile();
   }
 
-  /** On a new leader, and after every advance of its commit index. */
+  /** Continues a membership change. Called on a new leader, and whenever its commit index advances. */
   committed(): void {
     const { configurations, commitIndex, configuration, replication, heartbeats, id } = this.#raft;
     if (configurations.currentIndex > commitIndex) return;
     if (isJoint(configuration)) return replication.append(this.#entry(leaveJoint(configuration)));
     if (!this.#someoneLeft) return;
-    // Those who were removed, and those who stay, hear of it before the leader forgets them or is gone.
+    // Tell all members that the change is committed before the leader drops the removed ones or steps down.
     heartbeats.sendCommit();
     if (isVoter(configuration, id)) return replication.reconcile();
     this.#raft.transfer.handOver();

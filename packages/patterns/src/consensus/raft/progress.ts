@@ -1,12 +1,12 @@
 /**
- * What the leader knows of one other member, and how it feeds it.
+ * The leader's replication state for one follower or learner.
  *
  *                rejected, unreachable
  *          +--------------------------------+
  *          v            accepted            |
- *        probe ------------------------> replicate     probe: one message at a time, until the logs are known to meet
- *        ^   |                              |          replicate: optimistic, `next` runs ahead within the window
- *   sent |   | next entry forgotten         |          snapshot: silent until the driver has streamed one
+ *        probe ------------------------> replicate     probe: one message at a time, until the logs are known to match
+ *        ^   |                              |          replicate: pipelined, `next` runs ahead within the window
+ *   sent |   | next entry compacted         |          snapshot: no appends until the driver has streamed a snapshot
  *        |   v                              |
  *       snapshot <--------------------------+
  */
@@ -21,24 +21,24 @@ export class Progress {
   readonly id: NodeId;
   readonly inflight: InflightWindow;
   state: ProgressState = 'probe';
-  /** Known to be in the member's log, durably. */
+  /** The highest index known to be durable in the follower's log. */
   match = 0;
-  /** The first entry to send next. Invariant: `match < next`. */
+  /** The index of the next entry to send. Invariant: `match < next`. */
   next: number;
-  /** In state probe: nothing leaves until the member is heard of again. */
+  /** In the probe state: send no append requests until the follower responds. */
   paused = false;
-  /** The commit index it was last told. */
+  /** The highest commit index sent to the follower. */
   commitSent = 0;
-  /** When anything last came from it (check-quorum, thesis 6.2). */
+  /** When the follower last responded (check-quorum, thesis 6.2). */
   contactAt: Instant;
-  /** The latest read round it has confirmed, and when that round was sent (thesis 6.4). */
+  /** The latest heartbeat round that the follower has confirmed, and when that round was sent (thesis 6.4). */
   confirmedRound = 0;
   confirmedSentAt: number = Number.NEGATIVE_INFINITY;
-  /** `match` when it last answered a heartbeat: no advance since then means that something was lost. */
+  /** `match` at the last heartbeat response. If it has not advanced by the next one, a message was probably lost. */
   matchAtHeartbeat = -1;
-  /** It lost entries that it had acknowledged, so a rejection below `match` is believed. */
+  /** The follower has lost acknowledged entries, so a rejection at or below `match` is not treated as stale. */
   forgetful = false;
-  /** Takes no part in elections before it holds this much: see `repair.ts`. */
+  /** The index that a damaged follower must reach before it takes part in elections again. See `repair.ts`. */
   wholeFrom = 0;
 
   constructor(id: NodeId, next: number, now: Instant, settings: Settings) {
@@ -48,18 +48,18 @@ export class Progress {
     this.inflight = new InflightWindow(settings.inflightMessagesMax, settings.inflightBytesMax);
   }
 
-  /** It has asked to be repaired, and does not have everything yet. */
+  /** Whether the follower has requested a repair and has not caught up yet. */
   get damaged(): boolean {
     return this.match < this.wholeFrom;
   }
 
-  /** May an append request leave? */
+  /** Whether an append request may be sent now. */
   get ready(): boolean {
     if (this.state === 'replicate') return !this.inflight.full;
     return this.state === 'probe' && !this.paused;
   }
 
-  /** It is not known whether the logs meet before `next`. */
+  /** Whether the logs are not yet known to match at `next - 1`. */
   get unmet(): boolean {
     return this.state === 'probe' && this.match < this.next - 1;
   }
@@ -80,7 +80,7 @@ export class Progress {
     this.next = Math.max(this.next, this.match + 1);
   }
 
-  /** Tries from `next` on, but not from before what the member is known to hold; without `next` from right behind that. */
+  /** Enters the probe state at `next`, or at `match + 1` if that is higher. */
   toProbe(next = 0): void {
     this.state = 'probe';
     this.paused = false;
@@ -98,7 +98,7 @@ export class Progress {
     this.inflight.clear();
   }
 
-  /** The member lost what it acknowledged: start over with it (see `repair.ts`). */
+  /** Resets the progress of a follower that lost acknowledged entries. See `repair.ts`. */
   forget(next: number): void {
     this.forgetful = true;
     this.match = 0;

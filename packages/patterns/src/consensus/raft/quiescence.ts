@@ -1,13 +1,14 @@
 /**
- * Silence by agreement, so that a node can host very many groups: when nothing is outstanding the leader says so in a
- * last heartbeat and stops, and its followers stop waiting for it. As in CockroachDB's quiescent ranges; not in the paper.
+ * Quiescence lets a node host a large number of idle groups. When nothing is outstanding, the leader announces this in
+ * a final heartbeat and stops sending, and its followers stop their election timers. This is not in the paper; it
+ * follows CockroachDB's quiescent ranges.
  *
- *            settled for quiesceAfterMs                anything stirs
+ *            idle for quiesceAfterMs                   any activity
  *     awake -----------------------------> quiet ---------------------> awake
  *
- * What is given up: a quiet group does not notice that its leader died until something stirs it: a request, a message,
- * or the driver's `unreachable` for the leader. What is kept: every wake-up starts with a whole election timeout of
- * patience and of stickiness, and a quiet leader's lease runs out by the clock as always.
+ * The cost is that a quiescent group does not notice its leader's death until a request, a message, or the driver's
+ * `unreachable` input for the leader wakes it. Safety is unaffected: a follower wakes with a full election timeout and
+ * full stickiness, and a quiescent leader's lease expires by the clock as usual.
  */
 import type { Instant } from '../../base/index.ts';
 import type { RaftState } from './raft-state.ts';
@@ -16,7 +17,7 @@ import type { RaftInput } from './types.ts';
 export class Quiescence {
   readonly #raft: RaftState;
   #quiet = false;
-  /** On the leader: since when nothing is outstanding. */
+  /** On the leader: when the group became idle. */
   #settledSince: Instant | undefined;
 
   constructor(raft: RaftState) {
@@ -27,7 +28,7 @@ export class Quiescence {
     return this.#quiet;
   }
 
-  /** Before an input is handled: does it end the silence? */
+  /** Wakes the group if `input` counts as activity. Called before every input is handled. */
   stir(input: RaftInput): void {
     if (this.#raft.settings.quiesceAfterMs === undefined && !this.#quiet) return;
     if (!this.#stirs(input)) return;
@@ -35,7 +36,7 @@ export class Quiescence {
     if (this.#quiet) this.#wake();
   }
 
-  /** On the leader, at a heartbeat. Returns whether the leader went quiet instead. */
+  /** Called on the leader when a heartbeat is due. Returns true if the group quiesced, so that none is needed. */
   tick(): boolean {
     const { settings, now, heartbeats } = this.#raft;
     if (settings.quiesceAfterMs === undefined) return false;
@@ -47,7 +48,7 @@ export class Quiescence {
     return true;
   }
 
-  /** A follower hears the leader's last words, and agrees if it has and knows everything. */
+  /** Handles the leader's final heartbeat. The follower quiesces only if its whole log is committed at `commit`. */
   agree(commit: number): void {
     const { log, commitIndex } = this.#raft;
     this.#quiet = log.lastIndex === commit && commitIndex === commit;
@@ -63,7 +64,7 @@ export class Quiescence {
       case 'unreachable':
         return input.peer === this.#raft.leader;
       case 'message':
-        // Answers to the last heartbeat do not end the silence that it begins.
+        // Responses to the final heartbeat must not wake the leader again.
         return input.message.kind !== 'heartbeat-response' || input.message.term > this.#raft.term;
       default:
         return true;
@@ -79,8 +80,8 @@ export class Quiescence {
   }
 
   /**
-   * Nothing to send and nothing to wait for: every member has everything, so all of it is committed, and a joint
-   * configuration has been left. The last heartbeat tells those who do not know so yet.
+   * Whether there is nothing to send or wait for. Every member then has the whole log, so all of it is committed and
+   * any joint configuration has ended. The final heartbeat carries the commit index to the followers.
    */
   get #settled(): boolean {
     const { log, durability, transfer, reads, replication } = this.#raft;

@@ -25,7 +25,7 @@ test('a committed entry is never replaced, the one behind it may be', () => {
 });
 
 test('a term never falls', () => {
-  expect(() => followerState().becomeFollower(1, undefined)).toThrow('never falls');
+  expect(() => followerState().becomeFollower(1, undefined)).toThrow('must never decrease');
 });
 
 test('nobody leads without having stood for election', () => {

@@ -1,6 +1,6 @@
 /**
- * The state that all handlers of a Raft node share, and the few moves that touch all of it: changing role, growing the
- * log, committing. The handlers are the other files here; `raft.ts` decides which of them sees an input.
+ * The state shared by all handlers of a Raft node, and the transitions that affect several of them: changing role,
+ * appending to the log, and committing. `raft.ts` dispatches each input to its handler.
  */
 
 import { assert, Instant } from '../../base/index.ts';
@@ -46,17 +46,20 @@ export class RaftState {
   readonly quiescence: Quiescence;
   readonly repair: Repair;
 
-  /** Invariant: never falls. */
+  /** The current term. Invariant: never decreases. */
   term: number;
   vote: NodeId | undefined;
   role: RaftRole = 'follower';
-  /** Whom this node follows, itself when it leads. */
+  /** The known leader of the current term, which may be this node. */
   leader: NodeId | undefined;
-  /** Invariant: never falls, and `appliedIndex <= commitIndex <= log.lastIndex`. All up to it has been handed out. */
+  /**
+   * Invariant: never decreases, and `appliedIndex <= commitIndex <= log.lastIndex`. Every entry up to it has been
+   * emitted in a `commit` effect.
+   */
   commitIndex: number;
   appliedIndex: number;
 
-  /** This step's time and effects. */
+  /** The time and the output buffer of the current step. */
   now: Instant;
   out: RaftEffect[] = [];
 
@@ -108,8 +111,8 @@ export class RaftState {
   }
 
   /**
-   * May this node stand for election? Thesis 4.2.2: also when the configuration in its log leaves it out, until that is
-   * committed: it may be the only one with a log good enough to get it committed. It does not vote for itself then.
+   * Whether this node may campaign. Thesis 4.2.2: a node removed by an uncommitted configuration still may, because it
+   * could be the only one whose log is up-to-date enough to commit that entry. Its own vote does not count then.
    */
   get promotable(): boolean {
     if (!this.repair.mayElect) return false;
@@ -119,7 +122,7 @@ export class RaftState {
 
   begin(now: Instant, out: RaftEffect[]): void {
     expectTime(now);
-    // A clock that went back must not make a lease longer.
+    // Ignore a clock that steps backwards, which would extend the lease.
     if (now > this.now) this.now = now;
     this.out = out;
   }
@@ -137,17 +140,17 @@ export class RaftState {
     return Instant.add(this.now, ms);
   }
 
-  /** A message that promises nothing and may leave at once. */
+  /** Sends a message immediately, without waiting for the disk. */
   send(to: NodeId, message: RaftMessage): void {
     this.out.push({ kind: 'send', to, message, after: 0 });
   }
 
-  /** A message that says what this node's disk must still know after a crash. */
+  /** Sends a message once all writes so far are durable. Use it for messages that must remain true after a crash. */
   promise(to: NodeId, message: RaftMessage): void {
     this.out.push({ kind: 'send', to, message, after: this.rules.promiseAfter(this.durability.barrier) });
   }
 
-  /** Grows the log by entries that follow on it. */
+  /** Appends entries, which must directly follow the end of the log. */
   append(entries: Entry[]): void {
     this.log.append(entries);
     this.durability.appended(entries, this.out);
@@ -165,12 +168,12 @@ export class RaftState {
     if (this.configurations.truncateFrom(index)) this.membership.changed();
   }
 
-  /** This node had acknowledged that entry, and does not have it. */
+  /** Reports that this node lacks an entry that it once acknowledged. */
   lacks(index: number): void {
     throw new LostDataError(index, this.log.lastIndex);
   }
 
-  /** Hands out what became committed. */
+  /** Advances the commit index and emits the newly committed entries. */
   commitTo(index: number): void {
     if (index <= this.commitIndex) return;
     if (index > this.log.lastIndex) return this.lacks(index);
@@ -186,9 +189,9 @@ export class RaftState {
     this.membership.committed();
   }
 
-  /** Follows in `term`, which is not below the present one. */
+  /** Becomes a follower in `term`, which must not be below the current term. */
   becomeFollower(term: number, leader: NodeId | undefined): void {
-    assert(term >= this.term, 'the term never falls');
+    assert(term >= this.term, 'the term must never decrease');
     if (term > this.term) this.#enterTerm(term, undefined);
     if (this.role !== 'follower') {
       this.role = 'follower';
@@ -203,7 +206,7 @@ export class RaftState {
     this.#setLeader(undefined);
   }
 
-  /** Section 5.2: a new term, and this node's vote in it for itself. */
+  /** Section 5.2: increments the term and votes for itself. */
   becomeCandidate(): void {
     this.role = 'candidate';
     this.repair.voted();
@@ -212,12 +215,13 @@ export class RaftState {
   }
 
   becomeLeader(): void {
-    assert(this.role === 'candidate', 'only a candidate is elected');
+    assert(this.role === 'candidate', 'only a candidate can become leader');
     this.role = 'leader';
     this.#setLeader(this.id);
     this.replication.start();
     this.heartbeats.start();
-    // Section 5.4.2 and 8: without an entry of its own term it could not commit, nor read.
+    // Sections 5.4.2 and 8: append a no-op. A leader cannot commit older entries or serve reads until an entry of its
+    // own term is committed.
     this.replication.append({ kind: 'empty', index: this.log.lastIndex + 1, term: this.term });
     this.membership.committed();
   }
@@ -240,7 +244,7 @@ export class RaftState {
     this.leader = leader;
   }
 
-  /** Ends what only a leader does. */
+  /** Clears the leader-only state. */
   #resign(): void {
     this.reads.abandon();
     this.replication.stop();

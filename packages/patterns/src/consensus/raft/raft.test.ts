@@ -25,7 +25,7 @@ describe('a node', () => {
   test('stops when the state machine claims what was never handed out', () => {
     const node = new Solo({ log: [1, 1] });
     node.heartbeat(2, 1, 1);
-    expect(() => node.step({ kind: 'applied', index: 2 })).toThrow('only 1 was handed out');
+    expect(() => node.step({ kind: 'applied', index: 2 })).toThrow('is beyond the commit index 1');
   });
 });
 

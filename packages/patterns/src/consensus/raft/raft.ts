@@ -2,15 +2,16 @@
  * One member of a Raft group: a replicated log under one leader. Ongaro and Ousterhout, "In Search of an Understandable
  * Consensus Algorithm (Extended Version)", 2014; Ongaro, "Consensus: Bridging Theory and Practice" (the thesis), 2014.
  *
- * This file decides which handler sees an input, and applies the rules for terms (section 5.1). The rest is by idea:
- * `election` `replication` `following` `heartbeats` `reads` `follower-reads` `membership` `snapshots` `transfer`
- * `quiescence` `repair`, on what they share in `raft-state`. What safety rests on is in `rules`, one method per decision.
+ * This file dispatches inputs to handlers and applies the rules for terms (section 5.1). The handlers are `election`,
+ * `replication`, `following`, `heartbeats`, `reads`, `follower-reads`, `membership`, `snapshots`, `transfer`,
+ * `quiescence` and `repair`. Their shared state is in `raft-state`. Each safety-critical decision is a method in
+ * `rules`.
  *
- * Pure: no clock, no timers, no I/O. The caller passes `now` and carries out the effects.
+ * The class has no clock, timers or I/O. The caller (the driver) passes `now` and executes the effects.
  *
- * Order of inputs. The driver hands over everything that has arrived before it hands over a `tick`, and feeds `persisted`
- * in the order of tickets. After a stall of the event loop the kernel still gives one heartbeat interval of grace
- * (`stall-grace.ts`), because unread messages may be in the operating system, but a lease looks at `now` alone.
+ * The driver must deliver all received messages before a `tick`, and `persisted` inputs in ticket order. After an event
+ * loop stall, timeouts are still extended by one heartbeat interval (`stall-grace.ts`), because unread messages may be
+ * queued in the operating system. Leases are never extended.
  */
 import { assert, type Instant } from '../../base/index.ts';
 import { RaftState } from './raft-state.ts';
@@ -21,33 +22,37 @@ import type { NodeId, RaftEffect, RaftInput, RaftMessage, RaftOptions, RaftResta
 
 export class Raft {
   readonly #raft: RaftState;
-  /** As of the last step, once somebody has asked. */
+  /** The cached status. Built on demand, and cleared by each step. */
   #status: RaftStatus | undefined;
 
   /**
-   * Starts as a follower. Throws `RangeError` for impossible options, `InvariantError` for a restart that contradicts
-   * itself. `rules` is for tests that break one.
+   * Creates a node that starts as a follower. `rules` lets tests substitute a deliberately broken rule.
+   *
+   * @throws RangeError if the options are invalid.
+   * @throws InvariantError if `restart` is inconsistent.
    */
   constructor(options: RaftOptions, restart: RaftRestart, now: Instant, rules: RaftRules = new RaftRules()) {
     this.#raft = new RaftState(settingsOf(options), rules, restart, now);
   }
 
-  /** When `tick` is next useful, or undefined when only another input can bring news. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     const { isLeader, heartbeats, transfer, election, followerReads, quiescence } = this.#raft;
     if (isLeader) return quiescence.quiet ? undefined : earliest(heartbeats.deadline, transfer.deadline);
     return earliest(election.deadline, followerReads.deadline);
   }
 
-  /** A picture that does not change. Made once per step at most. */
+  /** An immutable view of the node's state. Built at most once per step. */
   get status(): RaftStatus {
     this.#status ??= statusOf(this.#raft);
     return this.#status;
   }
 
   /**
-   * Handles one input. Effects are appended to `out` in the order in which they should be begun; objects among them are
-   * not changed after the step. Throws `InvariantError` when the group's invariants no longer hold: the node must stop.
+   * Handles one input, and appends its effects to `out` in the order in which the driver should start them. Effects are
+   * not mutated after the step.
+   *
+   * @throws InvariantError if a Raft invariant is violated. The node must then stop.
    */
   step(input: RaftInput, now: Instant, out: RaftEffect[]): void {
     const raft = this.#raft;
@@ -74,7 +79,7 @@ export class Raft {
       case 'persisted':
         return this.#persisted(input.ticket);
       case 'applied':
-        assert(input.index <= raft.commitIndex, `applied ${input.index}, but only ${raft.commitIndex} was handed out`);
+        assert(input.index <= raft.commitIndex, `applied index ${input.index} is beyond the commit index ${raft.commitIndex}`);
         raft.appliedIndex = Math.max(raft.appliedIndex, input.index);
         return;
       case 'compact':
@@ -117,7 +122,7 @@ export class Raft {
     if (raft.isLeader) raft.replication.advanceCommit();
   }
 
-  /** Section 5.1: a higher term is adopted, a lower one is not obeyed. */
+  /** Section 5.1: adopts a higher term, and rejects messages with a lower one. */
   #message(from: NodeId, message: RaftMessage): void {
     this.#raft.stallGrace.heard();
     if (message.term > this.#raft.term) {
@@ -128,17 +133,17 @@ export class Raft {
     this.#deliver(from, message);
   }
 
-  /** Returns whether the message is to be handled at all. */
+  /** Handles a higher term in a message. Returns false if the message must be dropped. */
   #adopt(from: NodeId, message: RaftMessage): boolean {
     const raft = this.#raft;
     switch (message.kind) {
       case 'vote-request':
         if (raft.election.ignores(message)) return raft.election.declined(from, message);
-        // Asking in advance binds nobody, or it would disturb as much as an election (thesis 9.6).
+        // A pre-vote must not change the term, or it would be as disruptive as an election (thesis 9.6).
         if (!message.preVote) raft.becomeFollower(message.term, undefined);
         return true;
       case 'vote-response':
-        // A granted pre-vote bears the term of the election to come.
+        // A granted pre-vote carries the term of the proposed election, which has not started yet.
         if (!(message.preVote && message.granted)) raft.becomeFollower(message.term, undefined);
         return true;
       case 'append-request':
@@ -154,8 +159,8 @@ export class Raft {
 
   /**
    * Section 5.1: "if a server receives a request with a stale term number, it rejects the request". With pre-vote or
-   * check-quorum this is also how a node whose term ran ahead comes back: its peers do not raise their term for its
-   * requests any more, so it must tell the leader, which steps down and lets the group meet in a higher term.
+   * check-quorum, this is also how a node whose term ran ahead rejoins. Its peers ignore its vote requests, so it must
+   * reveal its term to the leader, which steps down. The group then elects a leader in a higher term.
    */
   #outdated(from: NodeId, message: RaftMessage): void {
     const raft = this.#raft;

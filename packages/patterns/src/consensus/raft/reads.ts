@@ -1,27 +1,27 @@
 /**
- * Linearizable reads on the leader without writing to the log: ReadIndex rounds (thesis 6.4) and leases (6.4.1), for
- * this node's own readers and for followers'.
+ * Linearizable reads on the leader without writing to the log: ReadIndex (thesis 6.4) and leases (thesis 6.4.1). Serves
+ * both local reads and those forwarded by followers.
  *
- * A reader waits for a round that was sent after it came; the index of the round is the commit index when it was sent.
- * All that wait go with the next round. A few rounds may be in flight at once, so that a reader waits for one exchange
- * with a quorum, not for two.
+ * A read waits for a heartbeat round that was sent after it arrived. Its read index is the commit index at the time
+ * that round was sent. All waiting reads are batched into the next round. Several rounds may be in flight, so that a
+ * read waits for one round trip to a quorum rather than two.
  */
 import type { RaftState } from './raft-state.ts';
 import type { NodeId } from './types.ts';
 
-/** Rounds in flight for the sake of readers. Regular heartbeats are rounds too and are not counted. */
+/** The maximum number of rounds in flight for reads. Periodic heartbeat rounds do not count towards it. */
 const ROUNDS_MAX = 4;
-/** Readers that wait here, this node's and others'; more are turned away to try again. */
+/** The maximum number of pending reads, local and forwarded. Further reads fail, and the caller retries. */
 export const READS_MAX: number = 65_536;
 
 interface Remote {
   readonly to: NodeId;
   readonly id: number;
-  /** It asks how far it must catch up, not up to where it may read (see `repair.ts`). */
+  /** True for a repair request, which needs the index to catch up to rather than a read index. See `repair.ts`. */
   readonly repair: boolean;
 }
 
-/** Those that go with one round. */
+/** The reads that share one heartbeat round. */
 interface Readers {
   readonly ids: number[];
   readonly remotes: Remote[];
@@ -29,16 +29,16 @@ interface Readers {
 
 interface Round extends Readers {
   readonly round: number;
-  /** The commit index when it was sent. */
+  /** The commit index when the round was sent. */
   readonly index: number;
 }
 
 export class Reads {
   readonly #raft: RaftState;
   #waiting: Readers = { ids: [], remotes: [] };
-  /** Invariant: rounds ascend. At most `ROUNDS_MAX`. */
+  /** Invariant: in ascending round order, and at most `ROUNDS_MAX`. */
   #inFlight: Round[] = [];
-  /** Invariant: the readers in `#waiting` and `#inFlight`, at most `READS_MAX`. */
+  /** Invariant: the number of reads in `#waiting` and `#inFlight`, at most `READS_MAX`. */
   #count = 0;
 
   constructor(raft: RaftState) {
@@ -75,25 +75,25 @@ export class Reads {
     }
   }
 
-  /** Answers with a `repair-response` once a round that was sent after this is confirmed. Never by lease. */
+  /** Sends a `repair-response` once a quorum has confirmed a round sent after this call. Never relies on the lease. */
   confirmFor(to: NodeId, id: number): void {
     const known = (each: Remote): boolean => each.repair && each.to === to && each.id === id;
     if (this.#waiting.remotes.some(known) || this.#inFlight.some((readers) => readers.remotes.some(known))) return;
     if (this.#count < READS_MAX) this.#register({ to, id, repair: true });
   }
 
-  /** A follower answered a heartbeat. */
+  /** Called when a follower responds to a heartbeat. */
   confirmed(): void {
     if (this.#inFlight.length > 0) this.#finish(this.#raft.heartbeats.confirmedRound);
     this.#sendRound();
   }
 
-  /** Something was committed, perhaps the first entry of this term: those that waited for it may go. */
+  /** Called when the commit index advances. Reads may have been waiting for the first commit of this term. */
   committed(): void {
     this.#sendRound();
   }
 
-  /** No longer leader: nobody here can answer them. */
+  /** Fails all pending reads. Called when this node loses leadership. */
   abandon(): void {
     for (const readers of [...this.#inFlight, this.#waiting]) {
       if (readers.ids.length > 0) this.#raft.out.push({ kind: 'read-failed', ids: readers.ids });

@@ -1,43 +1,45 @@
 /**
- * A node whose disk lost what it had acknowledged ("damaged"), and how it becomes whole again.
+ * Recovery of a "damaged" node: one whose disk has lost state that the node had acknowledged.
  *
- *     asking --repair-response of this term's leader--> catching up --agrees durably up to `index`--> whole
- *        ^                                                  |
- *        +------------------- another term -----------------+
+ *     requesting --repair-response from this term's leader--> catching up --matches durably up to `index`--> intact
+ *         ^                                                        |
+ *         +----------------------- new term -----------------------+
  *
- * Such a node may have forgotten entries, its vote, and even the latest term it took part in. If it just went on, it
- * could vote for a candidate that lacks what it once acknowledged, vote twice in a term, or help a deposed leader to
- * commit or to serve reads. So, after the idea of "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan et
- * al., FAST 2018), it takes no part until it provably has everything that can rest on it:
+ * A damaged node may have lost entries, its vote, and even its latest term. If it carried on, it could vote for a
+ * candidate that lacks entries it once acknowledged, vote twice in a term, or help a deposed leader to commit or serve
+ * reads. Following "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan et al., FAST 2018), it abstains
+ * until it provably holds everything that may depend on it:
  *
- * 1. While asking it grants nothing, accepts nothing and confirms no round. It answers its leader only with a request.
- *    The leader forgets what it believed of this node's log and has itself confirmed by a quorum in a round sent after
- *    the request. This node confirms no round, so that quorum is of others. Any newer leader that this node may have
- *    helped to elect before the damage would share a voter other than this node with that quorum, which would then have
- *    refused the round. So the sender leads the latest term this node can ever have taken part in.
- * 2. `index` is that leader's last index after the request. Whatever this node acknowledged before the damage is, if it
- *    counted towards a commit in an earlier term, in the leader's log (leader completeness, 5.4.3: the two quorums share
- *    a voter that still has it), and, if in this term, at or below `index`: a leader only appends. Even an old
- *    acknowledgement that is still under way to the leader is of such an entry.
- * 3. From then on acceptances count: they speak of what is on the disk now, in the latest term. A vote would still be
- *    cast from an incomplete log, so none is given until the log agrees with that leader's up to `index`, durably. That
- *    includes an entry of the leader's own term.
+ * 1. While requesting, it grants no votes, accepts no entries and confirms no rounds. It responds to the leader only
+ *    with a repair request. The leader resets this node's progress and confirms its leadership with a heartbeat round
+ *    sent after the request. That quorum cannot include this node. If this node had helped to elect a newer leader
+ *    before the damage, the two quorums would share another voter, which would have rejected the round. So the
+ *    responding leader has the latest term in which this node can have taken part.
+ * 2. `index` is that leader's last index after the request, and covers everything this node acknowledged before the
+ *    damage. An entry that counted towards a commit in an earlier term is in the leader's log (leader completeness,
+ *    section 5.4.3: the two quorums share a voter that still has it). An entry of this term is at or below `index`,
+ *    because a leader only appends. The same holds for an old acknowledgement that is still in flight.
+ * 3. From then on the node's acknowledgements count, since they describe its current disk in the latest term. It still
+ *    casts no vote until its log durably matches the leader's up to `index`, which includes an entry of the leader's
+ *    own term.
  *
- * A founding member that starts with nothing cannot tell its first start from a replaced disk. It is "founding" until it knows:
+ * A founding member (one in the initial configuration) with an empty disk cannot tell its first start from a replaced
+ * disk. It stays in the "founding" state until it finds out:
  *
- *     founding --votes, for itself or another that has nothing--> whole
- *        |                                                 The group begins now.
- *        +------a leader writes that it did not elect-----> asking
- *                                                          The group was there before: perhaps this node was, too.
+ *     founding --votes for itself, or for another node with an empty log--> intact       (the group is new)
+ *        |
+ *        +-------hears from a leader that it did not elect----------------> requesting   (the group already existed)
  *
- * Meanwhile it refuses candidates that have a log: one that was down may lack what this node once acknowledged.
+ * Meanwhile it rejects candidates with a non-empty log: a candidate that was down may lack entries that this node once
+ * acknowledged.
  *
- * Two of five that have both forgotten must not make each other whole. So a founding member without a log asks for pre-votes before it stands for election,
- * whatever the settings, and does not take over when a leader tells it to. Whoever has entries refuses it. Its request for a vote therefore proves
- * that a majority had nothing when it asked: the group had committed nothing, and neither it nor who votes for it has forgotten anything that counts,
- * whether or not it is elected. While only a minority has nothing no such request is made, and those who have forgotten stay "founding" until a leader writes.
+ * Two wiped nodes out of five must not declare each other intact. A founding member with an empty log therefore always
+ * runs a pre-vote, whatever the settings, and ignores timeout-now. Nodes that have entries reject the pre-vote. So a
+ * real vote request from this node proves that a majority had empty logs: the group had committed nothing, and neither
+ * the candidate nor its voters lost anything that matters, whether or not it wins. If only a minority is empty, no such
+ * request is sent, and the wiped nodes stay "founding" until a leader contacts them.
  *
- * If all members, or a majority, are damaged at once, no leader can be confirmed: an operator has to decide.
+ * If a majority is damaged at the same time, no leader can be confirmed and an operator must intervene.
  */
 
 import { firstToken } from './follower-reads.ts';
@@ -45,10 +47,10 @@ import type { RaftState } from './raft-state.ts';
 import type { NodeId } from './types.ts';
 
 type State =
-  | { readonly kind: 'whole' }
+  | { readonly kind: 'intact' }
   | { readonly kind: 'founding' }
-  | { readonly kind: 'asking'; readonly term: number; readonly token: number }
-  /** `agreedIndex`: how far the log is known to agree with the leader of `term`. */
+  | { readonly kind: 'requesting'; readonly term: number; readonly token: number }
+  /** `agreedIndex` is the highest index known to match the log of the leader of `term`. */
   | { readonly kind: 'catching-up'; readonly term: number; readonly index: number; agreedIndex: number };
 
 export class Repair {
@@ -61,45 +63,48 @@ export class Repair {
     this.#raft = raft;
     this.#isFounder = founding;
     this.#token = firstToken(raft.settings.random);
-    this.#state = { kind: damaged && founding ? 'founding' : 'whole' };
+    this.#state = { kind: damaged && founding ? 'founding' : 'intact' };
     if (damaged && !founding) this.#state = this.#ask();
   }
 
   get damaged(): boolean {
-    return this.#state.kind !== 'whole' && this.#state.kind !== 'founding';
+    return this.#state.kind !== 'intact' && this.#state.kind !== 'founding';
   }
 
-  /** May this node vote and lead? */
+  /** Whether this node may vote and campaign. */
   get mayElect(): boolean {
     return this.#raft.rules.takesPart(this.damaged);
   }
 
-  /** May it vote for a candidate whose log ends there? */
+  /** Whether this node may vote for a candidate whose log ends at `lastIndex`. */
   mayElectWith(lastIndex: number): boolean {
     return this.mayElect && (this.#state.kind !== 'founding' || this.#raft.rules.mayFound(lastIndex));
   }
 
-  /** A founding member whose log is empty, be it whole or not: it can only found the group, or be written to. */
+  /** Whether this is a founding member with an empty log, in any state. It can only bootstrap the group or follow. */
   get hasNothing(): boolean {
     return this.#isFounder && this.#raft.log.lastIndex === 0;
   }
 
-  /** For another that it may vote for, or for itself. */
+  /** Called when this node votes, for itself or for another candidate. */
   voted(): void {
     if (this.#state.kind === 'founding') this.#becomeWhole();
   }
 
-  /** Damaged, and no leader of the present term is known to be the latest. */
+  /** Whether this node may be damaged and has no repair response from the leader of the current term. */
   get unconfirmed(): boolean {
     const state = this.#state;
-    return state.kind !== 'whole' && (state.kind !== 'catching-up' || state.term !== this.#raft.term);
+    return state.kind !== 'intact' && (state.kind !== 'catching-up' || state.term !== this.#raft.term);
   }
 
-  /** The leader of the present term wrote. True when this node answered with its request and must not do more. */
+  /**
+   * Called for each message from the current leader. Returns true if this node responded with a repair request, in
+   * which case the caller must drop the message.
+   */
   intercepts(leader: NodeId): boolean {
     if (this.#raft.rules.takesPart(this.unconfirmed)) return false;
     const state = this.#state;
-    const asking = state.kind === 'asking' && state.term === this.#raft.term ? state : this.#ask();
+    const asking = state.kind === 'requesting' && state.term === this.#raft.term ? state : this.#ask();
     this.#state = asking;
     this.#raft.send(leader, { kind: 'repair-request', term: this.#raft.term, id: asking.token });
     return true;
@@ -107,7 +112,7 @@ export class Repair {
 
   answered(token: number, index: number): void {
     const { term } = this.#raft;
-    if (this.#state.kind !== 'asking' || this.#state.term !== term || this.#state.token !== token) return;
+    if (this.#state.kind !== 'requesting' || this.#state.term !== term || this.#state.token !== token) return;
     this.#state = { kind: 'catching-up', term, index, agreedIndex: 0 };
   }
 
@@ -117,7 +122,7 @@ export class Repair {
     this.persisted();
   }
 
-  /** Something became durable, or agreed upon. */
+  /** Completes the repair if the log now durably matches the leader's up to the required index. */
   persisted(): void {
     const state = this.#state;
     if (state.kind !== 'catching-up' || state.term !== this.#raft.term) return;
@@ -127,12 +132,12 @@ export class Repair {
   }
 
   #becomeWhole(): void {
-    this.#state = { kind: 'whole' };
+    this.#state = { kind: 'intact' };
     this.#raft.out.push({ kind: 'repaired' });
   }
 
-  #ask(): State & { kind: 'asking' } {
+  #ask(): State & { kind: 'requesting' } {
     this.#token += 1;
-    return { kind: 'asking', term: this.#raft.term, token: this.#token };
+    return { kind: 'requesting', term: this.#raft.term, token: this.#token };
   }
 }

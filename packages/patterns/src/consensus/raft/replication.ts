@@ -1,8 +1,8 @@
 /**
- * Log replication on the leader: section 5.3 and 5.4.2, pipelined and batched as in thesis 10.2.1. One append request
- * carries whatever is new for that follower; it leaves without waiting for the leader's own disk.
+ * Log replication on the leader: sections 5.3 and 5.4.2, with pipelining and batching as in thesis 10.2.1. An append
+ * request carries a batch of the entries that the follower lacks, and is sent without waiting for the leader's disk.
  *
- * A message object that says the same to several followers is the same object, so that it can be encoded once.
+ * Identical messages to several followers share one object, so that the driver encodes it only once.
  */
 
 import { assert } from '../../base/index.ts';
@@ -17,20 +17,20 @@ type AppendRejected = Extract<RaftMessage, { kind: 'append-rejected' }>;
 
 interface Made {
   readonly request: AppendRequest;
-  /** Of its entries. */
+  /** The total size of the request's entries. */
   readonly bytes: number;
-  /** Where the log ended then. */
+  /** The leader's last index when the request was built. */
   readonly lastIndex: number;
 }
 
 export class Replication {
   readonly #raft: RaftState;
   readonly #peers = new Map<NodeId, Progress>();
-  /** The same, for loops. */
+  /** The values of `#peers`, cached for iteration. */
   #list: readonly Progress[] = [];
   readonly #matchOf: (id: NodeId) => number;
   #uncommittedBytes = 0;
-  /** The last request that was made, for the next follower that is at the same place. */
+  /** The most recently built request, reused for other followers at the same position. */
   #made: Made | undefined;
 
   constructor(raft: RaftState) {
@@ -67,8 +67,8 @@ export class Replication {
   }
 
   /**
-   * The members changed. Those on their way out are fed until their removal is committed, so that they learn of it and
-   * do not stand for election for ever (thesis 4.2.3).
+   * Updates the set of peers after a membership change. Removed members keep receiving entries until their removal is
+   * committed, so that they learn of it and do not campaign forever (thesis 4.2.3).
    */
   reconcile(): void {
     const { configurations, id, log, now, settings } = this.#raft;
@@ -82,7 +82,7 @@ export class Replication {
     this.#list = [...this.#peers.values()];
   }
 
-  /** Answers with `proposed` or `refused`. O(data), plus one request per follower. */
+  /** Appends client data, and emits `proposed` or `refused`. O(data), plus one request per follower. */
   propose(id: number, data: readonly Uint8Array[]): void {
     const { term, log, out } = this.#raft;
     assert(data.length > 0, 'a proposal must hold at least one item');
@@ -99,12 +99,12 @@ export class Replication {
     this.#raft.out.push({ kind: 'refused', id, reason, leader: this.#raft.leader });
   }
 
-  /** Appends what the leader itself has to say. Not subject to the bound on uncommitted bytes. */
+  /** Appends a no-op or configuration entry. Not subject to `uncommittedBytesMax`. */
   append(entry: Entry): void {
     this.#appendAll([entry]);
   }
 
-  /** Sends everybody what they lack, as far as their windows allow. */
+  /** Sends every follower the entries that it lacks, as far as its in-flight window allows. */
   broadcast(): void {
     for (const peer of this.#list) this.feed(peer);
     this.#raft.heartbeats.commitCarried();
@@ -112,7 +112,7 @@ export class Replication {
 
   feed(peer: Progress): void {
     const { lastIndex } = this.#raft.log;
-    // In probe even an empty request is worth sending, until it is known where the logs meet.
+    // In the probe state, send even an empty request until the match point is found.
     while (peer.ready && (peer.next <= lastIndex || peer.unmet)) if (!this.#send(peer, true)) return;
   }
 
@@ -125,21 +125,21 @@ export class Replication {
     if (peer.state === 'probe' && index >= peer.match) peer.toReplicate();
     if (peer.state === 'snapshot' && peer.match >= log.baseIndex) peer.toReplicate();
     this.advanceCommit();
-    // What is committed now may be this leader's own removal.
+    // The entry just committed may have removed this leader from the group.
     if (!this.#raft.isLeader) return;
     if (Math.min(peer.match, this.#raft.commitIndex) > peer.commitSent) heartbeats.commitAdvanced();
     transfer.progressed(peer);
     this.feed(peer);
   }
 
-  /** Section 5.3: step back and try again, by whole terms instead of by entries. */
+  /** Section 5.3: moves `next` back and retries, skipping whole terms rather than single entries. */
   rejected(from: NodeId, rejection: AppendRejected): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.contactAt = this.#raft.now;
     if (peer.state === 'snapshot') return;
     if (rejection.rejectedIndex <= peer.match) {
-      // An answer that was overtaken by an acceptance says nothing new, unless the acceptance was of an earlier life.
+      // A rejection at or below `match` is stale, unless the follower has since lost the entries that it accepted.
       if (!peer.forgetful) return;
       peer.forget(rejection.rejectedIndex);
     } else if (peer.state === 'replicate') {
@@ -152,7 +152,7 @@ export class Replication {
     this.feed(peer);
   }
 
-  /** A sign of life: in probe, try once more; in replicate, find out whether something was lost. */
+  /** Handles a heartbeat response: resumes probing, or sends an empty append request to detect lost messages. */
   stirred(peer: Progress): void {
     peer.paused = false;
     const stuck = peer.match === peer.matchAtHeartbeat && peer.match < peer.next - 1;
@@ -168,7 +168,7 @@ export class Replication {
     peer.paused = true;
   }
 
-  /** A damaged member asks to be repaired. Not a sign of life that counts: it cannot speak for what it forgot. */
+  /** Handles a repair request. It does not count towards check-quorum, since the sender may have lost a later term. */
   repairRequested(from: NodeId, id: number): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
@@ -178,14 +178,14 @@ export class Replication {
     this.#raft.reads.confirmFor(from, id);
   }
 
-  /** The member may be fed again, and is whole once it has what there is now. */
+  /** Resumes replication to a damaged follower. Its repair is complete once it reaches the current last index. */
   resume(peer: Progress): void {
     peer.wholeFrom = this.#raft.log.lastIndex;
     peer.paused = false;
     this.feed(peer);
   }
 
-  /** Section 5.3 and 5.4.2: commits what a quorum holds durably, if it is of this term. */
+  /** Sections 5.3 and 5.4.2: commits the highest index that is durable on a quorum, if it is from the current term. */
   advanceCommit(): void {
     const { rules, configuration, log, term } = this.#raft;
     const index = Math.min(rules.quorumReached(configuration, this.#matchOf), log.lastIndex);
@@ -207,14 +207,14 @@ export class Replication {
     const { isLeader, transfer, settings } = this.#raft;
     if (!isLeader) return 'not-leader';
     if (transfer.target !== undefined) return 'transferring';
-    // One batch is always let through, so that what is larger than the bound is not refused for ever.
+    // Always admit one batch, so that a proposal larger than the limit is not rejected forever.
     if (this.#uncommittedBytes === 0) return undefined;
     let bytes = this.#uncommittedBytes + data.length * ENTRY_OVERHEAD_BYTES;
     for (const each of data) bytes += each.length;
     return bytes > settings.uncommittedBytesMax ? 'uncommitted-log-full' : undefined;
   }
 
-  /** Returns whether the peer could be served from the log. */
+  /** Sends one append request. Returns false if the entries were compacted and the peer needs a snapshot. */
   #send(peer: Progress, withEntries: boolean): boolean {
     const { log, snapshots } = this.#raft;
     const prevIndex = peer.next - 1;
@@ -243,7 +243,7 @@ export class Replication {
     return this.#made!;
   }
 
-  /** With the entries behind `prevIndex` up to `to`. */
+  /** Builds a request with the entries after `prevIndex`, up to and including `to`. */
   #make(prevIndex: number, prevTerm: number, to: number): Made {
     const { term, commitIndex: commit, log } = this.#raft;
     const entries = log.slice(prevIndex + 1, to);

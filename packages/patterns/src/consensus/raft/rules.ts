@@ -1,6 +1,6 @@
 /**
- * Every decision on which safety rests, one small method each: to be read next to the paper, and to be broken one at a
- * time by tests that must notice. No state.
+ * The safety-critical decisions of Raft, one stateless method each. They are meant to be read next to the paper. Tests
+ * override them one at a time to prove that the simulation detects each violation.
  */
 import type { Instant } from '../../base/index.ts';
 import type { VoteResult } from '../../quorum/index.ts';
@@ -13,22 +13,25 @@ export class RaftRules {
     return lastTerm > ownLastTerm || (lastTerm === ownLastTerm && lastIndex >= ownLastIndex);
   }
 
-  /** Section 5.2: one vote per term, first come, first served. The same candidate may be told again. */
+  /** Section 5.2: one vote per term, first come, first served. The vote may be granted to the same candidate again. */
   mayVote(vote: NodeId | undefined, candidate: NodeId): boolean {
     return vote === undefined || vote === candidate;
   }
 
-  /** Section 5.2 and 6: an election takes a majority, and both majorities in a joint configuration. */
+  /** Sections 5.2 and 6: an election needs a majority, or both majorities in a joint configuration. */
   electionResult(configuration: Configuration, voteOf: (id: NodeId) => boolean | undefined): VoteResult {
     return quorumVote(configuration, voteOf);
   }
 
-  /** Section 5.3 and 6: what a quorum has reached, of an index, a round or an instant. */
+  /** Sections 5.3 and 6: the highest index, heartbeat round or time that a quorum has reached. */
   quorumReached(configuration: Configuration, valueOf: (id: NodeId) => number): number {
     return quorumIndex(configuration, valueOf);
   }
 
-  /** Section 5.4.2: counting replicas commits entries of the leader's own term only, older ones indirectly (figure 8). */
+  /**
+   * Section 5.4.2: only entries of the leader's own term are committed by counting replicas. Older entries are
+   * committed indirectly (figure 8).
+   */
   mayCommit(entryTerm: number | undefined, currentTerm: number): boolean {
     return entryTerm === currentTerm;
   }
@@ -38,22 +41,25 @@ export class RaftRules {
     return durableIndex;
   }
 
-  /** `repair.ts`: who lost what it acknowledged neither votes, nor leads, nor confirms, nor accepts. */
+  /** A node that lost acknowledged state must not vote, lead, confirm rounds or accept entries. See `repair.ts`. */
   takesPart(damaged: boolean): boolean {
     return !damaged;
   }
 
-  /** `repair.ts`: who may have forgotten everything votes only for who has nothing either. */
+  /** A founding member whose disk may have been wiped votes only for a candidate with an empty log. See `repair.ts`. */
   mayFound(lastIndex: number): boolean {
     return lastIndex === 0;
   }
 
-  /** `repair.ts`: who has nothing must know that a majority has nothing either before it asks for a vote. */
+  /**
+   * Whether to run a pre-vote. A founding member with an empty log always does, to establish that a majority is also
+   * empty. See `repair.ts`.
+   */
   asksInAdvance(preVote: boolean, hasNothing: boolean): boolean {
     return preVote || hasNothing;
   }
 
-  /** Section 5, "respond to RPCs after updating persistent state": the ticket a promise must wait for. */
+  /** Section 5, "respond to RPCs after updating persistent state": the ticket that a response must wait for. */
   promiseAfter(barrier: number): number {
     return barrier;
   }
@@ -63,32 +69,32 @@ export class RaftRules {
     return ownTerm !== entryTerm;
   }
 
-  /** Section 5.3, step 5: a follower commits no further than what it knows to agree with the leader. */
+  /** Section 5.3, step 5: a follower commits only as far as its log is known to match the leader's. */
   followerCommit(leaderCommit: number, agreedIndex: number): number {
     return Math.min(leaderCommit, agreedIndex);
   }
 
-  /** Section 7: what a snapshot says of the log it replaces. */
+  /** Section 7: the index, term and configuration to adopt from a received snapshot. */
   restoredMark(mark: SnapshotMark): SnapshotMark {
     return mark;
   }
 
-  /** Section 8 and thesis 6.4: a leader answers reads only once an entry of its own term is committed. */
+  /** Section 8 and thesis 6.4: a leader serves reads only once an entry of its own term is committed. */
   mayRead(commitTerm: number | undefined, currentTerm: number): boolean {
     return commitTerm === currentTerm;
   }
 
-  /** Thesis 6.4: a read is answered once a quorum has confirmed the leader in a round sent after the read came. */
+  /** Thesis 6.4: a read is served once a quorum has confirmed a heartbeat round sent after the read arrived. */
   roundConfirmed(round: number, confirmedRound: number): boolean {
     return round <= confirmedRound;
   }
 
-  /** Thesis 6.4.1: a quorum answered a round sent at `sentAt`, and promised not to vote for an election timeout. */
+  /** Thesis 6.4.1: a quorum confirmed a round sent at `sentAt`, so it will not vote for one election timeout. */
   leaseHolds(sentAt: number, now: Instant, electionTimeoutMs: number, clockDriftMs: number): boolean {
     return now < sentAt + electionTimeoutMs - clockDriftMs;
   }
 
-  /** Section 6 and thesis 4.2.3: whoever has just heard from a leader takes no part in elections. */
+  /** Section 6 and thesis 4.2.3: a node that has recently heard from a leader ignores vote requests. */
   isSticky(now: Instant, stickyUntil: number): boolean {
     return now < stickyUntil;
   }

@@ -20,7 +20,7 @@ export interface Settings {
 
 const MEBIBYTE = 1024 * 1024;
 
-/** Throws `RangeError` for a combination that cannot work. */
+/** Applies defaults and validates the options. Throws `RangeError` if they are invalid. */
 export function settingsOf(options: RaftOptions): Settings {
   const electionTimeoutMs = options.electionTimeoutMs ?? 300;
   const settings: Settings = {
@@ -59,7 +59,7 @@ function check(settings: Settings): void {
     throw new RangeError(`quiesceAfterMs is ${settings.quiesceAfterMs}: it must be at least 0, or undefined`);
   }
   if (settings.heartbeatIntervalMs >= settings.electionTimeoutMs) {
-    throw new RangeError('heartbeatIntervalMs must be below electionTimeoutMs, best a fifth of it');
+    throw new RangeError('heartbeatIntervalMs must be below electionTimeoutMs; about one fifth of it is recommended');
   }
   if (!settings.leaseReads) return;
   // Without check-quorum voters would not refuse candidates while the lease runs (thesis 6.4.1).

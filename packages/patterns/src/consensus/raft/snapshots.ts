@@ -1,6 +1,6 @@
 /**
- * Snapshots: section 7. The kernel decides that one is needed and what a received one replaces; taking, streaming and
- * storing them is the driver's work.
+ * Snapshots: section 7. The kernel decides when a follower needs one, and what a received one replaces. The driver
+ * creates, streams and stores them.
  */
 import { assert } from '../../base/index.ts';
 import type { Progress } from './progress.ts';
@@ -14,7 +14,9 @@ export class Snapshots {
     this.#raft = raft;
   }
 
-  /** The entry that the peer needs next is forgotten. Whom nobody has heard of lately is not sent a snapshot. */
+  /**
+   * Starts a snapshot transfer to a peer whose next entry was compacted, unless the peer has not responded recently.
+   */
   offer(peer: Progress): void {
     const { now, settings, term, out } = this.#raft;
     if (now - peer.contactAt >= settings.electionTimeoutMs) return;
@@ -22,7 +24,7 @@ export class Snapshots {
     out.push({ kind: 'send-snapshot', to: peer.id, term });
   }
 
-  /** Waits for a sign of life before it goes on, also after a failure: that paces the retries. */
+  /** Handles the end of a transfer. Replication resumes only when the peer next responds, which paces retries. */
   sent(to: NodeId, index: number, delivered: boolean): void {
     const peer = this.#raft.replication.peer(to);
     if (peer?.state !== 'snapshot') return;
@@ -32,13 +34,13 @@ export class Snapshots {
 
   compact(mark: SnapshotMark, keepFrom: number): void {
     const { log, commitIndex } = this.#raft;
-    assert(mark.index <= commitIndex, `a snapshot at ${mark.index} cannot be ahead of what was handed out`);
+    assert(mark.index <= commitIndex, `a snapshot at ${mark.index} cannot be ahead of the commit index`);
     log.compact(mark, keepFrom);
   }
 
   /**
-   * Section 7, "InstallSnapshot RPC, receiver implementation". A snapshot holds committed state only, so it is good
-   * whoever leads by now.
+   * Section 7, "InstallSnapshot RPC, receiver implementation". A snapshot contains only committed state, so it is valid
+   * even if the leader has changed since it was sent.
    */
   received(from: NodeId, term: number, received: SnapshotMark): void {
     const raft = this.#raft;
@@ -56,7 +58,7 @@ export class Snapshots {
   #take(mark: SnapshotMark): void {
     const raft = this.#raft;
     if (mark.index <= raft.commitIndex) return;
-    // The log has it all: the snapshot only proves that it is committed.
+    // The log already contains the snapshot's entries, so only the commit index needs to advance.
     if (raft.log.termAt(mark.index) === mark.term) return raft.commitTo(mark.index);
     raft.log.restart(mark);
     raft.configurations.restart(mark);

@@ -1,9 +1,9 @@
 /**
- * One heartbeat interval of grace after this node's own event loop stood still.
+ * Extends timeouts by one heartbeat interval after this node's own event loop has stalled.
  *
- * When a tick comes much later than it was due, the silence may be this node's own: what its peers sent may still be
- * unread. So the first late tick neither starts an election nor steps a leader down for want of contact; a second one,
- * with nothing heard in between, does. It never lengthens a lease, which looks at the clock alone.
+ * When a tick is very late, the apparent silence may be local: messages from peers may still be unread. So the first
+ * late tick neither starts an election nor fails check-quorum. A second one does, if no message arrived in between. The
+ * grace period never extends a lease, which depends only on the clock.
  */
 import { Instant } from '../../base/index.ts';
 
@@ -16,7 +16,7 @@ export class StallGrace {
     this.#graceMs = graceMs;
   }
 
-  /** No verdict on others before this. */
+  /** The end of the grace period. Election and check-quorum timeouts do not fire before it. */
   get until(): Instant {
     return this.#until;
   }
@@ -27,7 +27,7 @@ export class StallGrace {
     this.#until = Instant.add(now, this.#graceMs);
   }
 
-  /** Something was read from the network: what was queued is being handled. */
+  /** Called for each received message. Allows a grace period for the next stall. */
   heard(): void {
     this.#spent = false;
   }

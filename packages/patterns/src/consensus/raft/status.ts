@@ -1,4 +1,4 @@
-/** What a node can say of itself, for operators and drivers. */
+/** The state of a Raft node, for operators and drivers. */
 import { isVoter } from './configuration.ts';
 import type { ProgressState } from './progress.ts';
 import type { RaftState } from './raft-state.ts';
@@ -12,7 +12,7 @@ export interface RaftStatus {
   readonly leader: NodeId | undefined;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The log up to here is on this node's disk. */
+  /** The highest log index that is on this node's disk. */
   readonly durableIndex: number;
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -21,21 +21,21 @@ export interface RaftStatus {
   readonly snapshotIndex: number;
   readonly logBytes: number;
   readonly configuration: Configuration;
-  /** Whether this node counts in the configuration in force. */
+  /** Whether this node is a voter in the current configuration. */
   readonly voter: boolean;
   readonly damaged: boolean;
   readonly quiet: boolean;
   readonly transferringTo: NodeId | undefined;
   /** On the leader: bytes of entries that are not yet committed. */
   readonly uncommittedBytes: number;
-  /** On the leader: what each follower is known to hold. */
+  /** On the leader: the replication progress of each follower. */
   readonly progress: readonly {
     readonly id: NodeId;
     readonly matchIndex: number;
     readonly nextIndex: number;
     readonly state: ProgressState;
     readonly inflightBytes: number;
-    /** It lacks what it may have acknowledged, and does not vote until it has caught up. */
+    /** The follower may have lost acknowledged entries, and does not vote until it has caught up. */
     readonly damaged: boolean;
   }[];
 }

@@ -1,6 +1,6 @@
 /**
- * Which term each index of a log has, as runs of equal terms: terms never fall along a log, so a log of millions of
- * entries has as many runs as it saw leaders. Lookup O(log runs).
+ * Maps log indexes to terms, using run-length encoding. Terms never decrease along a log, so there is at most one run
+ * per leader, however many entries there are. Lookup is O(log runs).
  */
 export class TermRuns {
   /** Invariant: both ascend, and `#terms` strictly. The last run ends where the log ends. */
@@ -22,12 +22,12 @@ export class TermRuns {
     this.#terms.push(term);
   }
 
-  /** The caller knows that `index` lies within the log. */
+  /** `index` must be within the log. */
   termAt(index: number): number {
     return this.#terms[this.#runOf(index)]!;
   }
 
-  /** The caller knows that `index` lies behind the first. */
+  /** `index` must be after the first index of the log. */
   truncateFrom(index: number): void {
     while (this.#starts[this.#starts.length - 1]! >= index) {
       this.#starts.pop();
@@ -35,14 +35,14 @@ export class TermRuns {
     }
   }
 
-  /** Forgets the runs that end before `index`, which becomes the first. */
+  /** Discards the runs that end before `index`. */
   compactTo(index: number): void {
     const run = this.#runOf(index);
     this.#starts = this.#starts.slice(run);
     this.#terms = this.#terms.slice(run);
   }
 
-  /** The last index at or below `index` whose term is at most `term`; below the first known when there is none. */
+  /** Returns the highest index up to `index` whose term is at most `term`, or one before the first run if none is. */
   lastIndexAtMost(index: number, term: number): number {
     let run = this.#runOf(index);
     if (this.#terms[run]! <= term) return index;

@@ -1,6 +1,6 @@
 /**
- * Leadership transfer: thesis 3.10. The leader stops taking proposals, brings the target's log up to its own, and tells
- * it to stand for election at once. Given up after an election timeout.
+ * Leadership transfer: thesis 3.10. The leader stops accepting proposals, brings the target's log up to date, and sends
+ * it timeout-now to start an election immediately. The transfer is aborted after one election timeout.
  */
 import { Instant } from '../../base/index.ts';
 import type { Progress } from './progress.ts';
@@ -17,7 +17,7 @@ export class Transfer {
     this.#raft = raft;
   }
 
-  /** To whom leadership is being moved. */
+  /** The target of the transfer in progress, if any. */
   get target(): NodeId | undefined {
     return this.#target;
   }
@@ -30,7 +30,7 @@ export class Transfer {
     this.#target = undefined;
   }
 
-  /** A new target replaces the old one; the same one is not asked twice. */
+  /** Starts a transfer, replacing any in progress. A repeated request for the same target is ignored. */
   begin(to: NodeId): void {
     const { replication, configuration, settings } = this.#raft;
     const peer = replication.peer(to);
@@ -41,7 +41,7 @@ export class Transfer {
     this.progressed(peer);
   }
 
-  /** That member's log grew. */
+  /** Sends timeout-now once the target has caught up. Called when a peer's match index advances. */
   progressed(peer: Progress): void {
     if (peer.id !== this.#target || this.#told || peer.match < this.#raft.log.lastIndex) return;
     this.#told = true;
@@ -52,7 +52,10 @@ export class Transfer {
     if (this.#raft.now >= this.#until) this.#target = undefined;
   }
 
-  /** A leader that is leaving spares the others an election timeout. */
+  /**
+   * Sends timeout-now to the most up-to-date voter, so that the group need not wait for an election timeout after this
+   * leader's removal.
+   */
   handOver(): void {
     const { replication, configuration } = this.#raft;
     const voters = replication.peers.filter((peer) => configuration.voters.includes(peer.id));

@@ -1,18 +1,19 @@
 /**
- * What goes into a Raft node and what comes out of it: the contract between the kernel (`raft.ts`), the driver
- * that runs many groups over an environment, and the codec of the wire. Data only.
+ * The inputs, effects and messages of a Raft node. These data types are the contract between the kernel (`raft.ts`),
+ * the driver that runs many groups, and the wire codec.
  */
 import type { Brand, RandomNumber } from '../../base/index.ts';
 
-/** A member for all time: an id is never given to another node, not even to the same machine with an empty disk. */
+/** A permanent member id. It must never be reused, not even for the same machine with an empty disk. */
 export type NodeId = Brand<number, 'NodeId'>;
 export const NodeId: { of(id: number): NodeId } = { of: (id) => id as NodeId };
 
 /**
- * Who takes part. `outgoing` is empty except in a joint configuration (C_old,new), where a decision needs a majority
- * of `voters` and a majority of `outgoing`. A node is a learner or a voter of `voters`, never both. `learnersNext`
- * are voters of `outgoing` that become learners when the joint configuration is left.
- * All lists ascend. Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", section 6.
+ * The membership of a group. `outgoing` is empty except in a joint configuration (C_old,new), where a decision needs a
+ * majority of `voters` and a majority of `outgoing`. No node is in both `voters` and `learners`. `learnersNext` are
+ * outgoing voters that become learners when the joint configuration ends. All lists are sorted in ascending order.
+ *
+ * Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", section 6.
  */
 export interface Configuration {
   readonly voters: readonly NodeId[];
@@ -23,23 +24,26 @@ export interface Configuration {
 
 export type Entry =
   | { readonly kind: 'data'; readonly index: number; readonly term: number; readonly data: Uint8Array }
-  /** In force from the moment it is in the log, committed or not (section 6). */
+  /** Takes effect as soon as it is appended, whether or not it is committed (section 6). */
   | {
       readonly kind: 'configuration';
       readonly index: number;
       readonly term: number;
       readonly configuration: Configuration;
     }
-  /** What a new leader writes to be able to commit what earlier terms left (section 5.4.2 and 8). */
+  /** The no-op that a new leader appends in order to commit entries from earlier terms (sections 5.4.2 and 8). */
   | { readonly kind: 'empty'; readonly index: number; readonly term: number };
 
-/** What must never be forgotten between two answers (section 5.1, "persistent state"). `vote` is undefined when none was given in `term`. */
+/**
+ * The state that must be durable before a node responds to a request (section 5.1, "persistent state"). `vote` is
+ * undefined if the node has not voted in `term`.
+ */
 export interface HardState {
   readonly term: number;
   readonly vote: NodeId | undefined;
 }
 
-/** Where a snapshot stands: it replaces all entries up to and including `index`. */
+/** A snapshot's metadata. The snapshot replaces all entries up to and including `index`. */
 export interface SnapshotMark {
   readonly index: number;
   readonly term: number;
@@ -47,7 +51,7 @@ export interface SnapshotMark {
 }
 
 export type RaftMessage =
-  /** `transfer`: the leader asked for this election, so leader stickiness does not hold against it (thesis 3.10, 4.2.3). */
+  /** `transfer`: the leader requested this election, so leader stickiness does not apply (thesis 3.10, 4.2.3). */
   | {
       readonly kind: 'vote-request';
       readonly term: number;
@@ -65,7 +69,7 @@ export type RaftMessage =
       readonly commit: number;
       readonly entries: readonly Entry[];
     }
-  /** `matchIndex`: the log agrees with the leader's, durably, up to here. */
+  /** The follower's log durably matches the leader's up to `matchIndex`. */
   | { readonly kind: 'append-accepted'; readonly term: number; readonly matchIndex: number }
   /** The entry before the batch does not match. The leader may retry from the hint, which skips whole terms. */
   | {
@@ -76,8 +80,8 @@ export type RaftMessage =
       readonly hintTerm: number;
     }
   /**
-   * `round`: the latest read round that the answer will confirm. `quiesce`: nothing is outstanding; a follower that
-   * agrees stops its election timer until something stirs.
+   * `round`: the latest heartbeat round, which the response confirms. `quiesce`: the group is idle, and an up-to-date
+   * follower stops its election timer until there is activity.
    */
   | {
       readonly kind: 'heartbeat';
@@ -88,23 +92,29 @@ export type RaftMessage =
     }
   | { readonly kind: 'heartbeat-response'; readonly term: number; readonly round: number }
   | { readonly kind: 'timeout-now'; readonly term: number }
-  /** A follower's ReadIndex (thesis 6.4): `id` is the follower's own token. */
+  /** A follower's ReadIndex request (thesis 6.4). `id` is a token chosen by the follower. */
   | { readonly kind: 'read-request'; readonly term: number; readonly id: number }
-  /** `index` is undefined when the receiver was not in a position to answer: the reader asks again. */
+  /** `index` is undefined if the receiver could not serve the request. The read then fails and can be retried. */
   | { readonly kind: 'read-response'; readonly term: number; readonly id: number; readonly index: number | undefined }
-  /** A damaged node asks the leader to forget what it acknowledged before (see `repair.ts`). `id` is the asker's own token. */
+  /**
+   * A damaged node asks the leader to discard its earlier acknowledgements (see `repair.ts`). `id` is a token chosen by
+   * that node.
+   */
   | { readonly kind: 'repair-request'; readonly term: number; readonly id: number }
-  /** The sender was confirmed as leader after the request, without the asker; the asker is whole again once it matches up to `index`. */
+  /**
+   * A quorum without the damaged node confirmed the sender as leader after the request. The repair is complete once the
+   * node's log matches up to `index`.
+   */
   | { readonly kind: 'repair-response'; readonly term: number; readonly id: number; readonly index: number };
 
 export type RaftInput =
   | { readonly kind: 'tick' }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: RaftMessage }
-  /** Each item becomes one data entry. The answer is one `proposed` or one `refused` effect with this `id`. */
+  /** Appends one data entry per item. Results in one `proposed` or `refused` effect with this `id`. */
   | { readonly kind: 'propose'; readonly id: number; readonly data: readonly Uint8Array[] }
   /**
-   * Moves to these voters and learners: through a joint configuration when the voters change, which the leader leaves by itself
-   * once it is committed. Answered like `propose`.
+   * Changes the membership to these voters and learners. A change of voters goes through a joint configuration, which
+   * the leader leaves automatically once it is committed. Results in `proposed` or `refused`.
    */
   | {
       readonly kind: 'configure';
@@ -112,27 +122,33 @@ export type RaftInput =
       readonly voters: readonly NodeId[];
       readonly learners: readonly NodeId[];
     }
-  /** Wants a point in the log that is not older than now. Answered by `read-ready` or `read-failed` with this `id`. */
+  /** Requests a read index for a linearizable read. Results in `read-ready` or `read-failed` with this `id`. */
   | { readonly kind: 'read'; readonly id: number }
   /** Everything up to and including `ticket` is durable. */
   | { readonly kind: 'persisted'; readonly ticket: number }
-  /** The state machine has consumed the log up to here. */
+  /** The state machine has applied the log up to `index`. */
   | { readonly kind: 'applied'; readonly index: number }
-  /** A snapshot of the state machine at `mark.index` is durable here: the log up to `keepFrom` (exclusive) may be forgotten. */
+  /** A local snapshot at `mark.index` is durable, so the entries before `keepFrom` may be discarded. */
   | { readonly kind: 'compact'; readonly mark: SnapshotMark; readonly keepFrom: number }
-  /** The driver has finished, or given up, streaming a snapshot to a follower. */
+  /** The driver has completed or aborted a snapshot transfer to a follower. */
   | { readonly kind: 'snapshot-sent'; readonly to: NodeId; readonly index: number; readonly delivered: boolean }
-  /** A whole snapshot from the leader of `term` is durable here. It is taken (`restore`) or found stale (no effect but an answer). */
+  /**
+   * A complete snapshot from the leader of `term` is durable on this node. The kernel installs it (`restore`), or only
+   * acknowledges it if it is stale.
+   */
   | { readonly kind: 'snapshot-received'; readonly from: NodeId; readonly term: number; readonly mark: SnapshotMark }
   | { readonly kind: 'transfer'; readonly to: NodeId }
-  /** On a leader: somebody waits at a follower for what has been committed. Who does not know so yet is told at once, not within a millisecond. */
+  /**
+   * On the leader: send the commit index now rather than within a millisecond, because a client is waiting for it on a
+   * follower.
+   */
   | { readonly kind: 'tell-commit' }
   /**
-   * The transport cannot reach that node at present, or has just lost its connection: stop pipelining to it; if quiescent
-   * under it, wake; if it leads, ask the others soon whether they still hear it (not with lease reads).
+   * The transport cannot reach `peer`, or has just lost its connection. A leader stops pipelining to the peer. If the
+   * peer is the leader, a follower wakes from quiescence and starts a pre-vote early (except with lease reads).
    */
   | { readonly kind: 'unreachable'; readonly peer: NodeId }
-  /** Start an election now if allowed (tests, operators, a group's first start). */
+  /** Starts an election now, if allowed. For tests, operators and bootstrapping a group. */
   | { readonly kind: 'campaign' };
 
 export type RefusalReason =
@@ -146,8 +162,8 @@ export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 export type RaftEffect =
   /**
-   * Make durable, in the order of tickets: first the truncation (`entries[0].index` and all after it are replaced by `entries`), then the entries, and
-   * the hard state when present. Answered by `persisted` once it, and all before it, is durable.
+   * Write to disk, in ticket order: truncate the log from `entries[0].index`, append `entries`, and store `state` if
+   * present. Report `persisted` once this write and all earlier ones are durable.
    */
   | {
       readonly kind: 'persist';
@@ -155,9 +171,12 @@ export type RaftEffect =
       readonly state: HardState | undefined;
       readonly entries: readonly Entry[];
     }
-  /** `after`: the ticket that must be durable before this message may leave; 0 when it need not wait. */
+  /** `after`: the ticket that must be durable before this message is sent, or 0 to send it immediately. */
   | { readonly kind: 'send'; readonly to: NodeId; readonly message: RaftMessage; readonly after: number }
-  /** `entries` are committed, follow on one another and on the last `commit` effect: feed them to the state machine. They may not be durable here yet. */
+  /**
+   * Apply these committed entries to the state machine. They are contiguous and follow those of the previous `commit`
+   * effect. They may not be durable on this node yet.
+   */
   | { readonly kind: 'commit'; readonly entries: readonly Entry[] }
   | {
       readonly kind: 'proposed';
@@ -175,9 +194,12 @@ export type RaftEffect =
   /** Once the state machine has applied `index`, these reads are linearizable. */
   | { readonly kind: 'read-ready'; readonly ids: readonly number[]; readonly index: number }
   | { readonly kind: 'read-failed'; readonly ids: readonly number[] }
-  /** Stream the newest snapshot to a follower whose next entry is no longer in the log; report with `snapshot-sent`. */
+  /** Stream the latest snapshot to a follower whose next entry was compacted, then report `snapshot-sent`. */
   | { readonly kind: 'send-snapshot'; readonly to: NodeId; readonly term: number }
-  /** Replace state machine and log by the received snapshot at `mark`, durably (the log restarts after it), under `ticket` like a `persist`. */
+  /**
+   * Durably replace the state machine and the log with the received snapshot at `mark`. Report `ticket` as for
+   * `persist`.
+   */
   | {
       readonly kind: 'restore';
       readonly ticket: number;
@@ -186,61 +208,77 @@ export type RaftEffect =
     }
   /** Role, term or known leader changed. */
   | { readonly kind: 'role'; readonly role: RaftRole; readonly term: number; readonly leader: NodeId | undefined }
-  /** The configuration in force changed; `committed` once it can no longer be undone. */
+  /** The current configuration changed. `committed` is true once it can no longer be rolled back. */
   | { readonly kind: 'configuration'; readonly configuration: Configuration; readonly committed: boolean }
-  /** A node started as `damaged` is whole again, durably: the next start need not say `damaged`. */
+  /** A node started as `damaged` has durably recovered. Its next start need not set `damaged`. */
   | { readonly kind: 'repaired' };
 
 export interface RaftOptions {
   readonly id: NodeId;
-  /** An election starts after a silence drawn evenly from [electionTimeoutMs, 2 × electionTimeoutMs). Default 300. */
+  /**
+   * An election starts after a random time in [electionTimeoutMs, 2 × electionTimeoutMs) without contact from a leader.
+   * Default 300.
+   */
   readonly electionTimeoutMs?: number;
-  /** Heartbeats fall on multiples of this on the driver's clock, so that those of all groups leave together. Default 60. */
+  /**
+   * The interval between heartbeats. They are aligned to multiples of it on the driver's clock, so that those of all
+   * groups are sent together. Default 60.
+   */
   readonly heartbeatIntervalMs?: number;
-  /** Default true (thesis 9.6). A `founding` member with an empty log asks in advance in any case. */
+  /**
+   * Whether to run a pre-vote before an election (thesis 9.6). A `founding` member with an empty log always does.
+   * Default true.
+   */
   readonly preVote?: boolean;
   /** A leader that has not heard from a quorum within an election timeout steps down. Default true (thesis 6.2). */
   readonly checkQuorum?: boolean;
   /**
-   * `index`: a read costs a heartbeat round. `lease`: none while a quorum answered within `electionTimeoutMs − clockDriftMs`; assumes that
-   * clocks drift apart less than that in one election timeout (thesis 6.4.1). Default `index`.
+   * How linearizable reads are served. With `index` (the default), each read waits for a heartbeat round. With `lease`,
+   * none is needed if a quorum responded within `electionTimeoutMs − clockDriftMs`. Leases assume that clocks drift by
+   * less than `clockDriftMs` per election timeout (thesis 6.4.1).
    */
   readonly reads?: 'index' | 'lease';
-  /** Default a tenth of the election timeout. */
+  /** The clock drift that lease reads tolerate per election timeout. Default: a tenth of the election timeout. */
   readonly clockDriftMs?: number;
-  /** Append requests in flight to one follower. Default 256. */
+  /** Maximum number of append requests in flight to one follower. Default 256. */
   readonly inflightMessagesMax?: number;
-  /** Bytes in flight to one follower. Default 8 MiB. */
+  /** Maximum bytes in flight to one follower. Default 8 MiB. */
   readonly inflightBytesMax?: number;
-  /** Bytes of entries in one append request (at least one entry). Default 1 MiB. */
+  /** Maximum bytes of entries in one append request. A larger entry is sent alone. Default 1 MiB. */
   readonly appendBytesMax?: number;
   /** Bytes of uncommitted entries a leader holds before it refuses proposals. Default 64 MiB. */
   readonly uncommittedBytesMax?: number;
-  /** A leader goes quiet after this long with nothing outstanding; undefined never. Default undefined. */
+  /** The leader quiesces the group after it has been idle for this long. By default, it never does. */
   readonly quiesceAfterMs?: number | undefined;
-  /** For election timeouts, and tokens that no earlier life of the node has used. Uniform in [0, 1); or uniform 32-bit integers, each of which is told from a fraction by being no less than 1. */
+  /**
+   * The source of randomness for election timeouts and request tokens. It must return uniform numbers in [0, 1), or
+   * uniform 32-bit integers; a value of 1 or more is treated as an integer.
+   */
   readonly random: RandomNumber;
 }
 
-/** What the disk held when the node started. */
+/** The state recovered from disk when the node starts. */
 export interface RaftRestart {
   readonly state: HardState;
-  /** The newest durable snapshot; for a group that never had one, index 0, term 0 and the configuration it starts from. */
+  /** The latest durable snapshot. If there is none: index 0, term 0 and the initial configuration. */
   readonly mark: SnapshotMark;
-  /** The log behind `mark`, or from before it on (entries kept for slow followers); without gaps. */
+  /** The contiguous log after `mark`. It may start earlier, if entries were kept for slow followers. */
   readonly entries: readonly Entry[];
-  /** The state machine starts from here: `mark.index` unless it has its own durable state. */
+  /** The index that the state machine has applied: `mark.index`, unless it has its own durable state. */
   readonly applied: number;
   /**
-   * The log lost acknowledged entries to corruption: neither vote nor lead nor count towards a quorum until an entry of
-   * a leader's own term, elected without this node, is durable here again.
+   * Set if corruption destroyed acknowledged entries. The node then does not vote, lead or count towards a quorum until
+   * it durably holds an entry of the current term from a leader elected without it.
    */
   readonly damaged: boolean;
   /**
-   * With an empty log, for a member of the configuration that a group begins with. Such a node asks for pre-votes whatever the options say. Together with `damaged`,
-   * to be said at every start until the effect `repaired`: nothing was here, so this is its first start, or its disk was replaced. It may found the group with others
-   * that have nothing; where there is a leader, or a candidate with a log, it is damaged. Default false: such a node is taken at its word, and a replaced disk may
-   * lose what was acknowledged.
+   * Set for a member of the group's initial configuration whose log is empty. Such a node always runs a pre-vote.
+   *
+   * If the disk was empty, this is either the first start or a replaced disk. Set both `founding` and `damaged` then,
+   * on every start until the `repaired` effect. The node may bootstrap the group with other empty nodes, and treats
+   * itself as damaged if there is already a leader or a candidate with a log.
+   *
+   * Default false: an empty disk is trusted, so replacing a disk can lose acknowledged entries.
    */
   readonly founding?: boolean;
 }
