@@ -10,7 +10,7 @@
  * must finish all the work that it started.
  */
 import type { Instant } from './brand.ts';
-import { atNoTime, oddly } from './odd-number.ts';
+import { withInvalidNumber, withInvalidTime } from './invalid-number.ts';
 
 export interface Kernel<I, E> {
   step(input: I, now: Instant, out: E[]): void;
@@ -71,7 +71,10 @@ export function tryKernel<I extends object, E>(
 }
 
 /** A message in flight: an effect to the environment, or an input to the kernel. */
-type Mail<I, E> = { readonly at: number } & ({ readonly effect: E } | { readonly input: I; readonly isLocal: boolean });
+type Delivery<I, E> = { readonly at: number } & (
+  | { readonly effect: E }
+  | { readonly input: I; readonly isLocal: boolean }
+);
 
 class Trial<I extends object, E> {
   readonly #subject: KernelSubject<I, E>;
@@ -81,30 +84,33 @@ class Trial<I extends object, E> {
   readonly #pauseMaxMs: number;
   readonly #answerMs: number;
   #now = 0;
-  #mail: Mail<I, E>[] = [];
-  #isCalm = false;
+  #inFlight: Delivery<I, E>[] = [];
+  #isRecovering = false;
   #broken: string | undefined;
   /** Whether invalid numbers are also injected into the inputs' fields, and not only into `now`. */
-  readonly #mayMislead: boolean;
+  readonly #corruptsFields: boolean;
   /** Set once the kernel accepts an invalid number. The model's safety and liveness checks are skipped from then on. */
-  #isMisled = false;
+  #acceptedInvalid = false;
 
   constructor(subject: KernelSubject<I, E>, random: (bound: number) => number) {
     this.#subject = subject;
     this.#random = random;
     this.#run = subject.open(random);
-    this.#mayMislead = random(4) === 0;
+    this.#corruptsFields = random(4) === 0;
     this.#tick = subject.tick ?? ({ kind: 'tick' } as unknown as I);
     this.#pauseMaxMs = subject.pauseMaxMs ?? MINUTE_MS;
     this.#answerMs = subject.answerMs ?? ANSWER_MS;
   }
 
   run(moves: number): string | undefined {
-    for (let i = 0; i < moves && this.#broken === undefined; i++) this.#trouble();
-    this.#isCalm = true;
+    for (let i = 0; i < moves && this.#broken === undefined; i++) this.#faultStep();
+    this.#isRecovering = true;
     const end = this.#now + (this.#subject.calmMs ?? 10 * MINUTE_MS);
     // Deliver the delayed messages that are still in flight.
-    this.#mail = this.#mail.map((mail) => ({ ...mail, at: Math.min(mail.at, this.#now + this.#answerMs) }));
+    this.#inFlight = this.#inFlight.map((delivery) => ({
+      ...delivery,
+      at: Math.min(delivery.at, this.#now + this.#answerMs),
+    }));
     if (this.#broken === undefined) for (const input of this.#run.calm?.(this.#now) ?? []) this.#step(input);
     while (this.#broken === undefined && this.#next() <= end) {
       this.#now = Math.max(this.#now, this.#next());
@@ -112,26 +118,26 @@ class Trial<I extends object, E> {
       this.#tickWhatIsDue();
     }
     this.#now = end;
-    const unfinished = this.#broken === undefined && !this.#isMisled ? this.#run.unfinished?.(end) : undefined;
+    const unfinished = this.#broken === undefined && !this.#acceptedInvalid ? this.#run.unfinished?.(end) : undefined;
     return this.#broken ?? (unfinished === undefined ? undefined : `after recovery: ${unfinished}`);
   }
 
   /** The time of the next delivery or kernel deadline. */
   #next(): number {
-    return this.#mail.reduce(
+    return this.#inFlight.reduce(
       (least, { at }) => Math.min(least, at),
       this.#run.kernel.deadline ?? Number.POSITIVE_INFINITY,
     );
   }
 
-  #trouble(): void {
+  #faultStep(): void {
     switch (this.#random(8)) {
       case 0:
         // Pause the process. Afterwards, messages and timers are due together and are handled in either order.
         this.#now += this.#random(this.#pauseMaxMs);
         break;
       case 1:
-        this.#handOverOddly(this.#run.move?.(this.#now) ?? this.#tick);
+        this.#injectInvalid(this.#run.move?.(this.#now) ?? this.#tick);
         return;
       case 2:
       case 3:
@@ -152,12 +158,13 @@ class Trial<I extends object, E> {
 
   /** Delivers the messages that are due. Their random delays reorder them. */
   #deliver(): void {
-    const due = this.#mail.filter(({ at }) => at <= this.#now);
-    this.#mail = this.#mail.filter(({ at }) => at > this.#now);
-    for (const mail of due) {
+    const due = this.#inFlight.filter(({ at }) => at <= this.#now);
+    this.#inFlight = this.#inFlight.filter(({ at }) => at > this.#now);
+    for (const delivery of due) {
       if (this.#broken !== undefined) return;
-      if ('input' in mail) this.#step(mail.input);
-      else for (const input of this.#run.answer?.(mail.effect, this.#now) ?? []) this.#send({ input, isLocal: false });
+      if ('input' in delivery) this.#step(delivery.input);
+      else
+        for (const input of this.#run.answer?.(delivery.effect, this.#now) ?? []) this.#send({ input, isLocal: false });
     }
   }
 
@@ -188,9 +195,11 @@ class Trial<I extends object, E> {
    * Injects an invalid number. The kernel must either carry on, or throw an error that names the argument and leave its
    * state unchanged. In that case the valid input is delivered next.
    */
-  #handOverOddly(meant: I): void {
+  #injectInvalid(valid: I): void {
     const { kernel } = this.#run;
-    const { input, now, name, value } = this.#mayMislead ? oddly(meant, this.#now, this.#random) : atNoTime(meant);
+    const { input, now, name, value } = this.#corruptsFields
+      ? withInvalidNumber(valid, this.#now, this.#random)
+      : withInvalidTime(valid);
     const before = kernel.deadline;
     const out: E[] = [];
     try {
@@ -200,36 +209,36 @@ class Trial<I extends object, E> {
       if (!text.includes(name)) this.#broken = `the error for ${value} as ${name} does not name the argument: ${text}`;
       else if (kernel.deadline !== before)
         this.#broken = `the kernel rejected ${value} as ${name}, but its deadline changed from ${before} to ${kernel.deadline}`;
-      else this.#step(meant);
+      else this.#step(valid);
       return;
     }
-    this.#isMisled ||= name !== 'now';
+    this.#acceptedInvalid ||= name !== 'now';
     this.#stepped(out, () => `${value} as ${name}`);
   }
 
   #stepped(out: readonly E[], cause: () => string): void {
-    for (const effect of out) this.#carryOut(effect);
+    for (const effect of out) this.#execute(effect);
     if (Number.isNaN(this.#run.kernel.deadline)) this.#broken ??= `the deadline is NaN after ${cause()}`;
-    else if (!this.#isMisled) this.#broken ??= this.#run.broken?.(this.#now);
+    else if (!this.#acceptedInvalid) this.#broken ??= this.#run.broken?.(this.#now);
   }
 
-  #carryOut(effect: E): void {
+  #execute(effect: E): void {
     if (this.#run.isLocal?.(effect) !== true) this.#send({ effect });
     // Queue local responses in order, rather than re-entering the kernel during a step.
     else
       for (const input of this.#run.answer?.(effect, this.#now) ?? [])
-        this.#mail.push({ input, isLocal: true, at: this.#now });
+        this.#inFlight.push({ input, isLocal: true, at: this.#now });
   }
 
   #send(what: { readonly effect: E } | { readonly input: I; readonly isLocal: boolean }): void {
-    if (this.#isCalm) {
-      this.#mail.push({ ...what, at: this.#now + 1 + this.#random(this.#answerMs / 2) });
+    if (this.#isRecovering) {
+      this.#inFlight.push({ ...what, at: this.#now + 1 + this.#random(this.#answerMs / 2) });
       return;
     }
     const fate = this.#random(8);
     if (fate === 0) return;
     const copies = fate === 1 && this.#subject.repeats !== false ? 2 : 1;
-    for (let i = 0; i < copies; i++) this.#mail.push({ ...what, at: this.#now + this.#delayMs() });
+    for (let i = 0; i < copies; i++) this.#inFlight.push({ ...what, at: this.#now + this.#delayMs() });
   }
 
   /** Usually short, but sometimes as long as a pause, so that a response arrives after its request has timed out. */

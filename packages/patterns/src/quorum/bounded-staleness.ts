@@ -57,7 +57,9 @@ export function monotonicReads(
   readsPerSecond: number,
 ): number {
   if (!(writesPerSecond >= 0 && readsPerSecond > 0))
-    throw new RangeError(`readsPerSecond must be positive and writesPerSecond non-negative, got ${readsPerSecond} and ${writesPerSecond}`);
+    throw new RangeError(
+      `readsPerSecond must be positive and writesPerSecond non-negative, got ${readsPerSecond} and ${writesPerSecond}`,
+    );
   return 1 - missProbability(copies, read, write) ** (1 + writesPerSecond / readsPerSecond);
 }
 
@@ -130,8 +132,7 @@ function quantile(ascending: Float64Array, probability: number): number {
 export function simulateStaleness(options: StalenessOptions): Staleness {
   const { copies, read, write, delays, rounds } = options;
   check(copies, read, write);
-  if (!Number.isInteger(rounds) || rounds < 1)
-    throw new RangeError(`rounds must be a positive integer, got ${rounds}`);
+  if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError(`rounds must be a positive integer, got ${rounds}`);
   const visibleAfter = new Float64Array(rounds);
   const readLatency = new Float64Array(rounds);
   const writeLatency = new Float64Array(rounds);

@@ -254,7 +254,8 @@ describe('R, W and N', () => {
       [3, 2, 1.5],
     ] as const)
       expect(() => readWriteFacts(copies, read, write)).toThrow(RangeError);
-    for (const copies of [0, 1.5]) expect(() => readWriteFacts(copies, 1, 1)).toThrow(/copies must be a positive integer/);
+    for (const copies of [0, 1.5])
+      expect(() => readWriteFacts(copies, 1, 1)).toThrow(/copies must be a positive integer/);
   });
 });
 

@@ -47,8 +47,7 @@ export class ReadWriteQuorum<Member> implements QuorumSystem<Member> {
 
 /** Computes the guarantees of N, R and W. Throws `RangeError` unless all are integers and 1 ≤ R, W ≤ N. O(1). */
 export function readWriteFacts(copies: number, read: number, write: number): ReadWriteFacts {
-  if (!Number.isInteger(copies) || copies < 1)
-    throw new RangeError(`copies must be a positive integer, got ${copies}`);
+  if (!Number.isInteger(copies) || copies < 1) throw new RangeError(`copies must be a positive integer, got ${copies}`);
   for (const [name, size] of Object.entries({ read, write }))
     if (!Number.isInteger(size) || size < 1 || size > copies)
       throw new RangeError(`${name} must be a whole number from 1 to the number of copies (${copies}), got ${size}`);

@@ -30,8 +30,7 @@ export function sloppyQuorum<Node>(
   copies: number,
   isUp: (node: Node) => boolean,
 ): SloppyQuorum<Node> {
-  if (!Number.isInteger(copies) || copies < 1)
-    throw new RangeError(`copies must be a positive integer, got ${copies}`);
+  if (!Number.isInteger(copies) || copies < 1) throw new RangeError(`copies must be a positive integer, got ${copies}`);
   const home = preference.slice(0, copies);
   const targets: SloppyTarget<Node>[] = home.filter(isUp).map((node) => ({ node }));
   const homeNodes = targets.length;

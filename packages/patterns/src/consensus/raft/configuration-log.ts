@@ -5,29 +5,29 @@
  */
 import type { Configuration, Entry, SnapshotMark } from './types.ts';
 
-interface Placed {
+interface IndexedConfiguration {
   readonly index: number;
   readonly configuration: Configuration;
 }
 
 export class ConfigurationLog {
   /** Invariant: never empty, and in ascending index order. Only uncommitted changes follow the first element. */
-  #placed: Placed[];
+  #history: IndexedConfiguration[];
 
   /** `entries` are the log entries after `mark`. */
   constructor(mark: SnapshotMark, entries: readonly Entry[]) {
-    this.#placed = [{ index: mark.index, configuration: mark.configuration }];
+    this.#history = [{ index: mark.index, configuration: mark.configuration }];
     for (const entry of entries) this.append(entry);
   }
 
   /** The configuration in effect. */
   get current(): Configuration {
-    return this.#placed[this.#placed.length - 1]!.configuration;
+    return this.#history[this.#history.length - 1]!.configuration;
   }
 
   /** The log index of the current configuration. It is committed once the commit index reaches this. */
   get currentIndex(): number {
-    return this.#placed[this.#placed.length - 1]!.index;
+    return this.#history[this.#history.length - 1]!.index;
   }
 
   /**
@@ -35,11 +35,11 @@ export class ConfigurationLog {
    * replicating to its members, so that removed nodes learn of their removal.
    */
   get previous(): Configuration {
-    return this.#placed[Math.max(0, this.#placed.length - 2)]!.configuration;
+    return this.#history[Math.max(0, this.#history.length - 2)]!.configuration;
   }
 
   append(entry: Entry): void {
-    if (entry.kind === 'configuration') this.#placed.push({ index: entry.index, configuration: entry.configuration });
+    if (entry.kind === 'configuration') this.#history.push({ index: entry.index, configuration: entry.configuration });
   }
 
   /**
@@ -47,17 +47,17 @@ export class ConfigurationLog {
    * never truncated, so at least one configuration remains.
    */
   truncateFrom(index: number): boolean {
-    const before = this.#placed.length;
-    while (this.currentIndex >= index) this.#placed.pop();
-    return this.#placed.length < before;
+    const before = this.#history.length;
+    while (this.currentIndex >= index) this.#history.pop();
+    return this.#history.length < before;
   }
 
   /** Discards configurations that a committed one has superseded. */
   committed(index: number): void {
-    while (this.#placed.length > 1 && this.#placed[1]!.index <= index) this.#placed.shift();
+    while (this.#history.length > 1 && this.#history[1]!.index <= index) this.#history.shift();
   }
 
   restart(mark: SnapshotMark): void {
-    this.#placed = [{ index: mark.index, configuration: mark.configuration }];
+    this.#history = [{ index: mark.index, configuration: mark.configuration }];
   }
 }

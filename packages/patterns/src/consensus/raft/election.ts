@@ -22,12 +22,12 @@ import type { NodeId, RaftMessage } from './types.ts';
  * A node with more unapplied committed entries than this is catching up, for example after a restart. A group that is
  * merely busy stays below it.
  */
-const BEHIND_ENTRIES = 32;
+const BACKLOG_ENTRIES_MAX = 32;
 /**
  * How many times a node that is catching up defers its campaign, by half an election timeout each time. There is a
  * limit because it may be the only node with a complete log.
  */
-const HEAD_STARTS_MAX = 8;
+const DEFERRALS_MAX = 8;
 
 type VoteRequest = Extract<RaftMessage, { kind: 'vote-request' }>;
 type VoteResponse = Extract<RaftMessage, { kind: 'vote-response' }>;
@@ -41,7 +41,7 @@ export class Election {
   /** Whether this node has yielded to another pre-candidate since the election timer was last reset. */
   #hasYielded = false;
   /** How many times this node has deferred its campaign since it last heard from a leader. */
-  #headStarts = 0;
+  #deferrals = 0;
   /** The ticket of this candidate's own vote. */
   #ownVoteTicket = 0;
 
@@ -65,7 +65,7 @@ export class Election {
   /** Resets the election timer and leader stickiness after a message from the current leader. */
   heardLeader(): void {
     this.restartTimer();
-    this.#headStarts = 0;
+    this.#deferrals = 0;
     this.#stickyUntil = this.#raft.after(this.#raft.settings.electionTimeoutMs);
   }
 
@@ -74,11 +74,11 @@ export class Election {
    * stickiness and starts a pre-vote early. Nodes that still hear the leader reject the pre-vote, so one broken link
    * cannot depose it. Disabled with lease reads, which rely on followers waiting a full election timeout.
    */
-  lostTouch(): void {
+  leaderUnreachable(): void {
     const { settings, now } = this.#raft;
     if (!settings.preVote || settings.leaseReads) return;
     this.#stickyUntil = now;
-    const soon = this.#handicapMs + this.#draw(settings.electionTimeoutMs / 2);
+    const soon = this.#catchUpDelayMs + this.#draw(settings.electionTimeoutMs / 2);
     this.#timeoutAt = Instant.of(Math.min(this.#timeoutAt, now + soon));
   }
 
@@ -92,7 +92,7 @@ export class Election {
     if (due === undefined || this.#raft.now < due) return;
     // A node that cannot campaign must still forget a silent leader: the node may have been removed from the group.
     if (!this.#raft.promotable) this.#raft.becomeFollower(this.#raft.term, undefined);
-    else if (this.#isBehind && this.#headStarts < HEAD_STARTS_MAX) this.#giveHeadStart();
+    else if (this.#hasBacklog && this.#deferrals < DEFERRALS_MAX) this.#deferCampaign();
     else this.#start();
   }
 
@@ -110,7 +110,7 @@ export class Election {
    */
   timeoutNow(): void {
     const { isLeader, promotable, repair } = this.#raft;
-    if (!isLeader && promotable && !repair.hasNothing) this.#standForElection('transfer');
+    if (!isLeader && promotable && !repair.isEmptyFounder) this.#startElection('transfer');
   }
 
   /**
@@ -140,7 +140,7 @@ export class Election {
     const granted = request.preVote ? this.#wouldVote(request) : this.#mayVote(from, request);
     if (request.preVote) {
       const term = granted ? request.term : raft.term;
-      if (granted) this.#giveWay(from, request);
+      if (granted) this.#yieldTo(from, request);
       return raft.send(from, { kind: 'vote-response', term, preVote: true, granted });
     }
     if (granted) {
@@ -148,7 +148,7 @@ export class Election {
       if (raft.vote !== from) raft.castVote(from);
       this.restartTimer();
     }
-    raft.promise(from, { kind: 'vote-response', term: raft.term, preVote: false, granted });
+    raft.sendWhenDurable(from, { kind: 'vote-response', term: raft.term, preVote: false, granted });
   }
 
   answered(from: NodeId, response: VoteResponse): void {
@@ -180,7 +180,7 @@ export class Election {
    * Yields to a pre-candidate whose log is at least as up-to-date as this node's. The timer is extended at most once
    * per timeout, so rivals cannot prevent this node from campaigning.
    */
-  #giveWay(rival: NodeId, request: VoteRequest): void {
+  #yieldTo(rival: NodeId, request: VoteRequest): void {
     const { id, role, log, term, now, settings } = this.#raft;
     if (role === 'pre-candidate') {
       // Of two pre-candidates, the one with the more up-to-date log continues. The larger id breaks a tie.
@@ -206,8 +206,8 @@ export class Election {
 
   #start(): void {
     const { rules, settings, repair } = this.#raft;
-    if (rules.asksInAdvance(settings.preVote, repair.hasNothing)) this.#askForPreVotes();
-    else this.#standForElection('vote');
+    if (rules.asksInAdvance(settings.preVote, repair.isEmptyFounder)) this.#askForPreVotes();
+    else this.#startElection('vote');
   }
 
   #askForPreVotes(): void {
@@ -216,7 +216,7 @@ export class Election {
     this.#count(this.#raft.id, true);
   }
 
-  #standForElection(ballot: 'vote' | 'transfer'): void {
+  #startElection(ballot: 'vote' | 'transfer'): void {
     this.#raft.becomeCandidate();
     this.#ownVoteTicket = this.#raft.durability.barrier;
     this.#ask(this.#raft.term, ballot);
@@ -227,14 +227,14 @@ export class Election {
     const preVote = ballot === 'pre-vote';
     this.#votes.clear();
     this.restartTimer();
-    if (preVote) this.#timeoutAt = this.#drawRepeat();
+    if (preVote) this.#timeoutAt = this.#drawPreVoteRetry();
     const { lastIndex, lastTerm } = log;
     const transfer = ballot === 'transfer';
     const request: VoteRequest = { kind: 'vote-request', term, preVote, transfer, lastIndex, lastTerm };
     for (const to of new Set([...configuration.voters, ...configuration.outgoing])) {
       if (to === id) continue;
       if (preVote) this.#raft.send(to, request);
-      else this.#raft.promise(to, request);
+      else this.#raft.sendWhenDurable(to, request);
     }
   }
 
@@ -245,21 +245,21 @@ export class Election {
     const result = raft.rules.electionResult(raft.configuration, this.#voteOf);
     if (result === 'pending') return;
     if (result === 'lost') return raft.becomeFollower(raft.term, undefined);
-    if (raft.role === 'pre-candidate') this.#standForElection('vote');
+    if (raft.role === 'pre-candidate') this.#startElection('vote');
     else raft.becomeLeader();
   }
 
   /** Section 5.2: randomised, so that split votes are rare and resolved quickly. */
   #drawTimeout(): Instant {
     const { electionTimeoutMs } = this.#raft.settings;
-    return this.#raft.after(electionTimeoutMs + this.#handicapMs + this.#draw(electionTimeoutMs));
+    return this.#raft.after(electionTimeoutMs + this.#catchUpDelayMs + this.#draw(electionTimeoutMs));
   }
 
   /**
    * Returns when to retry a pre-vote. Pre-votes change no persistent state, so they are retried early: a peer may have
    * heard from the leader slightly later than this node did, or may not have been connected yet.
    */
-  #drawRepeat(): Instant {
+  #drawPreVoteRetry(): Instant {
     const quarterMs = this.#raft.settings.electionTimeoutMs / 4;
     return this.#raft.after(quarterMs + this.#draw(quarterMs));
   }
@@ -268,16 +268,16 @@ export class Election {
    * Extra election delay for a node that is catching up. If elected, it could not serve clients until it had applied
    * its backlog.
    */
-  get #handicapMs(): number {
-    return this.#isBehind ? this.#raft.settings.electionTimeoutMs / 2 : 0;
+  get #catchUpDelayMs(): number {
+    return this.#hasBacklog ? this.#raft.settings.electionTimeoutMs / 2 : 0;
   }
 
-  get #isBehind(): boolean {
-    return this.#raft.commitIndex - this.#raft.appliedIndex > BEHIND_ENTRIES;
+  get #hasBacklog(): boolean {
+    return this.#raft.commitIndex - this.#raft.appliedIndex > BACKLOG_ENTRIES_MAX;
   }
 
-  #giveHeadStart(): void {
-    this.#headStarts += 1;
+  #deferCampaign(): void {
+    this.#deferrals += 1;
     this.#timeoutAt = this.#raft.after(this.#raft.settings.electionTimeoutMs / 2);
   }
 

@@ -36,14 +36,14 @@ export class Following {
     const lastIndex = request.prevIndex + request.entries.length;
     if (lastIndex <= commitIndex) return this.#accept(from, commitIndex);
     // Committed entries match the log of every later leader (section 5.4.3), so compare only what follows them.
-    const behindCommit = request.prevIndex < commitIndex;
-    const agrees = behindCommit || !this.#raft.rules.conflicts(log.termAt(request.prevIndex), request.prevTerm);
+    const startsBeforeCommit = request.prevIndex < commitIndex;
+    const agrees = startsBeforeCommit || !this.#raft.rules.conflicts(log.termAt(request.prevIndex), request.prevTerm);
     if (!agrees) {
-      this.#ofThisTerm();
-      if (request.prevIndex <= this.#promisedIndex) this.#raft.lacks(request.prevIndex);
+      this.#resetIfNewTerm();
+      if (request.prevIndex <= this.#promisedIndex) this.#raft.throwLostData(request.prevIndex);
       return this.#reject(from, request);
     }
-    this.#take(request, behindCommit ? commitIndex - request.prevIndex : 0);
+    this.#take(request, startsBeforeCommit ? commitIndex - request.prevIndex : 0);
     this.#accept(from, lastIndex);
     this.#raft.commitTo(this.#raft.rules.followerCommit(request.commit, lastIndex));
   }
@@ -83,12 +83,12 @@ export class Following {
    */
   #agreesAt(commit: number): boolean {
     const { log, term } = this.#raft;
-    this.#ofThisTerm();
+    this.#resetIfNewTerm();
     this.#promisedIndex = Math.max(this.#promisedIndex, commit);
     return commit <= this.#agreedIndex || commit > log.lastIndex || log.termAt(commit) === term;
   }
 
-  #ofThisTerm(): void {
+  #resetIfNewTerm(): void {
     const { term } = this.#raft;
     if (term === this.#leaderTerm) return;
     this.#leaderTerm = term;
@@ -101,10 +101,10 @@ export class Following {
    */
   #accept(from: NodeId, index: number): void {
     const raft = this.#raft;
-    this.#ofThisTerm();
+    this.#resetIfNewTerm();
     this.#agreedIndex = Math.max(this.#agreedIndex, index);
     raft.repair.agreed(index);
-    raft.promise(from, { kind: 'append-accepted', term: raft.term, matchIndex: index });
+    raft.sendWhenDurable(from, { kind: 'append-accepted', term: raft.term, matchIndex: index });
   }
 
   /** Section 5.3, steps 3 and 4: truncates the log at the first conflicting entry, and appends the rest. */

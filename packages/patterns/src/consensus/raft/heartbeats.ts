@@ -135,7 +135,7 @@ export class Heartbeats {
     if (peer === undefined) return;
     peer.contactAt = now;
     if (round > peer.confirmedRound && round <= this.#round) this.#confirm(peer, round);
-    replication.stirred(peer);
+    replication.heartbeatResponded(peer);
     reads.confirmed();
   }
 

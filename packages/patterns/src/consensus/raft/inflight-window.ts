@@ -56,9 +56,9 @@ export class InflightWindow {
 
   /** Grows the full ring, first rotating it so that the oldest element is at position 0. */
   #grow(): void {
-    const turned = (ring: number[]): number[] => [...ring.slice(this.#start), ...ring.slice(0, this.#start)];
-    this.#lastIndexes = turned(this.#lastIndexes);
-    this.#sizes = turned(this.#sizes);
+    const rotated = (ring: number[]): number[] => [...ring.slice(this.#start), ...ring.slice(0, this.#start)];
+    this.#lastIndexes = rotated(this.#lastIndexes);
+    this.#sizes = rotated(this.#sizes);
     this.#start = 0;
     this.#capacity = Math.max(8, this.#capacity * 2);
   }

@@ -103,7 +103,7 @@ export class RaftLog {
 
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index !== this.lastIndex + 1 || entry.term < this.lastTerm) this.#misfit(entry);
+      if (entry.index !== this.lastIndex + 1 || entry.term < this.lastTerm) this.#throwNotContiguous(entry);
       this.#terms.append(entry.index, entry.term);
       this.#sizeBytes += entrySizeBytes(entry);
       this.#entries.push(entry);
@@ -111,7 +111,7 @@ export class RaftLog {
   }
 
   /** Kept out of `append` so that the hot path does not build an error message. */
-  #misfit({ index, term }: Entry): never {
+  #throwNotContiguous({ index, term }: Entry): never {
     throw new InvariantError(`entry ${index}@${term} does not follow on ${this.lastIndex}@${this.lastTerm}`);
   }
 

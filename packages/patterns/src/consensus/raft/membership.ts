@@ -35,7 +35,7 @@ export class Membership {
     const { configurations, commitIndex, configuration, replication, heartbeats, id } = this.#raft;
     if (configurations.currentIndex > commitIndex) return;
     if (isJoint(configuration)) return replication.append(this.#entry(leaveJoint(configuration)));
-    if (!this.#someoneLeft) return;
+    if (!this.#hasRemovedMember) return;
     // Tell all members that the change is committed before the leader drops the removed ones or steps down.
     heartbeats.sendCommit();
     if (isVoter(configuration, id)) return replication.reconcile();
@@ -43,7 +43,7 @@ export class Membership {
     this.#raft.becomeFollower(this.#raft.term, undefined);
   }
 
-  get #someoneLeft(): boolean {
+  get #hasRemovedMember(): boolean {
     const { configuration, replication, id } = this.#raft;
     const stays = (member: NodeId): boolean =>
       isVoter(configuration, member) || configuration.learners.includes(member);

@@ -37,9 +37,9 @@ export class Progress {
   /** `match` at the last heartbeat response. If it has not advanced by the next one, a message was probably lost. */
   matchAtHeartbeat = -1;
   /** The follower has lost acknowledged entries, so a rejection at or below `match` is not treated as stale. */
-  forgetful = false;
+  lostEntries = false;
   /** The index that a damaged follower must reach before it takes part in elections again. See `repair.ts`. */
-  wholeFrom = 0;
+  repairIndex = 0;
 
   constructor(id: NodeId, next: number, now: Instant, settings: Settings) {
     this.id = id;
@@ -50,7 +50,7 @@ export class Progress {
 
   /** Whether the follower has requested a repair and has not caught up yet. */
   get damaged(): boolean {
-    return this.match < this.wholeFrom;
+    return this.match < this.repairIndex;
   }
 
   /** Whether an append request may be sent now. */
@@ -60,7 +60,7 @@ export class Progress {
   }
 
   /** Whether the logs are not yet known to match at `next - 1`. */
-  get unmet(): boolean {
+  get needsProbe(): boolean {
     return this.state === 'probe' && this.match < this.next - 1;
   }
 
@@ -100,7 +100,7 @@ export class Progress {
 
   /** Resets the progress of a follower that lost acknowledged entries. See `repair.ts`. */
   forget(next: number): void {
-    this.forgetful = true;
+    this.lostEntries = true;
     this.match = 0;
     this.confirmedRound = 0;
     this.confirmedSentAt = Number.NEGATIVE_INFINITY;

@@ -29,9 +29,9 @@ export class Quiescence {
   }
 
   /** Wakes the group if `input` counts as activity. Called before every input is handled. */
-  stir(input: RaftInput): void {
+  wakeOnActivity(input: RaftInput): void {
     if (this.#raft.settings.quiesceAfterMs === undefined && !this.#quiet) return;
-    if (!this.#stirs(input)) return;
+    if (!this.#isActivity(input)) return;
     this.#settledSince = undefined;
     if (this.#quiet) this.#wake();
   }
@@ -54,7 +54,7 @@ export class Quiescence {
     this.#quiet = log.lastIndex === commit && commitIndex === commit;
   }
 
-  #stirs(input: RaftInput): boolean {
+  #isActivity(input: RaftInput): boolean {
     switch (input.kind) {
       case 'tick':
       case 'persisted':

@@ -63,9 +63,9 @@ export class RaftState {
   now: Instant;
   out: RaftEffect[] = [];
 
-  #shownRole: RaftRole = 'follower';
-  #shownTerm: number;
-  #shownLeader: NodeId | undefined;
+  #reportedRole: RaftRole = 'follower';
+  #reportedTerm: number;
+  #reportedLeader: NodeId | undefined;
 
   constructor(settings: Settings, rules: RaftRules, restart: RaftRestart, now: Instant) {
     expectTime(now);
@@ -81,7 +81,7 @@ export class RaftState {
     this.durability = new Durability(this.log.lastIndex);
     this.term = restart.state.term;
     this.vote = restart.state.vote;
-    this.#shownTerm = this.term;
+    this.#reportedTerm = this.term;
     this.commitIndex = restart.applied;
     this.appliedIndex = restart.applied;
     assert(restart.applied >= restart.mark.index, 'the state machine must start from the snapshot or after it');
@@ -129,10 +129,11 @@ export class RaftState {
 
   end(): void {
     this.durability.close();
-    if (this.role === this.#shownRole && this.term === this.#shownTerm && this.leader === this.#shownLeader) return;
-    this.#shownRole = this.role;
-    this.#shownTerm = this.term;
-    this.#shownLeader = this.leader;
+    if (this.role === this.#reportedRole && this.term === this.#reportedTerm && this.leader === this.#reportedLeader)
+      return;
+    this.#reportedRole = this.role;
+    this.#reportedTerm = this.term;
+    this.#reportedLeader = this.leader;
     this.out.push({ kind: 'role', role: this.role, term: this.term, leader: this.leader });
   }
 
@@ -146,7 +147,7 @@ export class RaftState {
   }
 
   /** Sends a message once all writes so far are durable. Use it for messages that must remain true after a crash. */
-  promise(to: NodeId, message: RaftMessage): void {
+  sendWhenDurable(to: NodeId, message: RaftMessage): void {
     this.out.push({ kind: 'send', to, message, after: this.rules.promiseAfter(this.durability.barrier) });
   }
 
@@ -169,14 +170,14 @@ export class RaftState {
   }
 
   /** Reports that this node lacks an entry that it once acknowledged. */
-  lacks(index: number): void {
+  throwLostData(index: number): void {
     throw new LostDataError(index, this.log.lastIndex);
   }
 
   /** Advances the commit index and emits the newly committed entries. */
   commitTo(index: number): void {
     if (index <= this.commitIndex) return;
-    if (index > this.log.lastIndex) return this.lacks(index);
+    if (index > this.log.lastIndex) return this.throwLostData(index);
     const entries = this.log.slice(this.commitIndex + 1, index);
     const settles = this.configurations.currentIndex > this.commitIndex && this.configurations.currentIndex <= index;
     this.commitIndex = index;

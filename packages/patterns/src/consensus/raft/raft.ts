@@ -58,7 +58,7 @@ export class Raft {
     const raft = this.#raft;
     this.#status = undefined;
     raft.begin(now, out);
-    raft.quiescence.stir(input);
+    raft.quiescence.wakeOnActivity(input);
     this.#handle(input);
     raft.end();
   }
@@ -79,7 +79,10 @@ export class Raft {
       case 'persisted':
         return this.#persisted(input.ticket);
       case 'applied':
-        assert(input.index <= raft.commitIndex, `applied index ${input.index} is beyond the commit index ${raft.commitIndex}`);
+        assert(
+          input.index <= raft.commitIndex,
+          `applied index ${input.index} is beyond the commit index ${raft.commitIndex}`,
+        );
         raft.appliedIndex = Math.max(raft.appliedIndex, input.index);
         return;
       case 'compact':
@@ -95,7 +98,7 @@ export class Raft {
         if (raft.isLeader) raft.heartbeats.sendCommit();
         return;
       case 'unreachable':
-        if (input.peer === raft.leader) return raft.election.lostTouch();
+        if (input.peer === raft.leader) return raft.election.leaderUnreachable();
         return raft.replication.unreachable(input.peer);
       case 'campaign':
         return raft.election.campaign();

@@ -82,13 +82,13 @@ export class Repair {
   }
 
   /** Whether this is a founding member with an empty log, in any state. It can only bootstrap the group or follow. */
-  get hasNothing(): boolean {
+  get isEmptyFounder(): boolean {
     return this.#isFounder && this.#raft.log.lastIndex === 0;
   }
 
   /** Called when this node votes, for itself or for another candidate. */
   voted(): void {
-    if (this.#state.kind === 'founding') this.#becomeWhole();
+    if (this.#state.kind === 'founding') this.#finishRepair();
   }
 
   /** Whether this node may be damaged and has no repair response from the leader of the current term. */
@@ -104,9 +104,9 @@ export class Repair {
   intercepts(leader: NodeId): boolean {
     if (this.#raft.rules.takesPart(this.unconfirmed)) return false;
     const state = this.#state;
-    const asking = state.kind === 'requesting' && state.term === this.#raft.term ? state : this.#ask();
-    this.#state = asking;
-    this.#raft.send(leader, { kind: 'repair-request', term: this.#raft.term, id: asking.token });
+    const requesting = state.kind === 'requesting' && state.term === this.#raft.term ? state : this.#ask();
+    this.#state = requesting;
+    this.#raft.send(leader, { kind: 'repair-request', term: this.#raft.term, id: requesting.token });
     return true;
   }
 
@@ -128,10 +128,10 @@ export class Repair {
     if (state.kind !== 'catching-up' || state.term !== this.#raft.term) return;
     if (Math.min(state.agreedIndex, this.#raft.durability.durableIndex) < state.index) return;
     if (this.#raft.durability.barrier !== 0) return;
-    this.#becomeWhole();
+    this.#finishRepair();
   }
 
-  #becomeWhole(): void {
+  #finishRepair(): void {
     this.#state = { kind: 'intact' };
     this.#raft.out.push({ kind: 'repaired' });
   }

@@ -15,7 +15,7 @@ import type { Entry, NodeId, RaftMessage, RefusalReason } from './types.ts';
 type AppendRequest = Extract<RaftMessage, { kind: 'append-request' }>;
 type AppendRejected = Extract<RaftMessage, { kind: 'append-rejected' }>;
 
-interface Made {
+interface BuiltRequest {
   readonly request: AppendRequest;
   /** The total size of the request's entries. */
   readonly bytes: number;
@@ -31,7 +31,7 @@ export class Replication {
   readonly #matchOf: (id: NodeId) => number;
   #uncommittedBytes = 0;
   /** The most recently built request, reused for other followers at the same position. */
-  #made: Made | undefined;
+  #lastBuilt: BuiltRequest | undefined;
 
   constructor(raft: RaftState) {
     this.#raft = raft;
@@ -63,7 +63,7 @@ export class Replication {
   stop(): void {
     this.#peers.clear();
     this.#list = [];
-    this.#made = undefined;
+    this.#lastBuilt = undefined;
   }
 
   /**
@@ -106,14 +106,14 @@ export class Replication {
 
   /** Sends every follower the entries that it lacks, as far as its in-flight window allows. */
   broadcast(): void {
-    for (const peer of this.#list) this.feed(peer);
+    for (const peer of this.#list) this.sendAppends(peer);
     this.#raft.heartbeats.commitCarried();
   }
 
-  feed(peer: Progress): void {
+  sendAppends(peer: Progress): void {
     const { lastIndex } = this.#raft.log;
     // In the probe state, send even an empty request until the match point is found.
-    while (peer.ready && (peer.next <= lastIndex || peer.unmet)) if (!this.#send(peer, true)) return;
+    while (peer.ready && (peer.next <= lastIndex || peer.needsProbe)) if (!this.#send(peer, true)) return;
   }
 
   accepted(from: NodeId, index: number): void {
@@ -129,7 +129,7 @@ export class Replication {
     if (!this.#raft.isLeader) return;
     if (Math.min(peer.match, this.#raft.commitIndex) > peer.commitSent) heartbeats.commitAdvanced();
     transfer.progressed(peer);
-    this.feed(peer);
+    this.sendAppends(peer);
   }
 
   /** Section 5.3: moves `next` back and retries, skipping whole terms rather than single entries. */
@@ -140,7 +140,7 @@ export class Replication {
     if (peer.state === 'snapshot') return;
     if (rejection.rejectedIndex <= peer.match) {
       // A rejection at or below `match` is stale, unless the follower has since lost the entries that it accepted.
-      if (!peer.forgetful) return;
+      if (!peer.lostEntries) return;
       peer.forget(rejection.rejectedIndex);
     } else if (peer.state === 'replicate') {
       peer.toProbe();
@@ -149,16 +149,16 @@ export class Replication {
       const hint = Math.min(rejection.rejectedIndex - 1, rejection.hintIndex);
       peer.toProbe(this.#raft.log.lastIndexAtMost(hint, rejection.hintTerm) + 1);
     }
-    this.feed(peer);
+    this.sendAppends(peer);
   }
 
   /** Handles a heartbeat response: resumes probing, or sends an empty append request to detect lost messages. */
-  stirred(peer: Progress): void {
+  heartbeatResponded(peer: Progress): void {
     peer.paused = false;
     const stuck = peer.match === peer.matchAtHeartbeat && peer.match < peer.next - 1;
     peer.matchAtHeartbeat = peer.match;
     if (peer.state === 'replicate' && stuck) this.#send(peer, false);
-    this.feed(peer);
+    this.sendAppends(peer);
   }
 
   unreachable(id: NodeId): void {
@@ -173,16 +173,16 @@ export class Replication {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.forget(this.#raft.log.lastIndex);
-    peer.wholeFrom = Number.POSITIVE_INFINITY;
+    peer.repairIndex = Number.POSITIVE_INFINITY;
     peer.paused = true;
     this.#raft.reads.confirmFor(from, id);
   }
 
   /** Resumes replication to a damaged follower. Its repair is complete once it reaches the current last index. */
   resume(peer: Progress): void {
-    peer.wholeFrom = this.#raft.log.lastIndex;
+    peer.repairIndex = this.#raft.log.lastIndex;
     peer.paused = false;
-    this.feed(peer);
+    this.sendAppends(peer);
   }
 
   /** Sections 5.3 and 5.4.2: commits the highest index that is durable on a quorum, if it is from the current term. */
@@ -231,20 +231,21 @@ export class Replication {
     return true;
   }
 
-  #probe(prevIndex: number, prevTerm: number): Made {
-    return this.#make(prevIndex, prevTerm, prevIndex);
+  #probe(prevIndex: number, prevTerm: number): BuiltRequest {
+    return this.#build(prevIndex, prevTerm, prevIndex);
   }
 
-  #requestFrom(prevIndex: number, prevTerm: number): Made {
+  #requestFrom(prevIndex: number, prevTerm: number): BuiltRequest {
     const { commitIndex, log, settings } = this.#raft;
-    const { request, lastIndex } = this.#made ?? {};
+    const { request, lastIndex } = this.#lastBuilt ?? {};
     const same = request?.prevIndex === prevIndex && request.commit === commitIndex && lastIndex === log.lastIndex;
-    if (!same) this.#made = this.#make(prevIndex, prevTerm, log.lastWithin(prevIndex + 1, settings.appendBytesMax));
-    return this.#made!;
+    if (!same)
+      this.#lastBuilt = this.#build(prevIndex, prevTerm, log.lastWithin(prevIndex + 1, settings.appendBytesMax));
+    return this.#lastBuilt!;
   }
 
   /** Builds a request with the entries after `prevIndex`, up to and including `to`. */
-  #make(prevIndex: number, prevTerm: number, to: number): Made {
+  #build(prevIndex: number, prevTerm: number, to: number): BuiltRequest {
     const { term, commitIndex: commit, log } = this.#raft;
     const entries = log.slice(prevIndex + 1, to);
     const request: AppendRequest = { kind: 'append-request', term, prevIndex, prevTerm, commit, entries };

@@ -55,8 +55,8 @@ export class RaftRules {
    * Whether to run a pre-vote. A founding member with an empty log always does, to establish that a majority is also
    * empty. See `repair.ts`.
    */
-  asksInAdvance(preVote: boolean, hasNothing: boolean): boolean {
-    return preVote || hasNothing;
+  asksInAdvance(preVote: boolean, isEmptyFounder: boolean): boolean {
+    return preVote || isEmptyFounder;
   }
 
   /** Section 5, "respond to RPCs after updating persistent state": the ticket that a response must wait for. */

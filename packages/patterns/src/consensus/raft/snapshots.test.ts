@@ -26,9 +26,7 @@ describe('compaction (section 7)', () => {
 
   test('of what was not handed out is a defect of the driver', () => {
     const node = new Solo({ log: [1, 1] });
-    expect(() => node.step({ kind: 'compact', mark: markAt(1, 1), keepFrom: 1 })).toThrow(
-      'ahead of the commit index',
-    );
+    expect(() => node.step({ kind: 'compact', mark: markAt(1, 1), keepFrom: 1 })).toThrow('ahead of the commit index');
   });
 });
 

@@ -52,7 +52,7 @@ export class Snapshots {
     this.#take(raft.rules.restoredMark(received));
     if (!current) return;
     raft.repair.agreed(raft.commitIndex);
-    raft.promise(from, { kind: 'append-accepted', term: raft.term, matchIndex: raft.commitIndex });
+    raft.sendWhenDurable(from, { kind: 'append-accepted', term: raft.term, matchIndex: raft.commitIndex });
   }
 
   #take(mark: SnapshotMark): void {

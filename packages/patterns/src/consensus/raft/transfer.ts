@@ -11,7 +11,7 @@ export class Transfer {
   readonly #raft: RaftState;
   #target: NodeId | undefined;
   #until = Instant.of(0);
-  #told = false;
+  #timeoutNowSent = false;
 
   constructor(raft: RaftState) {
     this.#raft = raft;
@@ -36,16 +36,16 @@ export class Transfer {
     const peer = replication.peer(to);
     if (peer === undefined || !configuration.voters.includes(to) || this.#target === to) return;
     this.#target = to;
-    this.#told = false;
+    this.#timeoutNowSent = false;
     this.#until = this.#raft.after(settings.electionTimeoutMs);
     this.progressed(peer);
   }
 
   /** Sends timeout-now once the target has caught up. Called when a peer's match index advances. */
   progressed(peer: Progress): void {
-    if (peer.id !== this.#target || this.#told || peer.match < this.#raft.log.lastIndex) return;
-    this.#told = true;
-    this.#tell(peer.id);
+    if (peer.id !== this.#target || this.#timeoutNowSent || peer.match < this.#raft.log.lastIndex) return;
+    this.#timeoutNowSent = true;
+    this.#sendTimeoutNow(peer.id);
   }
 
   tick(): void {
@@ -59,10 +59,10 @@ export class Transfer {
   handOver(): void {
     const { replication, configuration } = this.#raft;
     const voters = replication.peers.filter((peer) => configuration.voters.includes(peer.id));
-    this.#tell(voters.reduce((best, peer) => (peer.match > best.match ? peer : best)).id);
+    this.#sendTimeoutNow(voters.reduce((best, peer) => (peer.match > best.match ? peer : best)).id);
   }
 
-  #tell(to: NodeId): void {
+  #sendTimeoutNow(to: NodeId): void {
     this.#raft.heartbeats.forfeitLease();
     this.#raft.send(to, { kind: 'timeout-now', term: this.#raft.term });
   }
