@@ -1,23 +1,23 @@
 /**
- * Ballot numbers: a round, and within it the proposer's id, so that no two proposers ever have the same one. Lamport, "Paxos Made Simple", 2001,
- * section 2.2: "different proposers choose their numbers from disjoint sets of numbers".
+ * Ballot numbers. A ballot is a round paired with the proposer's id, so that no two proposers share one. Lamport,
+ * "Paxos Made Simple", 2001, section 2.2: "different proposers choose their numbers from disjoint sets of numbers".
  *
- * Values. A proposer must never use a ballot twice, a restart included: see `rounds.ts`.
+ * Ballots are immutable. A proposer must never reuse one, even after a restart: see `rounds.ts`.
  */
 import { NodeId } from '../raft/types.ts';
 
 export { NodeId };
 
 export interface Ballot {
-  /** A whole number from 1 on; 0 in `NO_BALLOT` alone. */
+  /** A positive integer. Only `NO_BALLOT` has round 0. */
   readonly round: number;
   readonly node: NodeId;
 }
 
-/** Below every ballot that is ever used. */
+/** A ballot lower than every real one. */
 export const NO_BALLOT: Ballot = { round: 0, node: NodeId.of(0) };
 
-/** Negative when `a` is lower, 0 when they are the same. */
+/** Compares two ballots: negative if `a` is lower, 0 if they are equal, and positive if `a` is higher. */
 export function compareBallots(a: Ballot, b: Ballot): number {
   return a.round - b.round || a.node - b.node;
 }
@@ -26,12 +26,12 @@ export function sameBallot(a: Ballot, b: Ballot): boolean {
   return a.round === b.round && a.node === b.node;
 }
 
-/** `3.2`: round 3 of node 2. */
+/** Formats a ballot. `3.2` is round 3 of node 2. */
 export function showBallot(ballot: Ballot): string {
   return `${ballot.round}.${ballot.node}`;
 }
 
-/** What an acceptor has accepted: a proposal of the papers. */
+/** A proposal that an acceptor has accepted. */
 export interface Accepted<Value> {
   readonly ballot: Ballot;
   readonly value: Value;

@@ -1,34 +1,34 @@
 /**
- * Which rounds a proposer has used. It must never use one twice: a promise for the first use would be taken for one for the second. "Each proposer
- * remembers (in stable storage) the highest-numbered proposal it has tried to issue" (Lamport, "Paxos Made Simple", 2001, section 2.5).
+ * The rounds that a proposer has used. It must never reuse one, or it could mistake a promise for the first use as one
+ * for the second. "Each proposer remembers (in stable storage) the highest-numbered proposal it has tried to issue"
+ * (Lamport, "Paxos Made Simple", 2001, section 2.5).
  *
- * Differs: rounds are reserved on disk in blocks, so that one write serves many ballots. A restart skips what is left of a block.
- *
- * An immutable value.
+ * Unlike in the paper, rounds are reserved on disk in blocks, so that one write serves many ballots. A restart skips
+ * the rest of the block. Immutable.
  */
 import { assert } from '../../base/index.ts';
 
 export interface Rounds {
-  /** The latest round used, or seen with another proposer. */
+  /** The highest round used by this proposer or seen from another. */
   readonly last: number;
-  /** All rounds up to this one may have been used, as the disk knows it. */
+  /** The highest round reserved on disk. Any round up to it may have been used. */
   readonly reserved: number;
 }
 
-/** What a proposer starts with when its disk says that rounds up to `reserved` may have been used (0 for a new one). */
+/** Returns the state after a restart, given the reservation found on disk (0 for a new proposer). */
 export function roundsAfterRestart(reserved: number): Rounds {
   assert(Number.isSafeInteger(reserved) && reserved >= 0, `reserved rounds must be a whole number, got ${reserved}`);
   return { last: reserved, reserved };
 }
 
-/** Never to use `round` or one below it. */
+/** Returns a state that will only use rounds above `round`. */
 export function roundsBeyond(rounds: Rounds, round: number): Rounds {
   return round <= rounds.last ? rounds : { ...rounds, last: round };
 }
 
 /**
- * Takes the next round, `last` of the result. When `reserved` has grown, it must be durable before any message bears that round; the block
- * reserved then is of `block` rounds.
+ * Takes the next round, which is `last` in the result. If the reservation is exhausted, `block` more rounds are
+ * reserved, and the new `reserved` must be durable before any message carries the round.
  */
 export function takeRound(rounds: Rounds, block: number): Rounds {
   const last = rounds.last + 1;

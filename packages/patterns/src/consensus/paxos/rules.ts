@@ -1,25 +1,29 @@
 /**
- * Every decision on which the safety of all three protocols rests, one small method each: to be read next to the papers, and to be broken one
- * at a time by tests that must notice. No state.
+ * The safety-critical decisions shared by the three Paxos variants, one stateless method each. They are meant to be
+ * read next to the papers. Tests override them one at a time to prove that the checkers detect each violation.
  */
 import type { QuorumKind, QuorumSystem } from '../../quorum/index.ts';
 import { type Accepted, type Ballot, compareBallots, type NodeId } from './ballot.ts';
 
 export class PaxosRules {
   /**
-   * "Paxos Made Simple", section 2.2, P1a and phase 1 (b): a promise is given to higher ballots only. The same ballot may be told again: until its
-   * proposer has a quorum nothing is accepted under it, and afterwards nobody asks.
+   * "Paxos Made Simple", section 2.2, P1a and phase 1 (b): promise only a higher ballot. Repeating the promise for the
+   * same ballot is safe: nothing is accepted under it until its proposer has a quorum, after which the proposer ignores
+   * further promises.
    */
   mayPromise(promised: Ballot, ballot: Ballot): boolean {
     return compareBallots(ballot, promised) >= 0;
   }
 
-  /** Section 2.2, phase 2 (b): accepted unless a higher ballot was promised. */
+  /** Section 2.2, phase 2 (b): accept unless a higher ballot was promised. */
   mayAccept(promised: Ballot, ballot: Ballot): boolean {
     return compareBallots(ballot, promised) >= 0;
   }
 
-  /** Section 2.2, P2c: of what the promises tell, the proposal with the highest ballot binds; without any the proposer is free. */
+  /**
+   * Section 2.2, P2c: returns the reported proposal with the highest ballot, whose value the proposer must adopt. If
+   * there is none, it may propose any value.
+   */
   binding<Value>(accepted: readonly Accepted<Value>[]): Accepted<Value> | undefined {
     let highest: Accepted<Value> | undefined;
     for (const each of accepted)
@@ -27,7 +31,10 @@ export class PaxosRules {
     return highest;
   }
 
-  /** Howard, Malkhi, Spiegelman, OPODIS 2016, section 4: phase 1 takes a `read` quorum, phase 2 a `write` quorum; each meets each. */
+  /**
+   * Howard, Malkhi, Spiegelman, OPODIS 2016, section 4: phase 1 needs a `read` quorum and phase 2 a `write` quorum, and
+   * the two always intersect.
+   */
   isQuorum(quorums: QuorumSystem<NodeId>, kind: QuorumKind, nodes: readonly NodeId[]): boolean {
     return quorums.isQuorum(kind, (member) => nodes.includes(member));
   }

@@ -1,6 +1,6 @@
 import type { NodeId } from './ballot.ts';
 
-/** `after`: the ticket of the `persist` that must be durable before this message may leave; 0 when it need not wait. */
+/** Send a message once the `persist` with ticket `after` is durable, or immediately if `after` is 0. */
 export interface SendEffect<Message> {
   readonly kind: 'send';
   readonly to: NodeId;

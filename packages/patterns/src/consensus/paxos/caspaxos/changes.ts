@@ -1,6 +1,6 @@
 /**
- * Changes of registers, one at a time per register: phase 1, the function, phase 2. Rystsov, "CASPaxos: Replicated State Machines without Logs", 2018,
- * section 2.2.
+ * Executes changes, one at a time per register: phase 1, the change function, then phase 2. Rystsov, "CASPaxos:
+ * Replicated State Machines without Logs", 2018, section 2.2.
  *
  *              phase-1 quorum            applied              phase-2 quorum
  *     preparing -------------> applying ---------> accepting ---------------> changed
@@ -9,8 +9,9 @@
  *       |    v                     | already           v
  *       +-- backing-off <----------|------------- backing-off
  *
- * Differs in what happens to a change whose phase 2 failed: the paper leaves it to the client. Here the next phase 1 looks for the change's mark in
- * what is held (`held.ts`). If it is there, the change has happened once what is held is chosen; if not, it never will, and is applied anew.
+ * The paper leaves a change whose phase 2 failed to the client. Here, the next phase 1 looks for the change's ballot
+ * among the marks stored with the value (`held.ts`). If it is there, the change takes effect once that value is chosen.
+ * If not, it never will, and the function is applied again.
  */
 import { Instant } from '../../../base/index.ts';
 import { type NodeId, sameBallot } from '../ballot.ts';
@@ -28,7 +29,7 @@ export class Changes<Value> {
   readonly #core: ProposerCore<Value>;
   readonly #ready: ReadyRegisters<Value>;
   readonly #underWay = new Map<string, Change<Value>>();
-  /** First come, first served. Bounded, together with what is under way, by `changesMax`. */
+  /** FIFO queues of waiting changes, by register. `changesMax` limits these and the in-flight changes together. */
   readonly #waiting = new Map<string, Wanted[]>();
   readonly #timetable = new Timetable<string>();
   #waitingCount = 0;
@@ -82,7 +83,8 @@ export class Changes<Value> {
       dueAt: this.#core.now,
     };
     const ready = this.#ready.take(wanted.key);
-    // What is to reach everywhere is there to be found by name: its tombstone must be all that each acceptor knows.
+    // A sweep for garbage collection must not use the prepared ballot: it needs its own phase 1, so that the
+    // tombstone's ballot is the only one that each acceptor knows.
     if (ready === undefined || wanted.reach === 'everywhere') return this.#prepare(change);
     this.#apply(change, { ballot: ready.next, age: ready.age }, ready.accepted.value);
   }
@@ -112,7 +114,7 @@ export class Changes<Value> {
     this.#settle(change, phase, rules.binding(told)?.value);
   }
 
-  /** After phase 1: was this change sent to acceptors before, and what came of it? */
+  /** After phase 1, determines the outcome of this change's earlier proposals, if there were any. */
   #settle(change: Change<Value>, attempt: Attempt, held: Held<Value> | undefined): void {
     const { proposals } = change;
     if (proposals.length === 0) return this.#apply(change, attempt, held);
@@ -190,7 +192,7 @@ export class Changes<Value> {
     const refusedBy = change.refusedBy.includes(from) ? change.refusedBy : [...change.refusedBy, from];
     const { quorums } = this.#core;
     const kind = phase.kind === 'preparing' ? 'read' : 'write';
-    // One who refuses does not matter while the others suffice: whoever outbid us may be gone.
+    // Ignore a rejection while a quorum is still possible: the competing proposer may have crashed.
     const suffices = quorums.isQuorum(kind, (member) => !refusedBy.includes(member));
     if (suffices && change.reach === 'quorum') this.#set({ ...change, refusedBy });
     else this.#yield(change, why);
@@ -211,16 +213,16 @@ export class Changes<Value> {
 
   #due(change: Change<Value>): void {
     if (this.#core.now >= change.giveUpAt) return this.#fail(change, 'timed-out');
-    // The rest would have answered by now: only a higher ballot helps.
+    // The other acceptors have had time to respond, so only a higher ballot can succeed.
     if (change.refusedBy.length > 0) return this.#yield(change, 'outbid');
     const { phase } = change;
     if (phase.kind === 'preparing' || phase.kind === 'accepting') this.#ask(change, phase);
     else this.#prepare(change);
   }
 
-  /** The registers are about to be erased: what was proposed for them may be among what is forgotten. */
+  /** Called before these registers are erased, which may destroy the evidence of a change's earlier proposals. */
   outdated(keys: readonly string[]): void {
-    // Promised ballots go with the age at which they were promised.
+    // Promises obtained at the previous age are no longer valid, so restart or fail each change.
     for (const key of keys) {
       const change = this.#underWay.get(key);
       if (change === undefined) continue;
@@ -238,7 +240,7 @@ export class Changes<Value> {
     if (change.phase.kind !== 'backing-off') this.#prepare(change);
   }
 
-  /** Asks whoever has not answered under the ballot under way, and will again. */
+  /** Sends the current phase's request to the acceptors that have not responded, and schedules a resend. */
   #ask(change: Change<Value>, phase: Phase<Value, 'preparing' | 'accepting'>): void {
     const { key, reach } = change;
     const core = this.#core;

@@ -110,11 +110,11 @@ describe('while acceptors come and go', () => {
 
   test('a change that makes no sense is refused', () => {
     const one = majorityConfiguration(1, acceptors.slice(0, 1));
-    expect(() => growthSteps(one, acceptors[0]!)).toThrow(/there already/);
-    expect(() => shrinkSteps(one, acceptors[1]!)).toThrow(/not there/);
+    expect(() => growthSteps(one, acceptors[0]!)).toThrow(/is already a member/);
+    expect(() => shrinkSteps(one, acceptors[1]!)).toThrow(/is not a member/);
     expect(() => shrinkSteps(one, acceptors[0]!)).toThrow(/last acceptor/);
     const halfway = configurations(one, growthSteps(one, acceptors[1]!))[1]!;
-    expect(() => growthSteps(halfway, acceptors[2]!)).toThrow(/begins from majorities/);
+    expect(() => growthSteps(halfway, acceptors[2]!)).toThrow(/must start from a majority configuration/);
     const [some, others] = [acceptors.slice(0, 3), acceptors.slice(1, 4)];
     for (const [prepare, accept] of [
       [
@@ -130,6 +130,6 @@ describe('while acceptors come and go', () => {
         { acceptors: some, quorum: 3 },
       ],
     ] as const)
-      expect(() => shrinkSteps({ version: 1, prepare, accept }, acceptors[1]!)).toThrow(/begins from majorities/);
+      expect(() => shrinkSteps({ version: 1, prepare, accept }, acceptors[1]!)).toThrow(/must start from a majority configuration/);
   });
 });

@@ -1,35 +1,35 @@
 /**
- * Which acceptors a proposer of registers asks in each phase, and how many of them are enough. The two sets may differ while acceptors come and
- * go. Rystsov, "CASPaxos: Replicated State Machines without Logs", 2018, section 2.3.
- *
- * Values.
+ * The acceptors that a register proposer contacts in one phase, and the size of that phase's quorum. The two phases may
+ * use different sets during a membership change. Rystsov, "CASPaxos: Replicated State Machines without Logs", 2018,
+ * section 2.3.
  */
 import { majoritySize, type QuorumKind, type QuorumSystem } from '../../../quorum/index.ts';
 import type { NodeId } from '../ballot.ts';
 
 export interface PhaseMembers {
   readonly acceptors: readonly NodeId[];
-  /** How many of them are enough. */
+  /** The number of these acceptors that form a quorum. */
   readonly quorum: number;
 }
 
 export interface RegisterConfiguration {
-  /** Grows with every step of every change. */
+  /** Increases with every step of every membership change. */
   readonly version: number;
   readonly prepare: PhaseMembers;
   readonly accept: PhaseMembers;
 }
 
-/** The same acceptors in both phases, and more than half of them in each. */
+/** Returns a configuration that uses a majority of the same acceptors in both phases. */
 export function majorityConfiguration(version: number, acceptors: readonly NodeId[]): RegisterConfiguration {
   const members: PhaseMembers = { acceptors, quorum: majoritySize(acceptors.length) };
   return { version, prepare: members, accept: members };
 }
 
-/** Whether each phase-1 quorum shares an acceptor with each phase-2 quorum. O(n²). */
+/** Whether every phase 1 quorum intersects every phase 2 quorum. O(n²). */
 export function phasesMeet(prepare: PhaseMembers, accept: PhaseMembers): boolean {
   const shared = prepare.acceptors.filter((acceptor) => accept.acceptors.includes(acceptor)).length;
-  // Both take as many as they can from where the other does not reach; the rest must be too many for what they share.
+  // In the worst case, each quorum takes as many acceptors as it can from outside the shared set. The quorums intersect
+  // if their remainders cannot both fit in the shared set.
   const prepared = Math.max(0, prepare.quorum - (prepare.acceptors.length - shared));
   const accepted = Math.max(0, accept.quorum - (accept.acceptors.length - shared));
   return prepared + accepted > shared;
@@ -40,7 +40,7 @@ export class PhaseQuorum implements QuorumSystem<NodeId> {
   readonly members: readonly NodeId[];
   readonly #configuration: RegisterConfiguration;
 
-  /** `RangeError` unless quorums are from 1 to the number of acceptors of their phase, and those of the two phases meet. */
+  /** Throws `RangeError` unless each quorum size is from 1 to its phase's acceptor count, and the phases intersect. */
   constructor(configuration: RegisterConfiguration) {
     const { prepare, accept } = configuration;
     for (const [name, { acceptors, quorum }] of Object.entries({ prepare, accept }))
@@ -50,7 +50,7 @@ export class PhaseQuorum implements QuorumSystem<NodeId> {
         );
     if (!phasesMeet(prepare, accept))
       throw new RangeError(
-        `${prepare.quorum} of ${prepare.acceptors.join(', ')} and ${accept.quorum} of ${accept.acceptors.join(', ')} need not share an acceptor: a change could miss the one before`,
+        `${prepare.quorum} of ${prepare.acceptors.join(', ')} and ${accept.quorum} of ${accept.acceptors.join(', ')} need not share an acceptor, so a change could miss the previous one`,
       );
     this.members = [...new Set([...prepare.acceptors, ...accept.acceptors])];
     this.#configuration = configuration;

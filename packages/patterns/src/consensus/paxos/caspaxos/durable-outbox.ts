@@ -1,13 +1,13 @@
 /**
- * Holds messages back until the writes that they wait for are durable. Writes that come while one is under way become one batch. A write that fails
- * is final: nothing that waits for it, or for a later one, is ever sent.
+ * Holds messages until the writes that they depend on are durable. Writes that arrive while one is in flight are
+ * batched. A write failure is fatal: no message that depends on it, or on a later write, is ever sent.
  *
- * What is held is bounded by the requests that are under way.
+ * The number of held messages is bounded by the number of requests in flight.
  */
 interface DurableOutboxOptions<Write> {
-  /** Makes all of them durable, in order, or rejects. One call at a time. */
+  /** Makes the whole batch durable, in order, or rejects. Never called concurrently. */
   readonly write: (batch: readonly Write[]) => Promise<void>;
-  /** Once, with the reason why `write` rejected. */
+  /** Called once if `write` rejects, with the reason. */
   readonly failed: (reason: unknown) => void;
 }
 
@@ -21,14 +21,14 @@ export class DurableOutbox<Write> {
   #waiting: { readonly ticket: number; readonly write: Write }[] = [];
   #durableTicket = 0;
   #isWriting = false;
-  /** Invariant: `after` ascends. Undefined once a write has failed: nothing leaves any more, and nothing is kept. */
+  /** Invariant: in ascending order of `after`. Undefined after a write failure, when messages are dropped instead. */
   #held: Held[] | undefined = [];
 
   constructor(options: DurableOutboxOptions<Write>) {
     this.#options = options;
   }
 
-  /** Tickets ascend. */
+  /** Queues a write. Tickets must increase. */
   persist(ticket: number, write: Write): void {
     if (this.#held === undefined) return;
     this.#waiting.push({ ticket, write });
@@ -42,7 +42,7 @@ export class DurableOutbox<Write> {
 
   async #write(): Promise<void> {
     this.#isWriting = true;
-    // What else this turn brings belongs to the same batch.
+    // Yield once, so that other writes from the current synchronous run join this batch.
     await undefined;
     const batch = this.#waiting;
     this.#waiting = [];

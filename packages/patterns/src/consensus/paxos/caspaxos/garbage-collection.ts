@@ -1,17 +1,23 @@
 /**
- * Erases deleted registers. A deletion only writes "no value", a tombstone, which takes up room as a value does; but to forget it on one acceptor after
- * the other would let old values come back, and late messages make what was deleted anew. Rystsov, "CASPaxos", 2018, section 3.1, step 2:
+ * Garbage collection of deleted registers. A deletion writes a tombstone, which still takes up space. Removing it from
+ * one acceptor at a time could resurrect an old value, and a delayed message could recreate the register. Rystsov,
+ * "CASPaxos", 2018, section 3.1, step 2:
  *
  *     sweep -> outdate -> require-ages -> erase -> ended
  *
- * (a) the tombstone is written to all acceptors; (b) every proposer forgets the registers, goes beyond the tombstones' ballots and grows older by one;
- * (c) every acceptor learns not to listen to proposers that are younger; (d) every acceptor erases the registers that still hold the tombstone. A
- * step is done at all of them before the next begins. Nothing is lost when a collection stops anywhere: run it again.
+ * - (a) sweep: the tombstone is written to all acceptors.
+ * - (b) outdate: every proposer invalidates its cached ballots, moves past the tombstones' ballots, and increments its
+ *   age (an epoch number).
+ * - (c) require-ages: every acceptor starts rejecting messages with an earlier age.
+ * - (d) erase: every acceptor erases the registers that still hold the tombstone.
  *
- * Differs: it collects several registers at once, since (b) costs every proposer its promises of next ballots; and (d) leaves alone what was
- * promised to somebody since (`RegisterRules.mayErase`).
+ * Each step completes on all nodes before the next starts. An interrupted collection is harmless and can be run again.
  *
- * While it runs no proposer may be added, and no acceptor added or removed. Pure. O(proposers + acceptors + registers).
+ * Unlike the paper, this collects several registers at once, because (b) costs every proposer its prepared ballots.
+ * Also, (d) skips a register with a newer promise (`RegisterRules.mayErase`).
+ *
+ * During a collection, no proposer may be added and no acceptor may be added or removed. The class does no I/O.
+ * O(proposers + acceptors + registers).
  */
 
 import { assert, Instant } from '../../../base/index.ts';
@@ -22,37 +28,37 @@ import type { CollectorAnswer, CollectorRequest, Tombstone } from './messages.ts
 export type CollectionStep = 'sweep' | 'outdate' | 'require-ages' | 'erase';
 
 export interface GarbageCollectionOptions {
-  /** All that there are. */
+  /** Every proposer in the system. Omitting one is unsafe. */
   readonly proposers: readonly NodeId[];
   readonly acceptors: readonly NodeId[];
-  /** Without an answer, the question is repeated after so long. Default 500. */
+  /** How long to wait for a response before resending a request. Default 500. */
   readonly resendMs?: number;
-  /** For tests that leave one out. */
+  /** The steps to run. For tests that omit one. */
   readonly steps?: readonly CollectionStep[];
 }
 
 export type GarbageCollectionInput =
-  /** Once, first. */
+  /** Must be the first input, and be sent only once. */
   | { readonly kind: 'start' }
-  /** Answers `sweep`. `ballot` is undefined when the register has a value, or could not be written everywhere. */
+  /** The result of `sweep`. `ballot` is undefined if the register has a value or was not written to all acceptors. */
   | { readonly kind: 'swept'; readonly key: string; readonly ballot: Tombstone['ballot'] | undefined }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: CollectorAnswer }
   | { readonly kind: 'tick' };
 
 export type GarbageCollectionEffect =
-  /** Have a proposer do an `identity` with reach `everywhere`, and answer with `swept`. */
+  /** Run an `identity` with reach `everywhere` on a proposer, then report `swept`. */
   | { readonly kind: 'sweep'; readonly key: string }
-  /** To be sent at once: nothing here needs to be durable. */
+  /** Send immediately. The collector has no durable state. */
   | { readonly kind: 'send'; readonly to: NodeId; readonly message: CollectorRequest; readonly after: 0 }
-  /** The end. `kept`: registers that are, or may be, in use again: no loss, try another time. */
+  /** The collection has ended. `kept` lists registers that are, or may be, in use again; they can be retried later. */
   | { readonly kind: 'collected'; readonly erased: readonly string[]; readonly kept: readonly string[] };
 
-/** Immutable. */
+/** The immutable state of a garbage collection. */
 export interface CollectionState {
   /** Undefined before the start and after the end. */
   readonly step: CollectionStep | undefined;
   readonly tombstones: readonly Tombstone[];
-  /** Registers whose `sweep` is not answered yet. */
+  /** The registers whose `sweep` has not completed. */
   readonly sweeping: readonly string[];
   readonly kept: readonly string[];
   readonly ages: readonly (readonly [proposer: NodeId, age: number])[];
@@ -60,7 +66,7 @@ export interface CollectionState {
   readonly deadline: Instant | undefined;
 }
 
-/** `tombstones` are what deletions have left behind: their `key` and `ballot` of `changed`. */
+/** Returns the initial state for collecting these tombstones. Each is the key and `changed` ballot of a deletion. */
 export function collectionOf(tombstones: readonly Tombstone[]): CollectionState {
   assert(tombstones.length > 0, 'there must be something to collect');
   return { step: undefined, tombstones, sweeping: [], kept: [], ages: [], answeredBy: [], deadline: undefined };
@@ -139,7 +145,9 @@ export class GarbageCollection {
     if (this.#asked.every((node) => this.#state.answeredBy.includes(node))) this.#advance(now, out);
   }
 
-  /** Nobody during the sweep, which is the driver's. */
+  /**
+   * Sends the current step's request to the nodes that have not responded. The driver performs the sweep step itself.
+   */
   #ask(now: Instant, out: GarbageCollectionEffect[]): void {
     const message = this.#question();
     if (message === undefined) return;
@@ -177,7 +185,7 @@ export class GarbageCollection {
     return this.#state.step === 'outdate' ? this.#options.proposers : this.#options.acceptors;
   }
 
-  /** Names the collection for all time: the highest of its tombstones' ballots, which no other has. */
+  /** The unique id of this collection: the highest ballot among its tombstones. */
   get #run(): string {
     const ballots = this.#state.tombstones.map(({ ballot }) => ballot);
     return showBallot(ballots.reduce((a, b) => (compareBallots(a, b) > 0 ? a : b)));

@@ -1,22 +1,21 @@
 /**
- * What a register holds: a value, and for each proposer the ballot of its latest change that led to it. So a proposer whose phase 2 failed can find out
- * whether its change has happened nevertheless, however many changes others have made since. Not in the paper, which leaves that to clients.
- *
- * Immutable values.
+ * The content of a register: its value, and one mark per proposer. A mark is the ballot of that proposer's latest
+ * change in the value's history. A proposer whose phase 2 failed uses it to find out whether its change took effect
+ * anyway, however many changes followed. The paper leaves this to clients. Immutable.
  */
 import { type Ballot, compareBallots } from '../ballot.ts';
 
 export interface Held<Value> {
-  /** Undefined: nothing, a tombstone. */
+  /** Undefined for a tombstone. */
   readonly value: Value | undefined;
-  /** At most one of each node, and at most `MARKS_MAX`. */
+  /** At most one per proposer, and at most `MARKS_MAX` in total. */
   readonly marks: readonly Ballot[];
 }
 
-/** Of more proposers than this the one that changed the register longest ago is forgotten. */
+/** The maximum number of marks per register. Beyond it, the oldest mark is dropped. */
 export const MARKS_MAX = 16;
 
-/** What a change under `ballot` makes of what was held. O(marks). */
+/** Returns a register's content after a change to `value` under `ballot`. O(marks). */
 export function heldAfter<Value>(
   before: Held<Value> | undefined,
   value: Value | undefined,

@@ -1,17 +1,19 @@
 /**
- * One acceptor more, or one fewer, while registers go on being changed. Rystsov, "CASPaxos: Replicated State Machines without Logs", 2018,
- * section 2.3. Quorums are majorities before and after; in between, more acceptances are asked for than promises.
+ * Adds or removes one acceptor while the registers stay in use. Rystsov, "CASPaxos: Replicated State Machines without
+ * Logs", 2018, section 2.3. Quorums are majorities before and after the change. In between, the accept quorum is larger
+ * than the prepare quorum.
  *
- *     odd -> even:   accept by all     rescan     prepare by all       even -> odd:   all by all
- *     even -> odd:   prepare by fewer  accept by fewer                 odd -> even:   all by fewer   rescan
- *       (shrinking)                                                      (shrinking)
+ *     add, odd -> even:      accept on the new set, rescan, prepare on the new set
+ *     add, even -> odd:      both phases on the new set
+ *     remove, even -> odd:   prepare on the new set, accept on the new set
+ *     remove, odd -> even:   both phases on the new set, rescan
  *
- * Every proposer takes a configuration before the next step begins. A rescan is an `identity` of every register: it brings what the smaller set held
- * to a quorum of the larger one. When a change is over, every register is held by a phase-2 quorum of the new configuration, so that the next
- * change may begin. To replace an acceptor, remove it and add another.
+ * Every proposer adopts each configuration before the next step starts. A rescan runs the identity change on every
+ * register, which copies its value to a quorum of the new set. When a change ends, every register is stored on a phase
+ * 2 quorum of the new configuration, so the next change may start. To replace an acceptor, remove it and add another.
  *
- * A new acceptor has a new id and knows nothing: one that lost its disk must not come back under its old id. No proposer may be added and no
- * register collected meanwhile.
+ * A new acceptor has a new id and no state. An acceptor that lost its disk must not return under its old id. During a
+ * change, no proposer may be added and no garbage collection may run.
  */
 
 import { assert, Instant } from '../../../base/index.ts';
@@ -25,26 +27,26 @@ export type MembershipStep =
   | { readonly kind: 'configure'; readonly configuration: RegisterConfiguration }
   | { readonly kind: 'rescan' };
 
-/** The steps from `current`, a configuration of majorities, to one acceptor more. */
+/** Returns the steps that add an acceptor to `current`, which must be a majority configuration. */
 export function growthSteps(current: RegisterConfiguration, acceptor: NodeId): MembershipStep[] {
   const before = membersOf(current);
-  assert(!before.includes(acceptor), `acceptor ${acceptor} is there already`);
+  assert(!before.includes(acceptor), `acceptor ${acceptor} is already a member`);
   const [few, all] = [phase(before), phase([...before, acceptor])];
   const configure = configurer(current);
-  // With an even number a majority of one more is no larger: the new acceptor is as one that has always been down.
+  // Growing an even set does not change the majority size. The new acceptor looks like one that was always down.
   if (before.length % 2 === 0) return [configure(all, all)];
   return [configure(few, all), { kind: 'rescan' }, configure(all, all)];
 }
 
-/** The steps from `current`, a configuration of majorities, to one acceptor fewer. */
+/** Returns the steps that remove an acceptor from `current`, which must be a majority configuration. */
 export function shrinkSteps(current: RegisterConfiguration, acceptor: NodeId): MembershipStep[] {
   const before = membersOf(current);
-  assert(before.includes(acceptor), `acceptor ${acceptor} is not there`);
-  assert(before.length > 1, 'the last acceptor must stay');
+  assert(before.includes(acceptor), `acceptor ${acceptor} is not a member`);
+  assert(before.length > 1, 'the last acceptor cannot be removed');
   const [all, few] = [phase(before), phase(before.filter((each) => each !== acceptor))];
   const configure = configurer(current);
   if (before.length % 2 === 0) return [configure(few, all), configure(few, few)];
-  // What a majority with the one removed had accepted is held by a bare half of the rest.
+  // A value accepted by a majority that included the removed acceptor is on only half of the rest, so rescan.
   return [configure(few, few), { kind: 'rescan' }];
 }
 
@@ -53,7 +55,7 @@ function membersOf({ prepare, accept }: RegisterConfiguration): readonly NodeId[
   const settled = accept.quorum === quorum && acceptors.join() === accept.acceptors.join();
   assert(
     settled && quorum === majoritySize(acceptors.length),
-    'a change begins from majorities of one set of acceptors',
+    'a membership change must start from a majority configuration',
   );
   return acceptors;
 }
@@ -73,16 +75,16 @@ function configurer({
 }
 
 export interface MembershipChangeOptions {
-  /** All that there are. */
+  /** Every proposer in the system. Omitting one is unsafe. */
   readonly proposers: readonly NodeId[];
-  /** Without an answer, the question is repeated after so long. Default 500. */
+  /** How long to wait for a response before resending a request. Default 500. */
   readonly resendMs?: number;
 }
 
 export type MembershipChangeInput =
-  /** Once, first. */
+  /** Must be the first input, and be sent only once. */
   | { readonly kind: 'start' }
-  /** Answers `rescan`: every register was written anew by a proposer that has the configuration. */
+  /** The result of `rescan`: a proposer with the current configuration has rewritten every register. */
   | { readonly kind: 'rescanned' }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: ConfigureAnswer }
   | { readonly kind: 'tick' };
@@ -92,14 +94,14 @@ export type MembershipChangeEffect =
   | { readonly kind: 'rescan' }
   | { readonly kind: 'finished' };
 
-/** Immutable. `left[0]` is under way; a change that was interrupted goes on from here. */
+/** The immutable state of a membership change, from which it can be resumed. `left[0]` is the current step. */
 export interface MembershipChangeState {
   readonly left: readonly MembershipStep[];
   readonly answeredBy: readonly NodeId[];
   readonly deadline: Instant | undefined;
 }
 
-/** Takes the steps, one after the other. Pure. O(proposers). */
+/** Executes the steps of a membership change in order. Does no I/O. O(proposers). */
 export class MembershipChange {
   readonly #options: MembershipChangeOptions;
   #state: MembershipChangeState;
@@ -157,7 +159,7 @@ export class MembershipChange {
 
   #ask(now: Instant, out: MembershipChangeEffect[]): void {
     const { left, answeredBy } = this.#state;
-    // Nothing else has a deadline.
+    // Only a `configure` step sets a deadline, so the current step is one.
     const [{ configuration }] = left as [Extract<MembershipStep, { readonly kind: 'configure' }>];
     this.#state = { ...this.#state, deadline: Instant.add(now, this.#options.resendMs ?? 500) };
     for (const to of this.#options.proposers)

@@ -1,12 +1,12 @@
-/** What proposers, acceptors and those who administer registers say to each other. Data only. */
+/** The messages between register proposers, acceptors and administrators. */
 import type { Accepted, Ballot, NodeId } from '../ballot.ts';
 import type { RegisterConfiguration } from './configuration.ts';
 import type { Held } from './held.ts';
 
-/** From a proposer to an acceptor. `age`: see `garbage-collection.ts`. */
+/** A request from a proposer to an acceptor. `garbage-collection.ts` explains `age`. */
 export type RegisterRequest<Value> =
   | { readonly kind: 'prepare'; readonly key: string; readonly ballot: Ballot; readonly age: number }
-  /** With `next`, which is above `ballot`, the acceptor promises that one in the same breath (section 2.2.1). */
+  /** If `next` (a higher ballot) is set, the acceptor atomically promises it as well (section 2.2.1). */
   | {
       readonly kind: 'accept';
       readonly key: string;
@@ -15,13 +15,16 @@ export type RegisterRequest<Value> =
       readonly held: Held<Value>;
       readonly next: Ballot | undefined;
     }
-  /** Asks without a promise. `id` is the asker's. */
+  /** Reads the accepted value without making a promise. The proposer chooses `id`. */
   | { readonly kind: 'query'; readonly key: string; readonly id: number };
 
-/** Why an acceptor refused: a higher ballot was promised; the proposer's age is over; there is no room for another key. */
+/**
+ * Why an acceptor rejected a request: it promised a higher ballot (`outbid`), the proposer's age is too low
+ * (`outdated`), or it has no room for another key (`full`).
+ */
 export type RegisterRefusal = 'outbid' | 'outdated' | 'full';
 
-/** From an acceptor to a proposer. */
+/** A response from an acceptor to a proposer. */
 export type RegisterAnswer<Value> =
   | {
       readonly kind: 'promise';
@@ -30,7 +33,7 @@ export type RegisterAnswer<Value> =
       readonly accepted: Accepted<Held<Value>> | undefined;
     }
   | { readonly kind: 'accepted'; readonly key: string; readonly ballot: Ballot }
-  /** `promised` is what stands against it; a hint. */
+  /** `promised` is the acceptor's current promise. It is only a hint for choosing the next ballot. */
   | {
       readonly kind: 'rejected';
       readonly key: string;
@@ -51,7 +54,7 @@ export interface Tombstone {
   readonly ballot: Ballot;
 }
 
-/** From the collector of tombstones to acceptors and proposers. `run` names one collection for all time. */
+/** A request from the garbage collector to acceptors or proposers. `run` uniquely identifies the collection. */
 export type CollectorRequest =
   | { readonly kind: 'outdate'; readonly run: string; readonly keys: readonly string[]; readonly round: number }
   | {
@@ -64,10 +67,10 @@ export type CollectorRequest =
 export type CollectorAnswer =
   | { readonly kind: 'outdated'; readonly run: string; readonly age: number }
   | { readonly kind: 'ages-required'; readonly run: string }
-  /** `kept`: registers that hold something else by now. */
+  /** `kept` lists the registers that have changed since the tombstone, and were not erased. */
   | { readonly kind: 'erased'; readonly run: string; readonly kept: readonly string[] };
 
-/** From whoever changes the set of acceptors, and to them. */
+/** Tells a proposer to adopt a new configuration of acceptors. */
 export interface ConfigureRequest {
   readonly kind: 'configure';
   readonly configuration: RegisterConfiguration;

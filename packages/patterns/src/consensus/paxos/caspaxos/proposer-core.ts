@@ -1,4 +1,4 @@
-/** What the parts of a proposer of registers share: its ballots, its age, its configuration, and what it sends and writes. */
+/** The state shared by the parts of a register proposer: its ballots, age, configuration and output effects. */
 import { assert, Instant } from '../../../base/index.ts';
 import { Backoff } from '../../../resilience/backoff.ts';
 import type { Ballot, NodeId } from '../ballot.ts';
@@ -21,7 +21,7 @@ export class ProposerCore<Value> {
   readonly #options: RegisterProposerOptions;
   readonly #roundsPerWrite: number;
   quorums: PhaseQuorum;
-  /** Invariant: never falls. */
+  /** The proposer's garbage collection epoch. Invariant: never decreases. */
   age: number;
   ticket: number;
   now: Instant = Instant.of(0);
@@ -73,7 +73,7 @@ export class ProposerCore<Value> {
     return this.#backoff.delayMs(failures, previousMs, this.#options.random);
   }
 
-  /** A ballot that was never used, above all that were heard of. */
+  /** Returns an unused ballot that is higher than every ballot seen so far. */
   takeBallot(): Ballot {
     const rounds = takeRound(this.#rounds, this.#roundsPerWrite);
     const grows = rounds.reserved > this.#rounds.reserved;
@@ -86,7 +86,7 @@ export class ProposerCore<Value> {
     this.#rounds = roundsBeyond(this.#rounds, round);
   }
 
-  /** Section 3.1, step 2 (b): grows older, and never again uses a round up to `round`, whatever happens to memory. */
+  /** Section 3.1, step 2 (b): increments the age, and durably skips all rounds up to `round`. */
   growOlder(round: number): void {
     const rounds = roundsBeyond(this.#rounds, this.rules.roundToPass(round));
     this.#rounds = { last: rounds.last, reserved: Math.max(rounds.reserved, rounds.last) };
@@ -103,7 +103,7 @@ export class ProposerCore<Value> {
   persist(): void {
     this.ticket += 1;
     const { age, ticket } = this;
-    // A round that was only seen is not used: should it be forgotten, it will be refused.
+    // Rounds that were only observed need not be saved. Reusing one after a restart merely causes a rejection.
     const record = { reservedRound: this.#rounds.reserved, age, configuration: this.#configuration };
     this.out.push({ kind: 'persist', ticket, record });
   }

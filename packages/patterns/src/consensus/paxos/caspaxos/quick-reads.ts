@@ -1,8 +1,8 @@
 /**
- * Reads that leave no trace: acceptors are asked what they hold, without a promise. If a phase-1 quorum has answered and a phase-2 quorum holds the
- * highest ballot that was told, that value is chosen, and nothing newer was chosen before the read began. Otherwise somebody is changing the
- * register, and the read becomes an identity change. Skrzypzcak, Schintke, Schütt, "RMWPaxos", IEEE TPDS 2020, calls such answers a
- * consistent quorum.
+ * Reads that write nothing: the proposer queries the acceptors without requesting a promise. If a phase 1 quorum
+ * responds and a phase 2 quorum holds the highest reported ballot, that value is chosen, and nothing newer was chosen
+ * before the read started. Otherwise a change is in progress, and the read falls back to an identity change.
+ * Skrzypzcak, Schintke, Schütt, "RMWPaxos", IEEE TPDS 2020, call this a consistent quorum.
  */
 import { Instant } from '../../../base/index.ts';
 import { type Accepted, type NodeId, sameBallot } from '../ballot.ts';
@@ -16,7 +16,7 @@ import { Timetable } from './timetable.ts';
 export class QuickReads<Value> {
   readonly #core: ProposerCore<Value>;
   readonly #changes: Changes<Value>;
-  /** By id. Bounded, together with changes, by `changesMax`. */
+  /** Pending reads by id. `changesMax` limits reads and changes together. */
   readonly #queries = new Map<number, Query<Value>>();
   readonly #timetable = new Timetable<number>();
 
@@ -56,7 +56,7 @@ export class QuickReads<Value> {
     const highest = rules.binding(
       answers.flatMap((answer) => (answer.accepted === undefined ? [] : [answer.accepted])),
     );
-    // Nobody holds anything: nothing was ever chosen, or it is erased.
+    // No acceptor in the quorum has a value, so none was ever chosen or the register was erased.
     if (highest === undefined) return this.#found(query, undefined);
     const holders = holdersOf(highest, answers);
     if (rules.mayTell(quorums, holders)) return this.#found(query, highest.value.value);
@@ -84,7 +84,7 @@ export class QuickReads<Value> {
     }
   }
 
-  /** The registers are about to be erased. */
+  /** Called before these registers are erased. Their pending reads fall back to an identity change. */
   outdated(keys: readonly string[]): void {
     if (this.#core.rules.readOutlivesErasure()) return;
     for (const query of [...this.#queries.values()]) if (keys.includes(query.key)) this.#fallBack(query);

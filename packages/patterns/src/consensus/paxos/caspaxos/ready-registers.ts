@@ -1,11 +1,13 @@
 /**
- * Registers of which the next ballot is promised already: their next change begins with phase 2. Rystsov, "CASPaxos", 2018, section 2.2.1.
+ * A cache of registers whose next ballot is already promised, so that their next change can skip phase 1. Rystsov,
+ * "CASPaxos", 2018, section 2.2.1.
  *
- * The promises are those of the phase-2 quorum that accepted the ballot before, which may be fewer than phase 1 asks for (flexible quorums). They are
- * enough: each of them promised `next` in the same instant in which it accepted, so no ballot between the two can get a phase-1 quorum, every one
- * of which has one of them in it; and what is below was seen by phase 1 of the ballot before.
+ * The promises come from the phase 2 quorum that accepted the previous ballot. With flexible quorums that may be
+ * smaller than a phase 1 quorum, but it is sufficient. Each of its members promised `next` atomically with accepting,
+ * and every phase 1 quorum includes one of them, so no ballot between the two can complete phase 1. Lower ballots were
+ * covered by the previous ballot's phase 1.
  *
- * Bounded: the one that was remembered first makes room.
+ * When the cache is full, the oldest entry is evicted.
  */
 import { FirstIn } from '../../../base/first-in.ts';
 import type { ProposerCore } from './proposer-core.ts';
@@ -26,13 +28,13 @@ export class ReadyRegisters<Value> {
     return this.#ready.values();
   }
 
-  /** Of a register whose earlier one was taken. */
+  /** Adds an entry. The register's previous entry must have been removed with `take`. */
   add(ready: Ready<Value>): void {
     this.#ready.set(ready.key, ready);
     if (this.#ready.size > this.#core.readyMax) this.#first.take();
   }
 
-  /** The next ballot can be used once, and not after a ballot of any other origin. */
+  /** Removes and returns a register's entry. A prepared ballot is valid once, for the next change at the same age. */
   take(key: string): Ready<Value> | undefined {
     const ready = this.#ready.get(key);
     this.#ready.delete(key);

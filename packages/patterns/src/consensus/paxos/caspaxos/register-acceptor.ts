@@ -1,8 +1,9 @@
 /**
- * The acceptor of many registers: of each the promise, the accepted ballot and its value; of each proposer the age it must have. Rystsov,
- * "CASPaxos: Replicated State Machines without Logs", 2018, sections 2.2 and 3.1.
+ * The acceptor for a set of registers. It stores each register's promise, accepted ballot and value, and each
+ * proposer's minimum age. Rystsov, "CASPaxos: Replicated State Machines without Logs", 2018, sections 2.2 and 3.1.
  *
- * Pure. Every answer that must not be forgotten waits for the disk: its `after` is the ticket of the latest `persist`. O(1) per request and register.
+ * The class does no I/O. A response that depends on durable state has the ticket of the latest `persist` as its
+ * `after`. O(1) per request and register.
  */
 import type { Instant } from '../../../base/index.ts';
 import { type Ballot, compareBallots, type NodeId, sameBallot } from '../ballot.ts';
@@ -21,13 +22,13 @@ import { RegisterRules } from './register-rules.ts';
 export type RegisterRecord<Value> = AcceptorState<Held<Value>>;
 
 export interface RegisterAcceptorOptions {
-  /** Registers held, tombstones included; a new one is refused with `full`. Default 1,000,000. */
+  /** Maximum number of registers, including tombstones. Further ones are rejected with `full`. Default 1,000,000. */
   readonly keysMax?: number;
-  /** The latest ticket given out before, when one log serves several kernels. Default 0. */
+  /** The last ticket already issued, if several kernels share one write-ahead log. Default 0. */
   readonly ticket?: number;
 }
 
-/** What the disk held. */
+/** The state recovered from disk. */
 export interface RegisterAcceptorRestart<Value> {
   readonly records: Iterable<readonly [key: string, record: RegisterRecord<Value>]>;
   readonly ages: Iterable<readonly [proposer: NodeId, age: number]>;
@@ -49,23 +50,23 @@ export type RegisterWrite<Value> =
   | { readonly kind: 'ages'; readonly ages: readonly (readonly [proposer: NodeId, age: number])[] };
 
 export type RegisterAcceptorEffect<Value> =
-  /** Make durable, in the order of tickets. */
+  /** Write to disk, in ticket order. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly write: RegisterWrite<Value> }
   | SendEffect<RegisterAnswer<Value> | CollectorAnswer>;
 
 type Message<Value, Kind> = Extract<RegisterAcceptorMessage<Value>, { readonly kind: Kind }>;
 
 export class RegisterAcceptor<Value> {
-  /** Registers that it has room for. */
+  /** The maximum number of registers. */
   readonly keysMax: number;
   readonly #rules: RegisterRules;
   readonly #records: Map<string, RegisterRecord<Value>>;
-  /** One per proposer that a collection has ever outdated. Invariant: never fall. */
+  /** The minimum age of each proposer that has taken part in a garbage collection. Invariant: ages never decrease. */
   readonly #ages: Map<NodeId, number>;
   #ticket: number;
   #out: RegisterAcceptorEffect<Value>[] = [];
 
-  /** `rules` is for tests that break one. */
+  /** `rules` lets tests substitute a deliberately broken rule. */
   constructor(
     options: RegisterAcceptorOptions = {},
     restart: RegisterAcceptorRestart<Value> = { records: [], ages: [] },
@@ -82,7 +83,7 @@ export class RegisterAcceptor<Value> {
     return this.#ticket;
   }
 
-  /** What every register holds: for rescans, and to copy to another acceptor. */
+  /** The state of every register, for rescans and for copying to another acceptor. */
   get records(): ReadonlyMap<string, RegisterRecord<Value>> {
     return this.#records;
   }
@@ -128,7 +129,7 @@ export class RegisterAcceptor<Value> {
     const { key, ballot, held, next } = message;
     const { promised, accepted } = this.#recordOf(key);
     const isRepeated = accepted !== undefined && sameBallot(accepted.ballot, ballot);
-    // Once repeated, it must not lower what it has itself raised: `next` stands, and so may a later promise.
+    // Acknowledge a duplicate without writing. Rewriting could lower the promise, which may be above `next` by now.
     if (isRepeated && this.#refusal(from, message, true) === undefined)
       return this.#answer(from, { kind: 'accepted', key, ballot });
     const why = this.#refusal(from, message, this.#rules.mayAccept(promised, ballot));
@@ -177,7 +178,7 @@ export class RegisterAcceptor<Value> {
     this.#out.push({ kind: 'persist', ticket: this.#ticket, write });
   }
 
-  /** Also when nothing changed just now: what the answer speaks of may still be on its way to the disk. */
+  /** Responds once the latest write is durable. Even if this step wrote nothing, an earlier write may be pending. */
   #answer(to: NodeId, message: RegisterAnswer<Value> | CollectorAnswer): void {
     this.#out.push({ kind: 'send', to, message, after: this.#rules.answerAfter(this.#ticket) });
   }

@@ -1,5 +1,5 @@
 /**
- * Collects tombstones, and adds and removes acceptors, one thing at a time: a collection and a change of acceptors must not overlap. A driver of
+ * Runs garbage collections and membership changes one at a time, since they must not overlap. It drives
  * `garbage-collection.ts` and `membership-change.ts` over an injected transport and clock.
  */
 import type { Instant } from '../../../base/index.ts';
@@ -20,22 +20,22 @@ import {
 import type { CollectorAnswer, CollectorRequest, ConfigureAnswer, ConfigureRequest, Tombstone } from './messages.ts';
 
 export interface RegisterAdministratorOptions {
-  /** All proposers that there are. */
+  /** Every proposer in the system. Omitting one is unsafe. */
   readonly proposers: readonly NodeId[];
   readonly time: Time;
-  /** May lose, double and reorder. Answers come to `receive`. */
+  /** Sends a message. The transport may lose, duplicate and reorder messages. Pass responses to `receive`. */
   readonly send: (to: NodeId, message: CollectorRequest | ConfigureRequest) => void;
-  /** Without an answer, the question is repeated after so long. Default 500. */
+  /** How long to wait for a response before resending a request. Default 500. */
   readonly resendMs?: number;
 }
 
 export interface Collected {
   readonly erased: readonly string[];
-  /** In use again, or not to be written everywhere at present: no loss, try another time. */
+  /** Registers that are in use again or could not be written to all acceptors. They can be retried later. */
   readonly kept: readonly string[];
 }
 
-/** What both kernels look like to a driver. */
+/** The interface common to `GarbageCollection` and `MembershipChange`. */
 interface Kernel<Input, Effect> {
   readonly deadline: Instant | undefined;
   step(input: Input, now: Instant, out: Effect[]): void;
@@ -46,7 +46,7 @@ type AnyEffect = GarbageCollectionEffect | MembershipChangeEffect;
 
 interface Task {
   readonly kernel: Kernel<AnyInput, AnyEffect>;
-  /** What is not a message. */
+  /** Executes an effect other than `send`. */
   readonly carryOut: (effect: Exclude<AnyEffect, { readonly kind: 'send' }>) => void;
   readonly stop: (reason: unknown) => void;
   timer: Disposable | undefined;
@@ -65,8 +65,10 @@ export class RegisterAdministrator implements Disposable {
   }
 
   /**
-   * Erases deleted registers from all `acceptors`; waits for every proposer and acceptor for as long as it takes. `sweep` has a register written everywhere:
-   * `rewrite(key, 'everywhere')` of `Registers`; should it reject, the register is kept. Throws when something else is under way.
+   * Erases deleted registers from all `acceptors`. Waits indefinitely for every proposer and acceptor.
+   *
+   * `sweep` must write a register to all acceptors, as `Registers.rewrite(key, 'everywhere')` does. If it rejects, that
+   * register is kept. Throws if another operation is in progress.
    */
   collect(
     tombstones: readonly Tombstone[],
@@ -84,9 +86,10 @@ export class RegisterAdministrator implements Disposable {
   }
 
   /**
-   * Takes the steps of `growthSteps` or `shrinkSteps`, waiting for every proposer for as long as it takes. `rescan` has every register written anew, by
-   * `rewrite(key, 'quorum')`; when it rejects, so does this, and the change can be taken up again with the steps that are `left`. Throws when something
-   * else is under way.
+   * Executes the steps from `growthSteps` or `shrinkSteps`. Waits indefinitely for every proposer.
+   *
+   * `rescan` must call `Registers.rewrite(key, 'quorum')` for every register. If it rejects, so does this call, and the
+   * change can be resumed with the remaining steps. Throws if another operation is in progress.
    */
   changeAcceptors(steps: readonly MembershipStep[], rescan: () => Promise<void>): Promise<void> {
     const kernel = new MembershipChange(this.#options, steps);
@@ -100,7 +103,7 @@ export class RegisterAdministrator implements Disposable {
     if (this.#task !== undefined) this.#step(this.#task.kernel, { kind: 'message', from, message } as AnyInput);
   }
 
-  /** Stops what is under way, which rejects; it can be begun again. */
+  /** Aborts the operation in progress, whose promise rejects. The operation can be started again. */
   [Symbol.dispose](): void {
     this.#task?.stop(new Error('the administrator was closed'));
   }
@@ -113,7 +116,7 @@ export class RegisterAdministrator implements Disposable {
       reject: (reason: unknown) => void,
     ) => void,
   ): Promise<Result> {
-    if (this.#task !== undefined) throw new Error('something else is under way: wait until it has ended');
+    if (this.#task !== undefined) throw new Error('another collection or membership change is in progress; wait for it to finish');
     return new Promise((resolve, reject) => {
       const end =
         <Value>(settle: (value: Value) => void) =>
@@ -136,7 +139,7 @@ export class RegisterAdministrator implements Disposable {
 
   #step(kernel: object, input: AnyInput): void {
     const task = this.#task;
-    // What comes late belongs to a task that has ended.
+    // Ignore late callbacks from a task that has ended.
     if (task === undefined || task.kernel !== kernel) return;
     const out: AnyEffect[] = [];
     const { time, send } = this.#options;

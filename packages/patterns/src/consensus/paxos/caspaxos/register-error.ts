@@ -1,29 +1,31 @@
 import type { RegisterFailure } from './register-types.ts';
 
 /**
- * - `contended`: too many others change the register at the same time.
- * - `timed-out`: too few acceptors have answered.
- * - `deleted`: the register was deleted and is being erased, while the change was under way.
- * - `full`: acceptors have no room for another register.
- * - `busy`: too many calls are under way here.
- * - `disk-failed`: the proposer can no longer save what it must not forget.
+ * Why a register operation failed.
+ *
+ * - `contended`: too many proposers are changing the register concurrently.
+ * - `timed-out`: too few acceptors responded.
+ * - `deleted`: the register was garbage-collected while the change was in flight.
+ * - `full`: the acceptors have no room for another register.
+ * - `busy`: this proposer has too many calls in flight.
+ * - `disk-failed`: the proposer could not save its state.
  * - `closed`: the proposer was closed.
  */
 export type RegisterErrorCode = RegisterFailure | 'disk-failed' | 'closed';
 
 const MESSAGES: Record<RegisterFailure, string> = {
-  contended: 'others changed the register at the same time, again and again: send changes of it to one proposer',
-  'timed-out': 'too few acceptors have answered in time: see which are down',
-  deleted: 'the register was deleted meanwhile and is being erased',
+  contended: 'other proposers kept changing the register concurrently; route its changes through one proposer',
+  'timed-out': 'too few acceptors responded in time; check which are down',
+  deleted: 'the register was deleted during the change and is being erased',
   full: 'acceptors have no room for another register: raise keysMax, or collect tombstones',
-  busy: 'too many calls are under way here: wait for some of them to end',
+  busy: 'this proposer has too many calls in flight; wait for some to finish, or raise changesMax',
 };
 
 export class RegisterError extends Error {
   override readonly name = 'RegisterError';
   readonly code: RegisterErrorCode;
   readonly outcome: 'not-applied' | 'unknown';
-  /** Whether the same call may succeed later; after `unknown` only if it can be applied twice without harm. */
+  /** Whether a retry may succeed. If `outcome` is `unknown`, retry only an idempotent change. */
   readonly retryable: boolean;
 
   constructor(code: RegisterErrorCode, outcome: 'not-applied' | 'unknown', message: string, cause?: unknown) {

@@ -1,12 +1,12 @@
 /**
- * The proposer of registers: applies functions to named registers that acceptors keep, with no leader and no log. Any number of proposers may
- * work on the same registers at once; they stay linearizable, and a register is fastest when its changes come to the same proposer. Rystsov,
- * "CASPaxos: Replicated State Machines without Logs", 2018.
+ * The register proposer applies functions to named registers stored on acceptors, without a leader or a log. Registers
+ * stay linearizable with any number of concurrent proposers, but are fastest when all their changes go through the same
+ * one. Rystsov, "CASPaxos: Replicated State Machines without Logs", 2018.
  *
- * This file decides which part sees an input: `changes.ts`, `quick-reads.ts`; and grows older and changes its configuration when told to. What
- * safety rests on is in `rules.ts` and `register-rules.ts`.
+ * This file dispatches inputs to `changes.ts` and `quick-reads.ts`, and handles requests from the garbage collector and
+ * membership changes. The safety-critical decisions are in `rules.ts` and `register-rules.ts`.
  *
- * Pure: no clock, no timers, no I/O.
+ * The class has no clock, timers or I/O.
  */
 
 import type { Instant } from '../../../base/index.ts';
@@ -30,12 +30,12 @@ import type {
 
 type Message<Value> = Extract<RegisterProposerInput<Value>, { readonly kind: 'message' }>['message'];
 
-/** What a new proposer starts with. */
+/** Returns the initial durable record of a new proposer. */
 export function newRegisterProposer(configuration: RegisterConfiguration): RegisterProposerRecord {
   return { reservedRound: 0, age: 0, configuration };
 }
 
-/** A start from what the disk held: changes under way are lost, their outcome unknown. */
+/** Returns a proposer's state after a restart. Changes that were in flight are lost, with an unknown outcome. */
 export function restartedRegisterProposer(record: RegisterProposerRecord): RegisterProposerImage<never> {
   const rounds = roundsAfterRestart(record.reservedRound);
   return { record, rounds, ticket: 0, changes: [], waiting: [], ready: [], queries: [], outdatedBy: undefined };
@@ -48,7 +48,10 @@ export class RegisterProposer<Value> {
   readonly #reads: QuickReads<Value>;
   #outdatedBy: string | undefined;
 
-  /** `RangeError` when the quorums of the configuration do not meet. `rules` is for tests that break one. */
+  /**
+   * Throws `RangeError` if the configuration's quorums do not intersect. `rules` lets tests substitute a deliberately
+   * broken rule.
+   */
   constructor(
     options: RegisterProposerOptions,
     image: RegisterProposerImage<Value>,
@@ -67,14 +70,14 @@ export class RegisterProposer<Value> {
     return this.#core.configuration;
   }
 
-  /** When `tick` is next useful. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     const { deadline: change } = this.#changes;
     const { deadline: read } = this.#reads;
     return change === undefined || (read !== undefined && read < change) ? read : change;
   }
 
-  /** Everything, as data; to look at, or to go on from. O(all). */
+  /** A snapshot of the proposer's whole state, for inspection or for constructing a copy. O(state). */
   get image(): RegisterProposerImage<Value> {
     const { rounds, age, configuration, ticket } = this.#core;
     return {
@@ -141,7 +144,7 @@ export class RegisterProposer<Value> {
     }
   }
 
-  /** Section 3.1, step 2 (b). Done once per collection, however often it is asked for. */
+  /** Section 3.1, step 2 (b). Takes effect once per collection, even if the request is duplicated. */
   #outdate(from: NodeId, { run, keys, round }: Extract<Message<Value>, { readonly kind: 'outdate' }>): void {
     const core = this.#core;
     if (run !== this.#outdatedBy) {

@@ -1,18 +1,21 @@
-/** What the safety of registers rests on besides `PaxosRules`. No state. */
+/** The safety-critical decisions of CASPaxos, in addition to `PaxosRules`. Stateless. */
 import type { QuorumSystem } from '../../../quorum/index.ts';
 import { type Ballot, compareBallots, type NodeId, sameBallot } from '../ballot.ts';
 import { PaxosRules } from '../rules.ts';
 import type { AcceptorState } from '../single-decree/acceptor.ts';
 import { type Held, MARKS_MAX } from './held.ts';
 
-/** Of a change that was proposed before: it has led to what is held; it has not, and never will; or it cannot be known. */
+/** The outcome of a change's earlier proposals: part of the register's history, never to be, or undeterminable. */
 export type Settlement = 'happened' | 'never' | 'unknown';
 
 export class RegisterRules extends PaxosRules {
   /**
-   * After a phase 1 that told what is `held`: what has become of a change that `self` had proposed under these ballots? If it led to what is held, the mark
-   * of `self` is one of them. Otherwise none of them was chosen, or phase 1 would have found it, or what was made of it; nor will be, if the ballot of
-   * this phase 1 is chosen: whoever found one of them elsewhere will have missed this ballot, and so outbid it.
+   * Determines the outcome of a change that `self` proposed under the ballots `proposals`, given the content `held`
+   * that a later phase 1 returned.
+   *
+   * If the change is in the history of `held`, the mark of `self` is one of those ballots. Otherwise none of them was
+   * chosen, or phase 1 would have found it or a successor. Nor can one be chosen once this phase 1's ballot is: a
+   * proposer that picked one up elsewhere must have missed this ballot, and so has preempted it.
    */
   settlement(held: Held<unknown> | undefined, self: NodeId, proposals: readonly Ballot[]): Settlement {
     const marks = held?.marks ?? [];
@@ -24,47 +27,53 @@ export class RegisterRules extends PaxosRules {
   }
 
   /**
-   * A read without a promise may tell the highest ballot's value if that is chosen: `holders` are those of the asked that hold it. What fewer hold may
-   * yet be overtaken, and a later read not find it.
+   * Whether a read without a promise may return the value with the highest ballot. It may only if the value is chosen,
+   * that is, if its `holders` form a phase 2 quorum. Otherwise a later read might not find it.
    */
   mayTell(quorums: QuorumSystem<NodeId>, holders: readonly NodeId[]): boolean {
     return this.isQuorum(quorums, 'write', holders);
   }
 
   /**
-   * A phase 1 counts in the configuration in which it was made. One of two configurations ago may have missed all that was changed since, by lower
-   * ballots at acceptors that it never asked.
+   * Whether a phase 1 remains valid after a configuration change. It does not: a phase 1 from two configurations ago
+   * may have missed changes made since, with lower ballots, on acceptors that it never contacted.
    */
   outlivesConfiguration(): boolean {
     return false;
   }
 
   /**
-   * What a read was told before an erasure is not counted with what it is told afterwards: an old value of one acceptor, and nothing of another that
-   * had the tombstone.
+   * Whether a read may combine responses from before and after an erasure. It may not: it could pair an old value from
+   * one acceptor with an empty response from another that had the tombstone.
    */
   readOutlivesErasure(): boolean {
     return false;
   }
 
-  /** Once a register is erased, an empty phase 1 no longer shows that earlier ballots of the same change were not chosen. */
+  /**
+   * Whether a change can continue after its register is erased. Only if it has proposed nothing yet, because an empty
+   * phase 1 no longer proves that its earlier proposals were not chosen.
+   */
   outlivesErasure(proposals: number): boolean {
     return proposals === 0;
   }
 
-  /** Section 3.1, step 2 (b): the round that a proposer must go beyond, so that what it writes is above the tombstone where that is still held. */
+  /**
+   * Section 3.1, step 2 (b): the round that a proposer must exceed, so that its writes supersede the tombstone on
+   * acceptors that still have it.
+   */
   roundToPass(tombstoneRound: number): number {
     return tombstoneRound;
   }
 
-  /** Section 3.1, step 2 (c): messages of proposers younger than required are of a time before an erasure. */
+  /** Section 3.1, step 2 (c): a message with less than the required age predates an erasure, and must be rejected. */
   isOfAge(age: number, required: number): boolean {
     return age >= required;
   }
 
   /**
-   * Section 3.1, step 2 (d): the register is erased while it holds the tombstone, and only if nothing was promised since: whoever has that promise
-   * could otherwise be overtaken by a lower ballot that the empty register lets in.
+   * Section 3.1, step 2 (d): erase a register only if it still holds the tombstone and has made no later promise.
+   * Erasing such a promise would let the acceptor accept a lower ballot, in violation of it.
    */
   mayErase({ promised, accepted }: AcceptorState<unknown>, tombstone: Ballot): boolean {
     return accepted !== undefined && sameBallot(accepted.ballot, tombstone) && sameBallot(promised, tombstone);

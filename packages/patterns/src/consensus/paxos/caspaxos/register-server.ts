@@ -1,4 +1,4 @@
-/** An acceptor of registers with its disk: what to write is injected, and answers leave when it is written. */
+/** Options of `RegisterServer`, which drives a register acceptor and responds only once its writes are durable. */
 import { Instant } from '../../../base/index.ts';
 import type { NodeId } from '../ballot.ts';
 import { DurableOutbox } from './durable-outbox.ts';
@@ -13,11 +13,14 @@ import {
 } from './register-acceptor.ts';
 
 export interface RegisterServerOptions<Value> extends RegisterAcceptorOptions {
-  /** Makes all of them durable, in order. One call at a time. After a rejection the server answers nothing any more: stop it. */
+  /**
+   * Makes the whole batch durable, in order. Never called concurrently. If it rejects, the server stops responding and
+   * must be shut down.
+   */
   readonly write: (batch: readonly RegisterWrite<Value>[]) => Promise<void>;
   readonly send: (to: NodeId, message: RegisterAnswer<Value> | CollectorAnswer) => void;
   readonly failed: (reason: unknown) => void;
-  /** What was written before; nothing by default. */
+  /** The state recovered from disk. Default: empty. */
   readonly restart?: RegisterAcceptorRestart<Value>;
 }
 
@@ -32,7 +35,7 @@ export class RegisterServer<Value> {
     this.#send = options.send;
   }
 
-  /** The names of all registers it holds, those of deleted ones included: for rescans. */
+  /** The keys of all stored registers, including tombstones. Use them for rescans. */
   keys(): Iterable<string> {
     return this.#acceptor.records.keys();
   }

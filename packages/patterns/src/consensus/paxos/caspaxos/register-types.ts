@@ -1,4 +1,4 @@
-/** What goes into a proposer of registers and what comes out: the contract between the kernel and its driver. Data only. */
+/** The options, inputs and effects of a register proposer: the contract between the kernel and its driver. */
 import type { Instant, RandomNumber } from '../../../base/index.ts';
 import type { BackoffOptions } from '../../../resilience/backoff.ts';
 import type { Accepted, Ballot, NodeId } from '../ballot.ts';
@@ -16,32 +16,38 @@ import type {
 } from './messages.ts';
 
 export interface RegisterProposerOptions {
-  /** A proposer for all time: an id whose disk was lost is never used again. */
+  /** The proposer's permanent id. It must not be reused after its disk is lost. */
   readonly self: NodeId;
   /** Uniform in [0, 1). */
   readonly random: RandomNumber;
-  /** Without an answer, the question is repeated after so long. Default 100. */
+  /** How long to wait for a response before resending a request. Default 100. */
   readonly resendMs?: number;
-  /** A change that has not ended by then fails. Default 5,000. */
+  /** The timeout of a change or read. Default 5,000. */
   readonly changeMs?: number;
-  /** After a ballot that was outbid. Default: full jitter, 10 ms doubling up to 1,000. */
+  /** The backoff after a ballot is preempted. Default: full jitter, from 10 ms doubling up to 1,000 ms. */
   readonly backoff?: BackoffOptions;
-  /** Ballots that a change may use up. Default 50. */
+  /** Maximum number of ballots to try for one change. Default 50. */
   readonly attemptsMax?: number;
-  /** Whether the next ballot is promised with each acceptance, so that the next change of a register here takes one round trip. Default true. */
+  /**
+   * Whether each accept request also prepares the next ballot, so that this proposer's next change of the register
+   * takes one round trip. Default true.
+   */
   readonly oneRoundTrip?: boolean;
-  /** Registers of which the next ballot is remembered; the oldest makes room. Default 10,000. */
+  /** Maximum number of registers with a cached prepared ballot. The oldest is evicted first. Default 10,000. */
   readonly readyMax?: number;
-  /** Changes and reads under way and waiting; one more fails with `busy`. Default 10,000. */
+  /** Maximum number of pending changes and reads. Further ones fail with `busy`. Default 10,000. */
   readonly changesMax?: number;
   /** Rounds reserved by one write to disk. Default 1,000. */
   readonly roundsPerWrite?: number;
 }
 
 export type RegisterProposerInput<Value> =
-  /** Applies a function to a register: the function is asked for by `apply`. Answered by `changed` or `failed` with this `id`, which is the driver's and unique, also among those of before a restart. */
+  /**
+   * Starts a change. The kernel calls the change function through an `apply` effect, and ends with `changed` or
+   * `failed`. The driver chooses `id`, which must be unique across restarts.
+   */
   | { readonly kind: 'change'; readonly id: number; readonly key: string }
-  /** What the function made of `current` of the `apply` with this `id`, `key` and `round`. Undefined deletes. */
+  /** The change function's result for the `apply` effect with this `id`, `key` and `round`. Undefined deletes. */
   | {
       readonly kind: 'applied';
       readonly id: number;
@@ -50,11 +56,14 @@ export type RegisterProposerInput<Value> =
       readonly next: Value | undefined;
     }
   /**
-   * Changes nothing (x → x) but has what it finds accepted by a quorum, or by all acceptors. Answered like `change`; with `everywhere` it fails while
-   * any acceptor is away.
+   * Rewrites the current value (x → x) to a quorum, or to all acceptors. Ends like `change`. With `everywhere`, it
+   * fails if any acceptor is unreachable.
    */
   | { readonly kind: 'identity'; readonly id: number; readonly key: string; readonly reach: Reach }
-  /** One round trip and no write when nobody is changing the register, otherwise an `identity`. Answered by `value` or `failed`. */
+  /**
+   * A linearizable read. Takes one round trip and no write, unless a concurrent change forces an `identity`. Ends with
+   * `value` or `failed`.
+   */
   | { readonly kind: 'read'; readonly id: number; readonly key: string }
   | {
       readonly kind: 'message';
@@ -68,14 +77,17 @@ export type RegisterProposerInput<Value> =
 
 export type Reach = 'quorum' | 'everywhere';
 
-/** Why a change or a read failed: too many others at it; not enough acceptors answered; its register was deleted meanwhile; no room at acceptors; none here. */
+/** Why a change or read failed. `RegisterErrorCode` describes each value. */
 export type RegisterFailure = 'contended' | 'timed-out' | 'deleted' | 'full' | 'busy';
 
 export type RegisterProposerEffect<Value> =
-  /** Make durable, in the order of tickets. */
+  /** Write to disk, in ticket order. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly record: RegisterProposerRecord }
   | SendEffect<RegisterRequest<Value> | CollectorAnswer | ConfigureAnswer>
-  /** Answer with `applied`. May be asked again, with another `round`: the function must depend on `current` alone. */
+  /**
+   * Call the change function and report `applied`. This may recur with another `round`, so the function must depend
+   * only on `current`.
+   */
   | {
       readonly kind: 'apply';
       readonly id: number;
@@ -83,10 +95,10 @@ export type RegisterProposerEffect<Value> =
       readonly key: string;
       readonly current: Value | undefined;
     }
-  /** The register held `value` from `ballot` on: after an `identity` it does, after a `change` others may have gone on since. */
+  /** `value` was chosen under `ballot`. After a `change`, other proposers may already have changed it again. */
   | { readonly kind: 'changed'; readonly id: number; readonly value: Value | undefined; readonly ballot: Ballot }
   | { readonly kind: 'value'; readonly id: number; readonly value: Value | undefined }
-  /** `unknown`: the change may have happened, and may even happen later. */
+  /** If `outcome` is `unknown`, the change may have taken effect, or may still do so later. */
   | {
       readonly kind: 'failed';
       readonly id: number;
@@ -94,11 +106,11 @@ export type RegisterProposerEffect<Value> =
       readonly outcome: 'not-applied' | 'unknown';
     };
 
-/** What a proposer must keep on disk. */
+/** A proposer's durable state. */
 export interface RegisterProposerRecord {
   /** Rounds up to this one may have been used; 0 for a new proposer. */
   readonly reservedRound: number;
-  /** 0 for a new proposer. */
+  /** The garbage collection epoch; 0 for a new proposer. */
   readonly age: number;
   readonly configuration: RegisterConfiguration;
 }
@@ -108,55 +120,55 @@ export interface Promised<Value> {
   readonly accepted: Accepted<Held<Value>> | undefined;
 }
 
-/** A ballot and the age at which it was begun: every message of a ballot bears the one age. */
+/** A ballot, and the proposer's age when it started. All messages of the ballot carry that age. */
 export interface Attempt {
   readonly ballot: Ballot;
   readonly age: number;
 }
 
 export type ChangePhase<Value> =
-  /** Until `dueAt`. */
+  /** Waiting until `dueAt` before trying a new ballot. */
   | { readonly kind: 'backing-off' }
   | (Attempt & { readonly kind: 'preparing'; readonly promises: readonly Promised<Value>[] })
   | (Attempt & { readonly kind: 'applying'; readonly before: Held<Value> | undefined })
   | (Attempt & {
       readonly kind: 'accepting';
       readonly held: Held<Value>;
-      /** What the change will have done once this is chosen. */
+      /** The result to report once `held` is chosen. */
       readonly result: Proposed<Value>;
       readonly next: Ballot | undefined;
       readonly acceptedBy: readonly NodeId[];
     });
 
-/** A value and the ballot that brought it. */
+/** A value, and the ballot under which it was proposed. */
 export interface Proposed<Value> {
   readonly ballot: Ballot;
   readonly value: Value | undefined;
 }
 
-/** A change under way. Immutable. */
+/** The immutable state of an in-flight change. */
 export interface Change<Value> {
   readonly id: number;
   readonly key: string;
   readonly kind: 'change' | 'identity' | 'read';
   readonly reach: Reach;
   readonly phase: ChangePhase<Value>;
-  /** What this change was sent to acceptors as: any of it may have been accepted. At most `attemptsMax`. */
+  /** The proposals sent for this change, any of which may have been accepted. At most `attemptsMax`. */
   readonly proposals: readonly Proposed<Value>[];
   readonly refusedBy: readonly NodeId[];
-  /** Ballots that came to nothing. */
+  /** The number of failed ballots. */
   readonly failures: number;
-  /** How long it waited, or waits, after the latest of them; 0 before the first. */
+  /** The backoff delay after the latest failure, or 0 if there was none. */
   readonly delayMs: number;
-  /** When the question is repeated, or the next ballot begins. */
+  /** When to resend the request, or to start the next ballot. */
   readonly dueAt: Instant;
   readonly giveUpAt: Instant;
 }
 
-/** What is wanted of a register, before it is begun. */
+/** A requested change that has not started yet. */
 export type Wanted = Pick<Change<never>, 'id' | 'key' | 'kind' | 'reach' | 'giveUpAt'>;
 
-/** A register of which the next ballot is promised already, and what was accepted with that promise. */
+/** A register whose next ballot is already promised, and the proposal accepted together with that promise. */
 export interface Ready<Value> {
   readonly key: string;
   readonly accepted: Accepted<Held<Value>>;
@@ -164,7 +176,7 @@ export interface Ready<Value> {
   readonly age: number;
 }
 
-/** A read that asks without a promise. */
+/** A pending read that queries the acceptors without a promise. */
 export interface Query<Value> {
   readonly id: number;
   readonly key: string;
@@ -173,7 +185,7 @@ export interface Query<Value> {
   readonly giveUpAt: Instant;
 }
 
-/** All that a proposer knows, as data. */
+/** A snapshot of a proposer's whole state, durable and volatile. */
 export interface RegisterProposerImage<Value> {
   readonly record: RegisterProposerRecord;
   readonly rounds: Rounds;
@@ -182,6 +194,6 @@ export interface RegisterProposerImage<Value> {
   readonly waiting: readonly Wanted[];
   readonly ready: readonly Ready<Value>[];
   readonly queries: readonly Query<Value>[];
-  /** The collection that made the proposer as old as it is. */
+  /** The id of the garbage collection that last incremented the proposer's age. */
   readonly outdatedBy: string | undefined;
 }

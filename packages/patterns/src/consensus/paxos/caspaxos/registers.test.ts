@@ -40,7 +40,7 @@ describe('registers', () => {
     const registers = cluster.proposers[0] as unknown as Registers<number | null | undefined>;
     expect(await cluster.ends(registers.decideOnce('x', null))).toBeNull();
     expect(await cluster.ends(registers.decideOnce('x', 7))).toBeNull();
-    await expect(registers.decideOnce('y', undefined)).rejects.toThrow('decides nothing');
+    await expect(registers.decideOnce('y', undefined)).rejects.toThrow('other than undefined');
   });
 
   test('ask a change in the name of its caller, however many wait for one register', async () => {
@@ -175,7 +175,7 @@ describe('registers', () => {
     await cluster.ends(two.change('y', increment));
     expect([...cluster.servers[0]!.keys()]).toEqual(['x', 'y']);
     const collecting = cluster.administrator.collect(tombstones, members, (key) => one.rewrite(key, 'everywhere'));
-    expect(() => cluster.administrator.collect(tombstones, members, async () => undefined)).toThrow(/under way/);
+    expect(() => cluster.administrator.collect(tombstones, members, async () => undefined)).toThrow(/is in progress/);
     expect(await cluster.ends(collecting)).toEqual({ erased: ['x'], kept: ['y'] });
     for (const server of cluster.servers.slice(0, 3)) expect([...server.keys()]).toEqual(['y']);
     expect(await cluster.ends(one.read('y'))).toBe(1);

@@ -1,6 +1,7 @@
 /**
- * Registers as an application holds them: `change`, `read`, `delete`, `decideOnce`, over a transport, a disk and a clock that are injected. A driver of
- * `register-proposer.ts`: no step runs inside a step, one timer, and everything that comes during a write to disk is one batch.
+ * The application API for registers: `change`, `read`, `delete` and `decideOnce`. It drives `register-proposer.ts` over
+ * an injected transport, disk and clock. Steps never nest, there is one timer, and writes that arrive during a disk
+ * write are batched.
  */
 import { assert, type RandomNumber, textKey } from '../../../base/index.ts';
 import { type Turn, turnOf } from '../../../resilience/turn.ts';
@@ -23,11 +24,11 @@ import type {
 export interface RegistersOptions<Value> extends RegisterProposerOptions {
   readonly random: RandomNumber;
   readonly time: Time;
-  /** What was saved before, or `newRegisterProposer(configuration)`. */
+  /** The record last passed to `save`, or `newRegisterProposer(configuration)` for a new proposer. */
   readonly record: RegisterProposerRecord;
-  /** Makes the record durable. One call at a time. After a rejection all calls fail: the proposer must be stopped. */
+  /** Makes the record durable. Never called concurrently. If it rejects, all calls fail and the proposer must stop. */
   readonly save: (record: RegisterProposerRecord) => Promise<void>;
-  /** May lose, double and reorder. Answers come to `receive`. */
+  /** Sends a message. The transport may lose, duplicate and reorder messages. Pass responses to `receive`. */
   readonly send: (to: NodeId, message: RegisterRequest<Value> | CollectorAnswer | ConfigureAnswer) => void;
 }
 
@@ -41,13 +42,15 @@ type Application<Value> = Extract<RegisterProposerEffect<Value>, { readonly kind
 type Changed<Value> = Extract<Ended<Value>, { readonly kind: 'changed' }>;
 
 interface Call<Value> {
-  /** Of calls of `change` and `delete` alone. */
+  /** The change function. Set only for `change` and `delete`. */
   readonly change: ((current: Value | undefined) => Value | undefined) | undefined;
-  /** What `change` threw, by the round in which it was asked: which of its answers counts may turn out later. */
+  /** The exceptions that `change` threw, by round. Which round takes effect is known only later. */
   readonly thrown: Map<number, unknown>;
-  /** Asked of `change`, and not answered yet. */
+  /** The `apply` effects for which `change` has not been called yet. */
   readonly asked: Application<Value>[];
-  /** Leads to the caller's own turn, in which `change` is asked: others' answers and timers bring it there. */
+  /**
+   * Schedules `change` in the caller's async context, rather than in that of the response or timer that triggered it.
+   */
   turn: Turn<void>;
   readonly ended: (effect: Ended<Value>) => void;
   readonly closed: (reason: RegisterError) => void;
@@ -72,7 +75,7 @@ export class Registers<Value> implements Disposable {
     this.#lastId = firstToken(options.random);
     this.#proposer = new RegisterProposer<Value>(options, restartedRegisterProposer(options.record));
     this.#outbox = new DurableOutbox<RegisterProposerRecord>({
-      // A record is everything, so the last one says it all.
+      // Each record is a complete state, so only the last of the batch needs saving.
       write: (batch) => options.save(batch.at(-1)!),
       failed: (reason) =>
         this.#close(new RegisterError('disk-failed', 'unknown', 'the record could not be saved', reason)),
@@ -84,23 +87,28 @@ export class Registers<Value> implements Disposable {
   }
 
   /**
-   * Replaces what the register holds, `undefined` for nothing, by what `change` makes of it; resolves with that. `change` must depend on its argument
-   * alone, since it may be asked more than once, though only one of its answers counts; what the program keeps for each request (`AsyncLocalStorage`) is
-   * the caller's there. It gives a value, not a promise. When it throws, the register keeps what it holds and the call
-   * rejects with what was thrown. Otherwise rejects with `RegisterError`; after `unknown` the change may have happened or yet happen.
+   * Atomically replaces the register's value with `change(current)`, and resolves with the new value. `undefined` means
+   * no value.
+   *
+   * `change` must be synchronous and depend only on its argument. It may be called several times, of which only one
+   * takes effect. It runs in the caller's async context (`AsyncLocalStorage`). If it throws, the register is unchanged
+   * and the call rejects with that exception.
+   *
+   * @throws RegisterError for other failures. If its `outcome` is `unknown`, the change may have taken effect, or may
+   * still do so.
    */
   async change(key: string, change: (current: Value | undefined) => Value | undefined): Promise<Value | undefined> {
     const name = textKey(key);
     return (await this.#call('change', (id) => ({ kind: 'change', id, key: name }), change)).value;
   }
 
-  /** What the register holds: at least all that had been acknowledged before the call. One round trip when nobody is changing it. */
+  /** Reads the register linearizably. Takes one round trip unless a change is in progress. */
   async read(key: string): Promise<Value | undefined> {
     const name = textKey(key);
     return (await this.#call('read', (id) => ({ kind: 'read', id, key: name }))).value;
   }
 
-  /** Leaves a tombstone, for a `GarbageCollection` to erase. */
+  /** Deletes the register. This leaves a tombstone, which a `GarbageCollection` can erase. */
   async delete(key: string): Promise<Tombstone> {
     const name = textKey(key);
     const ended = await this.#call(
@@ -111,13 +119,16 @@ export class Registers<Value> implements Disposable {
     return { key: name, ballot: (ended as Changed<Value>).ballot };
   }
 
-  /** What the register has held from the first such call on, whoever made it: single-decree Paxos. */
+  /** Sets the register if it is empty, and resolves with whichever value was set first. This is single-decree Paxos. */
   async decideOnce(key: string, value: Value): Promise<Value> {
-    assert(value !== undefined, 'a value that is undefined decides nothing');
+    assert(value !== undefined, 'decideOnce needs a value other than undefined');
     return (await this.change(key, (current) => (current === undefined ? value : current)))!;
   }
 
-  /** Has what the register holds accepted by a quorum: for rescans; or by all acceptors, for the `sweep` of a collection. The ballot is undefined when there is a value. */
+  /**
+   * Rewrites the current value to a quorum (for a rescan) or to all acceptors (for a collection's `sweep`). Resolves
+   * with the tombstone's ballot, or undefined if the register has a value.
+   */
   async rewrite(key: string, reach: Reach): Promise<Tombstone['ballot'] | undefined> {
     const name = textKey(key);
     const ended = await this.#call('rewrite', (id) => ({ kind: 'identity', id, key: name, reach }));
@@ -125,12 +136,12 @@ export class Registers<Value> implements Disposable {
     return value === undefined ? ballot : undefined;
   }
 
-  /** What acceptors answer, and what collectors and operators want. */
+  /** Delivers a message from an acceptor, the garbage collector or a membership change. */
   receive(from: NodeId, message: Extract<RegisterProposerInput<Value>, { readonly kind: 'message' }>['message']): void {
     this.#step({ kind: 'message', from, message });
   }
 
-  /** Ends all calls, as `unknown`. */
+  /** Closes the proposer. Pending calls reject with the outcome `unknown`. */
   [Symbol.dispose](): void {
     this.#close(new RegisterError('closed', 'unknown', 'the proposer was closed'));
   }
@@ -174,7 +185,7 @@ export class Registers<Value> implements Disposable {
         this.#proposer.step(next, this.#options.time.clock.monotonic(), out);
         for (const effect of out) {
           this.#carryOut(effect);
-          // A function or a transport may have closed it.
+          // A change function or the transport may have closed the proposer.
           if (this.#closed !== undefined) return;
         }
       }
@@ -207,7 +218,7 @@ export class Registers<Value> implements Disposable {
     call.turn = turnOf(() => {
       this.#awaitTurn(id, call);
       for (const { key, round, current } of call.asked.splice(0)) {
-        // It may have been given up, or closed, meanwhile.
+        // The call may have timed out, or the proposer may have been closed, since this was scheduled.
         if (this.#closed !== undefined || !this.#calls.has(id)) return;
         this.#step({ kind: 'applied', id, key, round, next: this.#apply(call, round, current) });
       }
@@ -219,9 +230,9 @@ export class Registers<Value> implements Disposable {
       const next = change!(current);
       const promised = next as PromiseLike<unknown> | null | undefined;
       if (typeof promised?.then !== 'function') return next;
-      // Nobody else hears of it when it rejects.
+      // Prevent an unhandled rejection from the discarded promise.
       promised.then(undefined, () => {});
-      throw new TypeError('a change must give a value, not a promise: it may be asked more than once');
+      throw new TypeError('a change function must return a value, not a promise, because it may be called more than once');
     } catch (reason) {
       thrown.set(round, reason);
       return current;

@@ -1,4 +1,4 @@
-/** When which key is due next: one time per key. O(log n) to set, to move and to clear. */
+/** A priority queue with one deadline per key. Setting, moving and clearing a deadline are O(log n). */
 import { Instant } from '../../../base/index.ts';
 import { DeadlineHeap, type Due } from '../../../leases/deadline-heap.ts';
 
@@ -31,7 +31,7 @@ export class Timetable<Key> {
     this.#entries.delete(key);
   }
 
-  /** Takes out the keys that are due at `now`. */
+  /** Removes and returns the keys that are due at `now`. */
   takeDue(now: Instant): Key[] {
     const due: Key[] = [];
     for (let first = this.#heap.earliest; first !== undefined && first.dueAt <= now; first = this.#heap.earliest) {

@@ -1,4 +1,7 @@
-/** The acceptor's side: promises for all slots at once, acceptances slot by slot. Lamport, "Paxos Made Simple", 2001, section 3. */
+/**
+ * The acceptor role: one promise covers all slots, and values are accepted per slot. Lamport, "Paxos Made Simple",
+ * 2001, section 3.
+ */
 import { compareBallots, type NodeId } from '../ballot.ts';
 import type { Learning } from './learning.ts';
 import type { MultiPaxosMessage } from './messages.ts';
@@ -15,7 +18,7 @@ export class Accepting<Value> {
     this.#learning = learning;
   }
 
-  /** Whether a rival of a leader that was heard of just now is not listened to. */
+  /** Leader stickiness: whether to ignore this candidate because another leader was heard from recently. */
   isLoyal(candidate: NodeId): boolean {
     const { leader, heardAt, now, options } = this.#core;
     if (heardAt === undefined || leader === undefined || leader === candidate) return false;
@@ -33,20 +36,20 @@ export class Accepting<Value> {
     core.answer(from, { kind: 'promise', ballot, chosen, accepted: core.log.acceptedFrom(first) });
   }
 
-  /** Returns whether the leader is one to follow. */
+  /** Handles an accept request. Returns false if the sender's ballot was rejected. */
   accept(from: NodeId, { ballot, slot, entry, chosen }: Message<Value, 'accept'>): boolean {
     const core = this.#core;
     if (!this.#follows(from, ballot, chosen)) return false;
     const { log, options } = core;
     if (slot > log.chosen) {
-      // Too far beyond what is known here, or no room: as if the message were lost.
+      // Drop the request if the slot is too far ahead of the chosen prefix, or the log is full.
       if (slot > log.chosen + options.aheadMax || !core.hasRoomFor(slot)) return true;
       const before = log.at(slot);
       core.promise(ballot);
       if (before === undefined || compareBallots(before.ballot, ballot) !== 0)
         core.persist(log.accept(slot, ballot, entry));
     }
-    // A slot that is chosen holds what the leader proposes in it, under whatever ballot: nothing else can be proposed any more.
+    // Acknowledge a slot that is already chosen, too: under any ballot, a leader can only propose the chosen value.
     core.answer(from, { kind: 'accepted', ballot, slot });
     return true;
   }

@@ -1,10 +1,11 @@
 /**
- * The leader: phase 2 only, for as long as nobody outbids it. A new one first finishes what others have begun: each slot that phase 1 told of is proposed
- * again with what binds it, and each gap between them is filled with a no-op, so that what follows can be executed. Lamport, "Paxos Made Simple", 2001,
- * section 3.
+ * The leader role: runs only phase 2 until a higher ballot preempts it. A new leader first completes its predecessors'
+ * work. It re-proposes the highest-ballot value of each slot reported in phase 1, and fills gaps with no-ops so that
+ * later slots can be executed. Lamport, "Paxos Made Simple", 2001, section 3.
  *
- * Differs: a leader that has not heard of a phase-2 quorum for an election timeout gives up, so that those who wait for it learn that it is cut off. So
- * does one that cannot learn what was chosen before it, since those who knew are gone: another phase 1 finds it with those who accepted it.
+ * Unlike in the paper, a leader steps down if it has not heard from a phase 2 quorum for an election timeout, so that
+ * its clients learn of the partition. It also steps down if it cannot fetch earlier chosen values because the replicas
+ * that know them are down. A new phase 1 then recovers them from the acceptors.
  */
 import { Instant } from '../../../base/index.ts';
 import { type Ballot, type NodeId, sameBallot } from '../ballot.ts';
@@ -18,13 +19,13 @@ type Message<Value, Kind> = Extract<MultiPaxosMessage<Value>, { readonly kind: K
 export class Leading<Value> {
   readonly #core: ReplicaCore<Value>;
   readonly #learning: Learning<Value>;
-  /** Undefined while this replica does not lead; the rest is empty then. */
+  /** The leader's ballot. Undefined, with the other fields unused, if this replica is not the leader. */
   #ballot: Ballot | undefined;
-  /** The next slot that is free. */
+  /** The next free slot. */
   #next = 0;
   #heartbeatAt: Instant = Instant.of(0);
   #heardFrom = new Map<NodeId, Instant>();
-  /** By slot, ascending. Bounded by the window. */
+  /** Proposals by slot, in ascending order. At most `windowMax`. */
   #inFlight = new Map<number, InFlight<Value>>();
   #backlog: Reign<Value>['backlog'] = [];
 
@@ -52,24 +53,24 @@ export class Leading<Value> {
     };
   }
 
-  /** Undefined while this replica does not lead. */
+  /** The leader's ballot, or undefined if this replica is not the leader. */
   get ballot(): Ballot | undefined {
     return this.#ballot;
   }
 
-  /** While it leads. */
+  /** When the next heartbeat is due. Valid only on the leader. */
   get deadline(): Instant {
     return this.#heartbeatAt;
   }
 
-  /** While it leads: whether a phase-2 quorum was heard of within an election timeout. */
+  /** Whether a phase 2 quorum has responded within an election timeout. Valid only on the leader. */
   get hasQuorum(): boolean {
     const { self, now, options } = this.#core;
     const isThere = (member: NodeId): boolean => now - this.#heardFrom.get(member)! < options.electionTimeoutMs;
     return options.quorums.isQuorum('write', (member) => member === self || isThere(member));
   }
 
-  /** A phase-1 quorum has promised. */
+  /** Becomes the leader, after a phase 1 quorum has promised. */
   begin({ ballot, promises }: Candidacy<Value>): void {
     const core = this.#core;
     const first = core.rules.firstOpen([core.log.chosen, ...promises.map(({ chosen }) => chosen)]);
@@ -83,7 +84,7 @@ export class Leading<Value> {
     this.#ballot = ballot;
     this.#next = last + 1;
     this.#heartbeatAt = core.now;
-    // Those of phase 1 need not be enough for phase 2: all have an election timeout to answer.
+    // The phase 1 quorum may not be a phase 2 quorum, so give every member an election timeout to respond.
     this.#heardFrom = new Map(core.options.quorums.members.map((member) => [member, core.now]));
     this.#backlog = backlog;
     core.leader = core.self;
@@ -93,7 +94,7 @@ export class Leading<Value> {
     this.tick();
   }
 
-  /** What somebody who promised knows to be chosen is not proposed again but asked for. */
+  /** Fetches the slots that a promising replica reported as chosen, instead of proposing them again. */
   #learnFrom(promises: Candidacy<Value>['promises'], through: number): void {
     const source = promises.find(({ chosen }) => chosen >= through);
     this.#learning.askOnly(source?.from ?? this.#core.self, through);
@@ -102,7 +103,7 @@ export class Leading<Value> {
   propose(id: number, value: Value): void {
     const { options, leader } = this.#core;
     if (this.#ballot === undefined) return this.#refuse(id, 'not-leader', leader);
-    // What was recovered and waits has filled it.
+    // While recovered slots are in the backlog the window is full, so they go before new proposals.
     if (this.#inFlight.size >= options.windowMax) return this.#refuse(id, 'window-full', leader);
     if (!this.#core.hasRoomFor(this.#next)) return this.#refuse(id, 'log-full', leader);
     this.#next += 1;
@@ -158,13 +159,13 @@ export class Leading<Value> {
     return true;
   }
 
-  /** At the end of each step: hands out what is chosen as far as there is no gap before it. */
+  /** Extends the chosen prefix of the log as far as there is no gap. Called at the end of each step. */
   advance(): void {
     const { log } = this.#core;
     for (const { slot, entry, isChosen } of this.#inFlight.values()) {
       if (slot > log.chosen + 1) break;
       if (!isChosen) continue;
-      // Unless it was learned of others that it is chosen.
+      // The slot may already have been learned from another replica.
       if (slot > log.chosen) this.#choose(slot, entry);
       this.#inFlight.delete(slot);
     }
@@ -175,12 +176,12 @@ export class Leading<Value> {
     const { log } = this.#core;
     const ballot = this.#ballot!;
     const own = log.at(slot);
-    // Enough others may have accepted it before this replica has.
+    // A quorum of other replicas may have accepted the value before this one did.
     if (own === undefined || !sameBallot(own.ballot, ballot)) this.#core.persist(log.accept(slot, ballot, entry));
     log.advance();
   }
 
-  /** While it leads. */
+  /** Sends heartbeats and resends proposals. Called only on the leader. */
   tick(): void {
     const core = this.#core;
     const ballot = this.#ballot!;
@@ -198,7 +199,7 @@ export class Leading<Value> {
     }
   }
 
-  /** Outbid, or cut off. What is in flight may or may not have been chosen. */
+  /** Steps down after being preempted or partitioned. In-flight proposals fail with an unknown outcome. */
   end(): void {
     this.#ballot = undefined;
     const { out, leader } = this.#core;

@@ -1,6 +1,7 @@
 /**
- * Finds out what is chosen: from the leader's word and one's own acceptances, and by asking for what is missing. Lamport, "Paxos Made Simple", 2001,
- * section 2.3 and 3; van Renesse, Altinbuken, "Paxos Made Moderately Complex", ACM Computing Surveys 2015, section 4.
+ * The learner role: determines the chosen values from the leader's announcements and this replica's accepted values,
+ * and fetches those that are missing. Lamport, "Paxos Made Simple", 2001, sections 2.3 and 3; van Renesse, Altinbuken,
+ * "Paxos Made Moderately Complex", ACM Computing Surveys 2015, section 4.
  */
 import type { Instant } from '../../../base/index.ts';
 import type { Ballot, NodeId } from '../ballot.ts';
@@ -11,7 +12,7 @@ import type { ReplicaCore } from './replica-core.ts';
 
 type Message<Value, Kind> = Extract<MultiPaxosMessage<Value>, { readonly kind: Kind }>;
 
-/** How often everybody is asked in vain, before a leader gives up what it must learn. */
+/** How many times every member is asked without progress before a leader that is catching up steps down. */
 const ROUNDS_IN_VAIN = 2;
 
 export class Learning<Value> {
@@ -31,13 +32,13 @@ export class Learning<Value> {
     return this.#catchUp?.dueAt;
   }
 
-  /** Whether those who know what is missing seem to be gone. */
+  /** Whether catch-up has stalled, which suggests that the replicas with the missing slots are down. */
   get isInVain(): boolean {
     const { members } = this.#core.options.quorums;
     return this.#catchUp !== undefined && this.#catchUp.inVain >= ROUNDS_IN_VAIN * members.length;
   }
 
-  /** The leader of `ballot` says that all slots up to `through` are chosen. */
+  /** Handles the announcement by the leader of `ballot` that all slots up to `through` are chosen. */
   told(from: NodeId, ballot: Ballot, through: number): void {
     const { log, rules } = this.#core;
     while (log.chosen < through) {
@@ -48,7 +49,7 @@ export class Learning<Value> {
     this.ask(from, through);
   }
 
-  /** Asks for what is missing up to `through`, unless somebody is asked already. */
+  /** Requests the missing slots up to `through`, unless a request is already in flight. */
   ask(from: NodeId, through: number): void {
     const { log, options } = this.#core;
     if (log.chosen >= through) {
@@ -63,13 +64,13 @@ export class Learning<Value> {
     this.#core.send(from, { kind: 'learn', from: log.chosen + 1 });
   }
 
-  /** What a new leader must learn: what is behind that it proposes itself. */
+  /** Restarts catch-up with this target. A new leader fetches only these slots, and proposes the later ones itself. */
   askOnly(from: NodeId, through: number): void {
     this.#catchUp = undefined;
     this.ask(from, through);
   }
 
-  /** Somebody asks what is chosen. */
+  /** Responds to another replica's request for chosen values. */
   asked(by: NodeId, { from }: Message<Value, 'learn'>): void {
     const { log, options } = this.#core;
     if (from < log.first) return this.#core.send(by, { kind: 'forgotten', first: log.first });
@@ -84,13 +85,13 @@ export class Learning<Value> {
     for (const [at, entry] of entries.entries()) {
       const slot = from + at;
       if (slot !== log.chosen + 1 || !core.hasRoomFor(slot)) continue;
-      // Under no ballot of its own: up to `chosen` nobody asks for one.
+      // No ballot is needed: promises never report slots up to `chosen`.
       core.persist(log.accept(slot, NO_BALLOT, entry));
       log.advance();
     }
     const through = Math.max(chosen, this.#catchUp?.through ?? 0);
     if (log.chosen > before) this.#notInVain();
-    // Who had something, and has more, is asked at once; for what it has not, another one when that is due.
+    // If the sender helped and has more, ask it again immediately. Otherwise the resend timer tries another replica.
     if (log.chosen > before && log.chosen < chosen) this.#catchUp = undefined;
     this.ask(by, through);
   }
@@ -101,7 +102,7 @@ export class Learning<Value> {
     this.#core.out.push({ kind: 'snapshot-needed', from: by, first });
   }
 
-  /** The slots up to `through` are in a snapshot that was taken over from another. */
+  /** Skips the slots up to `through`, which are covered by a snapshot installed from another replica. */
   install(through: number): void {
     const core = this.#core;
     if (through <= core.log.chosen) return;
@@ -119,7 +120,7 @@ export class Learning<Value> {
     const core = this.#core;
     const { log, options, self } = core;
     if (this.#catchUp === undefined || core.now < this.#catchUp.dueAt) return;
-    // Whoever was asked may be gone: another one.
+    // The replica last asked may be down, so try the next one.
     const others = options.quorums.members.filter((member) => member !== self);
     const from = others[(others.indexOf(this.#catchUp.from) + 1) % others.length]!;
     const inVain = this.#catchUp.inVain + 1;

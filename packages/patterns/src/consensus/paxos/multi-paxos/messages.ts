@@ -1,7 +1,7 @@
-/** What replicas say to each other. Data only. Slots count from 1. */
+/** The messages between Multi-Paxos replicas. Slots are numbered from 1. */
 import type { Ballot } from '../ballot.ts';
 
-/** What a slot of the log holds. A no-op fills a gap that a leader left behind. */
+/** The content of a log slot. A no-op fills a gap left by an earlier leader. */
 export type Entry<Value> = { readonly kind: 'value'; readonly value: Value } | { readonly kind: 'no-op' };
 
 /** What an acceptor has accepted in a slot. */
@@ -14,7 +14,10 @@ export interface SlotEntry<Value> {
 export type MultiPaxosMessage<Value> =
   /** Phase 1 (a), for all slots from `from` on at once. */
   | { readonly kind: 'prepare'; readonly ballot: Ballot; readonly from: number }
-  /** Phase 1 (b). The sender knows what is chosen up to `chosen`, and has accepted these behind it, and from `from` of the question on. */
+  /**
+   * Phase 1 (b). The sender knows the chosen values up to `chosen`. `accepted` lists what it has accepted after that,
+   * starting no earlier than the request's `from`.
+   */
   | {
       readonly kind: 'promise';
       readonly ballot: Ballot;
@@ -31,20 +34,20 @@ export type MultiPaxosMessage<Value> =
     }
   /** Phase 2 (b). */
   | { readonly kind: 'accepted'; readonly ballot: Ballot; readonly slot: number }
-  /** `ballot` is that of the message refused, `promised` the higher one that stands against it. */
+  /** `ballot` is the rejected ballot, and `promised` is the higher one that the sender has promised. */
   | { readonly kind: 'rejected'; readonly ballot: Ballot; readonly promised: Ballot }
-  /** The leader is there, and everything up to `chosen` is chosen. */
+  /** The leader is alive, and all slots up to `chosen` are chosen. */
   | { readonly kind: 'heartbeat'; readonly ballot: Ballot; readonly chosen: number }
-  /** Answers a heartbeat: the leader still has a quorum. */
+  /** The response to a heartbeat, by which the leader checks that it still has a quorum. */
   | { readonly kind: 'following'; readonly ballot: Ballot }
-  /** Asks for what is chosen, from a slot on. */
+  /** Requests the chosen values from slot `from` on. */
   | { readonly kind: 'learn'; readonly from: number }
-  /** What is chosen from `from` on, one slot after the other; all that the sender knows up to `chosen`. */
+  /** Consecutive chosen values starting at slot `from`. The sender knows all values up to `chosen`. */
   | {
       readonly kind: 'learned';
       readonly from: number;
       readonly entries: readonly Entry<Value>[];
       readonly chosen: number;
     }
-  /** The sender has forgotten the slots below `first`: they are in its snapshot. */
+  /** The sender has compacted the slots below `first` into a snapshot. */
   | { readonly kind: 'forgotten'; readonly first: number };

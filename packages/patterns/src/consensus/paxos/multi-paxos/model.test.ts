@@ -51,7 +51,7 @@ const broken: readonly (readonly [what: string, group: SmallGroup, violates: Reg
   [
     'an acceptor that accepts what it promised not to',
     { ...three, rules: { mayAccept: () => true } },
-    /never taken back/,
+    /must never decrease/,
   ],
   [
     'an acceptor that answers before its disk',

@@ -1,23 +1,26 @@
-/** What the safety of the replicated log rests on besides `PaxosRules`. No state. */
+/** The safety-critical decisions of Multi-Paxos, in addition to `PaxosRules`. Stateless. */
 import { type Ballot, sameBallot } from '../ballot.ts';
 import { PaxosRules } from '../rules.ts';
 import type { Entry, SlotEntry } from './messages.ts';
 
 export class MultiPaxosRules extends PaxosRules {
-  /** What a new leader proposes in a slot: what binds it, or a no-op that fills the gap. "Paxos Made Simple", section 3. */
+  /**
+   * What a new leader proposes in a slot: the accepted value with the highest ballot, or a no-op if there is none.
+   * "Paxos Made Simple", section 3.
+   */
   recovered<Value>(accepted: readonly SlotEntry<Value>[]): Entry<Value> {
     const binding = this.binding(accepted.map(({ ballot, entry }) => ({ ballot, value: entry })));
     return binding?.value ?? { kind: 'no-op' };
   }
 
-  /** The first slot that a new leader proposes in: behind all that anybody who promised knows to be chosen, and not earlier. */
+  /** The first slot in which a new leader proposes: the one after all that any promise reported as chosen. */
   firstOpen(chosen: readonly number[]): number {
     return Math.max(...chosen) + 1;
   }
 
   /**
-   * A leader says that a slot is chosen: with what this acceptor holds there, if that is of the leader's own ballot, under which it proposes one thing
-   * in each slot. What is of an older ballot may have lost.
+   * Whether the locally accepted value is the one that the leader announces as chosen. It is if it was accepted under
+   * the leader's own ballot, which has one value per slot. A value from an older ballot may have been superseded.
    */
   isWhatIsChosen(accepted: Ballot, leader: Ballot): boolean {
     return sameBallot(accepted, leader);

@@ -1,4 +1,4 @@
-/** What goes into a replica and what comes out of it: the contract between the kernel and its driver. Data only. */
+/** The options, inputs and effects of a Multi-Paxos replica: the contract between the kernel and its driver. */
 import type { Instant, RandomNumber } from '../../../base/index.ts';
 import type { QuorumSystem } from '../../../quorum/index.ts';
 import type { BackoffOptions } from '../../../resilience/backoff.ts';
@@ -8,57 +8,68 @@ import type { SendEffect } from '../send-effect.ts';
 import type { Entry, MultiPaxosMessage, SlotEntry } from './messages.ts';
 
 export interface MultiPaxosOptions {
-  /** A replica for all time: an id whose disk was lost is never used again. */
+  /** The replica's permanent id. It must not be reused after its disk is lost. */
   readonly self: NodeId;
-  /** Its members accept and stand for election. */
+  /** The quorum system. Its members are the acceptors, and any of them can become leader. */
   readonly quorums: QuorumSystem<NodeId>;
-  /** Who is told what is chosen besides. None by default. */
+  /** Additional replicas that learn the chosen values but do not vote. Default: none. */
   readonly learners?: readonly NodeId[];
   /** Uniform in [0, 1). */
   readonly random: RandomNumber;
-  /** A replica stands after a silence drawn evenly from [electionTimeoutMs, 2 × electionTimeoutMs). Default 300. */
+  /**
+   * A replica campaigns after a random time in [electionTimeoutMs, 2 × electionTimeoutMs) without contact from a
+   * leader. Default 300.
+   */
   readonly electionTimeoutMs?: number;
-  /** Default 60. */
+  /** The interval between the leader's heartbeats. Default 60. */
   readonly heartbeatIntervalMs?: number;
-  /** Without an answer, the question is repeated after so long. Default 120. */
+  /** How long to wait for a response before resending a request. Default 120. */
   readonly resendMs?: number;
-  /** So long after it heard its leader an acceptor does not listen to rivals: a node that comes back must not disturb. Default electionTimeoutMs. */
+  /**
+   * Leader stickiness: how long after hearing from its leader an acceptor ignores other candidates, so that a rejoining
+   * node cannot disrupt the group. Default: `electionTimeoutMs`.
+   */
   readonly loyaltyMs?: number;
-  /** After a candidacy that failed. Default: full jitter, electionTimeoutMs doubling up to eight of them. */
+  /**
+   * The backoff after a failed election. Default: full jitter, from `electionTimeoutMs` doubling up to eight times it.
+   */
   readonly backoff?: BackoffOptions;
-  /** Slots in which the leader proposes at the same time; one more is refused with `window-full`. Default 64. */
+  /** Maximum number of proposals in flight. Further ones fail with `window-full`. Default 64. */
   readonly windowMax?: number;
-  /** How far beyond what it knows to be chosen an acceptor accepts; it asks for the rest instead. At least `windowMax`. Default 256. */
+  /**
+   * How many slots beyond its chosen prefix an acceptor accepts. If it is further behind, it catches up first. Must be
+   * at least `windowMax`. Default 256.
+   */
   readonly aheadMax?: number;
-  /** Entries in one `learned` message. Default 256. */
+  /** Maximum number of entries in one `learned` message. Default 256. */
   readonly learnMax?: number;
-  /** Slots held in memory; at the end the leader refuses with `log-full` until `compact`. Default 100,000. */
+  /** Maximum number of slots in memory. Proposals then fail with `log-full` until `compact`. Default 100,000. */
   readonly slotsMax?: number;
   /** Rounds reserved by one write to disk. Default 1. */
   readonly roundsPerWrite?: number;
 }
 
 export type MultiPaxosInput<Value> =
-  /** Answered by one `done` or `failed` with this `id`. */
+  /** Results in one `done` or `failed` effect with this `id`. */
   | { readonly kind: 'propose'; readonly id: number; readonly value: Value }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: MultiPaxosMessage<Value> }
-  /** A snapshot of the state machine with all slots up to this one is durable here: they may be forgotten. */
+  /** A local snapshot covering the slots up to `through` is durable, so they may be discarded. */
   | { readonly kind: 'compact'; readonly through: number }
-  /** A snapshot of another's state machine with all slots up to this one is durable here, and has been taken over. */
+  /** Another replica's snapshot covering the slots up to `through` is durable here and has been installed. */
   | { readonly kind: 'install'; readonly through: number }
-  /** Stand for election now (operators, tests, a first start). */
+  /** Starts an election now. For operators, tests and bootstrapping. */
   | { readonly kind: 'campaign' }
   | { readonly kind: 'tick' };
 
 export type MultiPaxosRole = 'follower' | 'candidate' | 'leader';
 
-/** `leader-lost`: the value may have been chosen, or yet be; the others say that it was not, here. */
+/** Why a proposal failed. After `leader-lost` the value may still be chosen. In the other cases it was not proposed. */
 export type MultiPaxosFailure = 'not-leader' | 'window-full' | 'log-full' | 'leader-lost';
 
 export type MultiPaxosEffect<Value> =
   /**
-   * Make durable, in the order of tickets: the record, and these slots, replacing what they held. Slots below `record.first` may be removed. All slots
-   * up to `record.chosen` that are written are chosen.
+   * Write the record and these slots to disk, in ticket order, overwriting the slots' previous content. Slots below
+   * `record.first` may be deleted. Every stored slot up to `record.chosen` holds its chosen value.
    */
   | {
       readonly kind: 'persist';
@@ -66,9 +77,11 @@ export type MultiPaxosEffect<Value> =
       readonly record: MultiPaxosRecord;
       readonly entries: readonly SlotEntry<Value>[];
     }
-  /** A message to oneself is delivered like any other. */
+  /** A message addressed to this replica must be delivered like any other. */
   | SendEffect<MultiPaxosMessage<Value>>
-  /** What is chosen from slot `first` on: in order, without gaps, each slot once. Feed it to the state machine. */
+  /**
+   * Apply these chosen entries, starting at slot `first`, to the state machine. Each slot is emitted once, in order.
+   */
   | { readonly kind: 'chosen'; readonly first: number; readonly entries: readonly Entry<Value>[] }
   | { readonly kind: 'done'; readonly id: number; readonly slot: number }
   | {
@@ -78,34 +91,34 @@ export type MultiPaxosEffect<Value> =
       readonly outcome: 'not-applied' | 'unknown';
       readonly leader: NodeId | undefined;
     }
-  /** Slots below `first` are only in a snapshot of `from`: get it, and answer with `install`. */
+  /** The slots below `first` exist only in a snapshot on `from`. Fetch it, then report `install`. */
   | { readonly kind: 'snapshot-needed'; readonly from: NodeId; readonly first: number }
   | { readonly kind: 'role'; readonly role: MultiPaxosRole; readonly leader: NodeId | undefined };
 
-/** The part of what must be kept on disk that is written whole. */
+/** A replica's durable state apart from its slots. It is always written as a whole. */
 export interface MultiPaxosRecord {
   readonly promised: Ballot;
   /** Rounds up to this one may have been used. */
   readonly reservedRound: number;
-  /** All slots up to this one are chosen, as far as was known when it was written. */
+  /** All slots up to this one were known to be chosen when the record was written. */
   readonly chosen: number;
   /** The first slot that is not in a snapshot. */
   readonly first: number;
 }
 
-/** What the disk held. */
+/** The state recovered from disk. */
 export interface MultiPaxosRestart<Value> {
   readonly record: MultiPaxosRecord;
-  /** In any order, each slot once. */
+  /** The stored slots, in any order and without duplicates. */
   readonly entries: readonly SlotEntry<Value>[];
-  /** The state machine has consumed the slots up to this one, at least `record.first - 1`; it may be ahead of the record. */
+  /** The last slot that the state machine has applied. At least `record.first - 1`, and may exceed `record.chosen`. */
   readonly applied: number;
 }
 
 /** A candidate's phase 1. */
 export interface Candidacy<Value> {
   readonly ballot: Ballot;
-  /** The first slot that it did not know to be chosen when it began. */
+  /** The first slot that the candidate did not know to be chosen when it started. */
   readonly from: number;
   readonly promises: readonly {
     readonly from: NodeId;
@@ -114,49 +127,49 @@ export interface Candidacy<Value> {
   }[];
 }
 
-/** A slot in which the leader proposes. */
+/** A proposal in phase 2. */
 export interface InFlight<Value> {
   readonly slot: number;
   readonly entry: Entry<Value>;
-  /** Of the `propose` that it comes from; undefined for what was recovered. */
+  /** The id of the `propose` input, or undefined for a value recovered in phase 1. */
   readonly id: number | undefined;
   readonly acceptedBy: readonly NodeId[];
-  /** It waits for slots before it. */
+  /** The slot is chosen, and is waiting for earlier slots. */
   readonly isChosen: boolean;
   readonly sentAt: Instant;
 }
 
 export interface Reign<Value> {
   readonly ballot: Ballot;
-  /** The next slot that is free. */
+  /** The next free slot. */
   readonly next: number;
   readonly inFlight: readonly InFlight<Value>[];
-  /** Recovered, and waiting for a place in the window. */
+  /** Slots recovered in phase 1 that are waiting for room in the window. */
   readonly backlog: readonly { readonly slot: number; readonly entry: Entry<Value> }[];
   readonly heartbeatAt: Instant;
-  /** When each member last answered under this ballot. */
+  /** When each member last responded under this ballot. */
   readonly heardFrom: readonly (readonly [member: NodeId, at: Instant])[];
 }
 
-/** What is chosen up to `through` is asked for. */
+/** A request to the replica `from` for the chosen values up to `through`. */
 export interface CatchUp {
   readonly through: number;
   readonly from: NodeId;
   readonly dueAt: Instant;
-  /** Questions in vain since somebody last had some of it, or a snapshot. */
+  /** The number of requests since a replica last returned a missing slot or offered a snapshot. */
   readonly inVain: number;
 }
 
-/** All that a replica knows, as data. */
+/** A snapshot of a replica's whole state, durable and volatile. */
 export interface MultiPaxosImage<Value> extends MultiPaxosRestart<Value> {
   readonly rounds: Rounds;
   readonly ticket: number;
   readonly leader: NodeId | undefined;
   readonly heardAt: Instant | undefined;
-  /** When a follower stands, or a candidate begins again. Undefined before the first step. */
+  /** When the next election starts. Undefined before the first step. */
   readonly standsAt: Instant | undefined;
   readonly failures: number;
-  /** The delay after the latest candidacy, should it fail; 0 before the first. */
+  /** The backoff delay to use if the latest election fails, or 0 before the first. */
   readonly delayMs: number;
   readonly candidacy: Candidacy<Value> | undefined;
   readonly reign: Reign<Value> | undefined;

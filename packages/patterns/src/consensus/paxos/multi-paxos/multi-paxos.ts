@@ -1,17 +1,19 @@
 /**
- * One replica of a log that is agreed on slot by slot: acceptor, learner, and leader when elected. Phase 1 is done once for all slots by a new leader;
- * from then on each value takes one round trip. Lamport, "Paxos Made Simple", 2001, section 3; van Renesse, Altinbuken, "Paxos Made Moderately Complex",
- * ACM Computing Surveys 2015; quorums of the phases may differ (Howard, Malkhi, Spiegelman, "Flexible Paxos", OPODIS 2016).
+ * One replica of a Multi-Paxos log. It is an acceptor and a learner, and the leader if elected. A new leader runs phase
+ * 1 once for all slots, after which each value takes one round trip. The two phases may use different quorums. Lamport,
+ * "Paxos Made Simple", 2001, section 3; van Renesse, Altinbuken, "Paxos Made Moderately Complex", ACM Computing Surveys
+ * 2015; Howard, Malkhi, Spiegelman, "Flexible Paxos", OPODIS 2016.
  *
- * This file decides which part sees an input: `accepting` `standing` `leading` `learning`, on the shared state in `replica-core`. What safety rests on is
- * in `rules.ts` and `multi-paxos-rules.ts`, one method per decision.
+ * This file dispatches inputs to `accepting`, `election`, `leading` and `learning`, which share the state in
+ * `replica-core`. Each safety-critical decision is a method in `rules.ts` or `multi-paxos-rules.ts`.
  *
- *                  silence                       phase-1 quorum
+ *                  timeout                       phase-1 quorum
  *     follower ----------------> candidate -----------------------> leader
  *        ^                        |   ^ tick                          |
- *        +--- a leader is heard --+---+        outbid, or no quorum --+
+ *        +--- a leader is heard --+---+     preempted, or no quorum --+
  *
- * Pure: no clock, no timers, no I/O. Messages to oneself are sent like any other, so that its own disk counts as others' do.
+ * The class has no clock, timers or I/O. A replica sends messages to itself like any other, so its own acceptance
+ * counts only once it is durable.
  */
 import type { Instant } from '../../../base/index.ts';
 import { type Ballot, compareBallots, NO_BALLOT, type NodeId } from '../ballot.ts';
@@ -32,14 +34,14 @@ import type {
 import { ReplicaCore } from './replica-core.ts';
 import { Standing } from './standing.ts';
 
-/** What a new replica starts with. */
+/** The initial durable state of a new replica. */
 export const NEW_REPLICA: MultiPaxosRestart<never> = {
   record: { promised: NO_BALLOT, reservedRound: 0, chosen: 0, first: 1 },
   entries: [],
   applied: 0,
 };
 
-/** A start from what the disk held. */
+/** Returns a replica's state after a restart, given what was recovered from disk. */
 export function restartedReplica<Value>(restart: MultiPaxosRestart<Value>): MultiPaxosImage<Value> {
   return {
     ...restart,
@@ -64,7 +66,12 @@ export class MultiPaxos<Value> {
   readonly #standing: Standing<Value>;
   #shown: { readonly role: MultiPaxosRole; readonly leader: NodeId | undefined };
 
-  /** `RangeError` for options that cannot work, `InvariantError` for a restart that contradicts itself. `rules` is for tests that break one. */
+  /**
+   * Creates a replica. `rules` lets tests substitute a deliberately broken rule.
+   *
+   * @throws RangeError if the options are invalid.
+   * @throws InvariantError if the recovered state is inconsistent.
+   */
   constructor(
     options: MultiPaxosOptions,
     image: MultiPaxosImage<Value>,
@@ -87,7 +94,7 @@ export class MultiPaxos<Value> {
     return this.#standing.ballot === undefined ? 'follower' : 'candidate';
   }
 
-  /** Everything, as data; to look at, or to go on from. O(slots). */
+  /** A snapshot of the replica's whole state, for inspection or for constructing a copy. O(slots). */
   get image(): MultiPaxosImage<Value> {
     const { record, log, emitted, rounds, ticket, leader, heardAt } = this.#core;
     const { catchUp } = this.#learning;
@@ -107,7 +114,7 @@ export class MultiPaxos<Value> {
     };
   }
 
-  /** When `tick` is next useful. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     const own = this.#isLeader ? this.#leading.deadline : this.#standing.deadline;
     const { deadline: learning } = this.#learning;
@@ -182,16 +189,16 @@ export class MultiPaxos<Value> {
 
   #prepare(from: NodeId, message: Extract<MultiPaxosMessage<Value>, { readonly kind: 'prepare' }>): void {
     if (!this.#core.isMember || this.#accepting.isLoyal(from)) return;
-    // A leader that has its quorum is loyal to itself.
+    // Leader stickiness also applies to the leader itself, as long as it has a quorum.
     if (this.#isLeader && this.#leading.hasQuorum && this.#core.options.loyaltyMs > 0) return;
     this.#accepting.prepare(from, message);
     this.#yieldTo(message.ballot);
   }
 
-  /** Somebody leads, or believes so. */
+  /** Handles an accept request or heartbeat from a replica that claims to be the leader. */
   #lead(from: NodeId, message: Extract<MultiPaxosMessage<Value>, { readonly kind: 'accept' | 'heartbeat' }>): void {
     if (message.kind === 'accept' && !this.#core.isMember) return;
-    // One's own word from before one was deposed.
+    // Ignore a message that this replica sent to itself before it stepped down.
     if (from === this.#core.self && !this.#isLeader) return;
     this.#yieldTo(message.ballot);
     const follows =
@@ -199,7 +206,7 @@ export class MultiPaxos<Value> {
     if (follows) this.#standing.heardLeader();
   }
 
-  /** A leader whose ballot is outbid leads no more, and a candidate need not go on. */
+  /** Steps down as leader, or abandons the election, if `ballot` is higher than this replica's. */
   #yieldTo(ballot: Ballot): void {
     const { ballot: candidate } = this.#standing;
     if (candidate !== undefined && compareBallots(ballot, candidate) > 0) this.#standing.refused();

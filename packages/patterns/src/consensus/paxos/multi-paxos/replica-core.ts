@@ -1,4 +1,4 @@
-/** The state that the parts of a replica share, and what it writes, sends and hands out. */
+/** The state shared by the roles of a replica, and the helpers that emit its effects. */
 
 import { assert, Instant } from '../../../base/index.ts';
 import { expectTime } from '../../../base/numbers.ts';
@@ -34,19 +34,19 @@ export class ReplicaCore<Value> {
   readonly self: NodeId;
   readonly log: SlotLog<Value>;
   readonly #backoff: Backoff;
-  /** Invariant: never falls. */
+  /** The highest ballot promised. Invariant: never decreases. */
   promised: Ballot;
-  /** Whom this replica last heard lead, itself included. */
+  /** The most recently seen leader, which may be this replica. */
   leader: NodeId | undefined;
   heardAt: Instant | undefined;
   ticket: number;
   now: Instant = Instant.of(0);
   out: MultiPaxosEffect<Value>[] = [];
   #rounds: Rounds;
-  /** All slots up to this one have been handed out. */
+  /** All slots up to this one have been emitted in `chosen` effects. */
   #emitted: number;
   #open: OpenPersist<Value> | undefined;
-  /** What the latest `persist` says of `chosen`. */
+  /** The value of `chosen` in the latest `persist` effect. */
   #writtenChosen: number;
 
   constructor(options: MultiPaxosOptions, image: MultiPaxosImage<Value>, rules: MultiPaxosRules) {
@@ -94,7 +94,7 @@ export class ReplicaCore<Value> {
     this.out = out;
   }
 
-  /** Hands out what became chosen, in order. The step's `persist` belongs to the driver from now on. */
+  /** Ends a step: emits the newly chosen entries, and finalises the step's `persist` effect. */
   end(): void {
     const { chosen } = this.log;
     if (chosen > this.#emitted) {
@@ -108,12 +108,15 @@ export class ReplicaCore<Value> {
     this.#open = undefined;
   }
 
-  /** By place, not by how many are held: what was accepted may be replaced, and what is missing before it filled in, or nothing would ever be chosen again. */
+  /**
+   * Whether a slot fits in memory. The limit is on the slot's position rather than on the count, so that a full log can
+   * still overwrite slots and fill gaps. Otherwise nothing more could be chosen.
+   */
   hasRoomFor(slot: number): boolean {
     return slot - this.log.first < this.options.slotsMax;
   }
 
-  /** What is in a snapshot need not be handed out any more. */
+  /** Skips emitting the slots up to `slot`, which a snapshot covers. */
   skipTo(slot: number): void {
     this.#emitted = Math.max(this.#emitted, slot);
   }
@@ -126,7 +129,7 @@ export class ReplicaCore<Value> {
     return this.#backoff.delayMs(failures, previousMs, this.options.random);
   }
 
-  /** A ballot that was never used, above all that were heard of. */
+  /** Returns an unused ballot that is higher than every ballot seen so far. */
   takeBallot(): Ballot {
     const before = this.#rounds.reserved;
     this.#rounds = takeRound(roundsBeyond(this.#rounds, this.promised.round), this.options.roundsPerWrite);
@@ -140,13 +143,13 @@ export class ReplicaCore<Value> {
 
   promise(ballot: Ballot): void {
     const order = compareBallots(ballot, this.promised);
-    assert(order >= 0, 'a promise is never taken back');
+    assert(order >= 0, 'the promised ballot must never decrease');
     if (order === 0) return;
     this.promised = ballot;
     this.persist();
   }
 
-  /** All that a step writes is one `persist`. */
+  /** Adds the record and these entries to the step's single `persist` effect. */
   persist(...entries: readonly SlotEntry<Value>[]): void {
     if (this.#open === undefined) {
       this.ticket += 1;
@@ -156,17 +159,19 @@ export class ReplicaCore<Value> {
     this.#open.entries.push(...entries);
   }
 
-  /** Now and then, so that a restart need not learn anew what is chosen: most of it is written along with other things. */
+  /**
+   * Persists `chosen` if no other write has, so that a restarted replica has less to learn again. Called on heartbeats.
+   */
   noteChosen(): void {
     if (this.log.chosen > this.#writtenChosen) this.persist();
   }
 
-  /** A message that binds nobody, and may leave at once. */
+  /** Sends a message immediately, without waiting for the disk. */
   send(to: NodeId, message: MultiPaxosMessage<Value>): void {
     this.out.push({ kind: 'send', to, message, after: 0 });
   }
 
-  /** A message that says what this replica's disk must still know after a crash. */
+  /** Sends a response once all writes so far are durable. Use it for responses that must remain true after a crash. */
   answer(to: NodeId, message: MultiPaxosMessage<Value>): void {
     this.out.push({ kind: 'send', to, message, after: this.rules.answerAfter(this.ticket) });
   }
@@ -176,7 +181,7 @@ function checkOptions(options: ReplicaCore<never>['options']): void {
   for (const name of Object.keys(DEFAULTS) as (keyof typeof DEFAULTS)[])
     if (!(options[name] > 0)) throw new RangeError(`${name} must be above 0, got ${options[name]}`);
   if (options.heartbeatIntervalMs >= options.electionTimeoutMs)
-    throw new RangeError('heartbeatIntervalMs must be below electionTimeoutMs, best a fifth of it');
+    throw new RangeError('heartbeatIntervalMs must be below electionTimeoutMs; about one fifth of it is recommended');
   if (options.aheadMax < options.windowMax)
     throw new RangeError(`aheadMax must be at least windowMax (${options.windowMax}), got ${options.aheadMax}`);
 }

@@ -1,6 +1,6 @@
 /**
- * The slots of one replica: what it has accepted in each, and up to where it knows what is chosen. Behind `chosen` slots may be missing; up to it none
- * is, but for those below `first`, which are in a snapshot.
+ * A replica's log: the value accepted in each slot, and the length of the chosen prefix. Slots after `chosen` may be
+ * missing. Slots from `first` to `chosen` are all present, and those below `first` are in a snapshot.
  *
  * Invariant: `first - 1 <= chosen`. O(1) per slot.
  */
@@ -13,7 +13,7 @@ export class SlotLog<Value> {
   readonly #slots = new Map<number, SlotEntry<Value>>();
   #first: number;
   #chosen: number;
-  /** The highest slot that ever held anything. */
+  /** The highest slot ever written. */
   #last = 0;
 
   constructor({ record, entries, applied }: MultiPaxosRestart<Value>) {
@@ -22,7 +22,7 @@ export class SlotLog<Value> {
     for (const each of entries) if (each.slot >= record.first) this.#put(each);
     for (let slot = record.first; slot <= record.chosen; slot++)
       assert(this.#slots.has(slot), `slot ${slot} is missing, though all up to ${record.chosen} are chosen`);
-    // What the state machine has consumed is chosen, but need not be what is held here: it counts as in a snapshot.
+    // Slots that the state machine has applied are chosen, but the stored values may be stale. Treat them as compacted.
     if (applied > this.#chosen) this.forget(applied);
   }
 
@@ -49,14 +49,14 @@ export class SlotLog<Value> {
     return accepted;
   }
 
-  /** The next slot is chosen, with what it holds. */
+  /** Marks the next slot as chosen with its current value. */
   advance(): void {
     const next = this.#chosen + 1;
     assert(this.#slots.has(next), `slot ${next} holds nothing that could be chosen`);
     this.#chosen = next;
   }
 
-  /** What was accepted behind `chosen`, from a slot on, in order. */
+  /** Returns the accepted but not yet chosen slots from `from` on, in order. */
   acceptedFrom(from: number): SlotEntry<Value>[] {
     const found: SlotEntry<Value>[] = [];
     for (let slot = Math.max(from, this.#chosen + 1); slot <= this.#last; slot++) {
@@ -66,7 +66,7 @@ export class SlotLog<Value> {
     return found;
   }
 
-  /** What is chosen from a slot on, in so many slots at most. */
+  /** Returns up to `countMax` chosen entries from slot `from` on. */
   chosenFrom(from: number, countMax: number = Number.POSITIVE_INFINITY): Entry<Value>[] {
     const found: Entry<Value>[] = [];
     for (let slot = from; slot <= this.#chosen && found.length < countMax; slot++)
@@ -74,7 +74,7 @@ export class SlotLog<Value> {
     return found;
   }
 
-  /** All slots up to `through` are in a snapshot. */
+  /** Discards the slots up to `through`, which a snapshot covers. */
   forget(through: number): void {
     for (let slot = this.#first; slot <= through; slot++) this.#slots.delete(slot);
     this.#first = Math.max(this.#first, through + 1);

@@ -1,7 +1,7 @@
 /**
- * Who leads: a replica that hears of no leader stands for election by beginning phase 1 with a higher ballot; whoever gets a phase-1 quorum leads. Two
- * that stand at the same time outbid each other; each waits for a random while that doubles. Nothing of this is needed for safety. Lamport, "Paxos Made
- * Simple", 2001, sections 2.4 and 3.
+ * Leader election. A replica that hears from no leader starts phase 1 with a higher ballot, and becomes the leader if a
+ * phase 1 quorum promises. Concurrent candidates preempt each other, so each retries with randomised exponential
+ * backoff. This affects only liveness, not safety. Lamport, "Paxos Made Simple", 2001, sections 2.4 and 3.
  */
 import type { Instant } from '../../../base/index.ts';
 import { type Ballot, type NodeId, sameBallot } from '../ballot.ts';
@@ -33,7 +33,7 @@ export class Standing<Value> {
     };
   }
 
-  /** Of the candidacy under way. */
+  /** The ballot of the election in progress, if any. */
   get ballot(): Ballot | undefined {
     return this.#candidacy?.ballot;
   }
@@ -42,12 +42,12 @@ export class Standing<Value> {
     return this.#standsAt;
   }
 
-  /** The first step of a life. */
+  /** Starts the election timer on the first step after a restart. */
   awake(): void {
     if (this.#standsAt === undefined && this.#core.isMember) this.#wait();
   }
 
-  /** A leader was heard. */
+  /** Abandons any election and resets the timer, after a message from a leader. */
   heardLeader(): void {
     this.#candidacy = undefined;
     this.#calm();
@@ -57,7 +57,7 @@ export class Standing<Value> {
   campaign(): void {
     const core = this.#core;
     if (!core.isMember) return;
-    // Who stands has given up its leader, and may promise itself.
+    // Forget the leader, so that stickiness does not stop this replica from promising its own ballot.
     core.leader = undefined;
     const ballot = core.takeBallot();
     const from = core.log.chosen + 1;
@@ -69,7 +69,7 @@ export class Standing<Value> {
       core.out.push({ kind: 'send', to, message: { kind: 'prepare', ballot, from }, after: core.ticket });
   }
 
-  /** Returns the candidacy that has succeeded. */
+  /** Records a promise. Returns the candidacy if it now has a phase 1 quorum. */
   promised(
     from: NodeId,
     { ballot, chosen, accepted }: Extract<MultiPaxosMessage<Value>, { readonly kind: 'promise' }>,
@@ -95,13 +95,13 @@ export class Standing<Value> {
     return won;
   }
 
-  /** The ballot was outbid. */
+  /** Abandons the election after its ballot was preempted, and backs off. */
   refused(): void {
     this.#candidacy = undefined;
     this.#standsAt = this.#core.after(this.#delayMs);
   }
 
-  /** No longer the leader. */
+  /** Restarts the election timer after this replica has stepped down. */
   deposed(): void {
     this.#wait();
   }
@@ -110,7 +110,7 @@ export class Standing<Value> {
     if (this.#standsAt !== undefined && this.#core.now >= this.#standsAt) this.campaign();
   }
 
-  /** Somebody leads: the next candidacy is a first one. */
+  /** Resets the backoff once there is a leader. */
   #calm(): void {
     this.#failures = 0;
     this.#delayMs = 0;

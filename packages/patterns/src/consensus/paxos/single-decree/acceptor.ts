@@ -1,11 +1,12 @@
 /**
- * The acceptor: the memory of Paxos. It promises, it accepts, and it never forgets either. Lamport, "Paxos Made Simple", 2001, section 2.2, phase 1 (b)
- * and 2 (b).
+ * The acceptor holds the durable state of Paxos: its promise and its accepted proposal. Lamport, "Paxos Made Simple",
+ * 2001, section 2.2, phases 1 (b) and 2 (b).
  *
- * Differs from the paper in that it answers what it must refuse, so that a proposer need not wait in vain (section 2.2 allows it), and that it
- * may be asked the same thing twice.
+ * It rejects requests explicitly, so that a proposer need not wait for a timeout (section 2.2 allows this), and it
+ * tolerates duplicate requests.
  *
- * Pure. Constant memory. An answer that speaks of what must not be forgotten waits for the disk: its `after` is the ticket of the latest `persist`.
+ * The class does no I/O and uses constant memory. A response that depends on durable state has the ticket of the latest
+ * `persist` as its `after`.
  */
 import type { Instant } from '../../../base/index.ts';
 import { type Accepted, type Ballot, compareBallots, NO_BALLOT, type NodeId, sameBallot } from '../ballot.ts';
@@ -13,9 +14,9 @@ import { PaxosRules } from '../rules.ts';
 import type { SendEffect } from '../send-effect.ts';
 import type { AcceptorAnswer, AcceptorRequest } from './messages.ts';
 
-/** All that an acceptor must keep on disk. Immutable. */
+/** An acceptor's durable state. Immutable. */
 export interface AcceptorState<Value> {
-  /** Invariant: never falls, and is not below `accepted.ballot`. */
+  /** Invariant: never decreases, and is at least `accepted.ballot`. */
   readonly promised: Ballot;
   readonly accepted: Accepted<Value> | undefined;
 }
@@ -23,9 +24,9 @@ export interface AcceptorState<Value> {
 export const NEW_ACCEPTOR: AcceptorState<never> = { promised: NO_BALLOT, accepted: undefined };
 
 export interface AcceptorOptions {
-  /** Who else hears of what is accepted. None by default: the proposer learns for all. */
+  /** Learners to notify of each acceptance, besides the proposer. Default: none. */
   readonly learners?: readonly NodeId[];
-  /** The latest ticket given out before, when one log serves several kernels. Default 0. */
+  /** The last ticket already issued, if several kernels share one write-ahead log. Default 0. */
   readonly ticket?: number;
 }
 
@@ -36,7 +37,7 @@ export interface AcceptorInput<Value> {
 }
 
 export type AcceptorEffect<Value> =
-  /** Make durable, in the order of tickets. Answers that name this ticket, or a later one, wait for it. */
+  /** Write to disk, in ticket order. Responses whose `after` is this ticket or a later one wait for it. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly state: AcceptorState<Value> }
   | SendEffect<AcceptorAnswer<Value>>;
 
@@ -46,7 +47,7 @@ export class Acceptor<Value> {
   #state: AcceptorState<Value>;
   #ticket: number;
 
-  /** `restart` is what the disk held. `rules` is for tests that break one. */
+  /** `restart` is the state recovered from disk. `rules` lets tests substitute a deliberately broken rule. */
   constructor(
     options: AcceptorOptions = {},
     restart: AcceptorState<Value> = NEW_ACCEPTOR,
@@ -62,7 +63,7 @@ export class Acceptor<Value> {
     return this.#state;
   }
 
-  /** The latest ticket given out. */
+  /** The last ticket issued. */
   get ticket(): number {
     return this.#ticket;
   }
@@ -99,7 +100,7 @@ export class Acceptor<Value> {
   }
 
   #answer(to: NodeId, message: AcceptorAnswer<Value>, out: AcceptorEffect<Value>[]): void {
-    // Also when nothing changed just now: what the answer speaks of may still be on its way to the disk.
+    // Wait for the latest write even if this step wrote nothing, since an earlier write may still be pending.
     out.push({ kind: 'send', to, message, after: this.#rules.answerAfter(this.#ticket) });
   }
 

@@ -1,8 +1,8 @@
 /**
- * The learner: finds out what was chosen by listening to acceptors. A value is chosen once a phase-2 quorum has accepted it under one ballot.
- * Lamport, "Paxos Made Simple", 2001, section 2.3.
+ * The learner discovers the chosen value from the acceptors' messages. A value is chosen once a phase 2 quorum has
+ * accepted it under the same ballot. Lamport, "Paxos Made Simple", 2001, section 2.3.
  *
- * Pure. O(acceptors) memory: of each acceptor only the latest ballot counts, since an acceptor moves upwards only.
+ * The class does no I/O. It uses O(acceptors) memory: an acceptor's ballot only increases, so only its latest is kept.
  */
 import type { Instant } from '../../../base/index.ts';
 import type { QuorumSystem } from '../../../quorum/index.ts';
@@ -16,7 +16,7 @@ export interface LearnerInput<Value> {
   readonly message: AcceptorAnswer<Value>;
 }
 
-/** Once. */
+/** Reports the chosen value. Emitted once. */
 export interface LearnerEffect<Value> {
   readonly kind: 'chosen';
   readonly value: Value;
@@ -28,7 +28,7 @@ export class Learner<Value> {
   #votes: ReadonlyMap<NodeId, Accepted<Value>>;
   #chosen: { readonly value: Value } | undefined;
 
-  /** `votes` is for tests that go on from a state. */
+  /** `votes` lets tests resume from a saved state. */
   constructor(
     quorums: QuorumSystem<NodeId>,
     votes: ReadonlyMap<NodeId, Accepted<Value>> = new Map(),
@@ -39,12 +39,12 @@ export class Learner<Value> {
     this.#rules = rules;
   }
 
-  /** Undefined until known. An object, so that a value may itself be undefined. */
+  /** The chosen value, or undefined until it is known. It is wrapped so that the value itself may be undefined. */
   get chosen(): { readonly value: Value } | undefined {
     return this.#chosen;
   }
 
-  /** What each acceptor was last heard to accept. */
+  /** The latest accepted proposal reported by each acceptor. */
   get votes(): ReadonlyMap<NodeId, Accepted<Value>> {
     return this.#votes;
   }

@@ -1,4 +1,4 @@
-/** What proposers, acceptors and learners of single-decree Paxos say to each other. Data only. */
+/** The messages between the proposers, acceptors and learners of single-decree Paxos. */
 import type { Accepted, Ballot } from '../ballot.ts';
 
 export type AcceptorRequest<Value> =
@@ -8,11 +8,11 @@ export type AcceptorRequest<Value> =
   | { readonly kind: 'accept'; readonly ballot: Ballot; readonly value: Value };
 
 export type AcceptorAnswer<Value> =
-  /** Phase 1 (b): no ballot below will be accepted any more; `accepted` is what was until now. */
+  /** Phase 1 (b): the acceptor will accept no lower ballot. `accepted` is its latest accepted proposal. */
   | { readonly kind: 'promise'; readonly ballot: Ballot; readonly accepted: Accepted<Value> | undefined }
   /** Phase 2 (b). */
   | { readonly kind: 'accepted'; readonly ballot: Ballot; readonly value: Value }
-  /** `ballot` is that of the request, `promised` the higher one that stands against it. A hint: nothing rests on it. */
+  /** The request's `ballot` was rejected because the acceptor promised a higher one. Safety does not depend on this. */
   | { readonly kind: 'rejected'; readonly ballot: Ballot; readonly promised: Ballot };
 
 export type SynodMessage<Value> = AcceptorRequest<Value> | AcceptorAnswer<Value>;

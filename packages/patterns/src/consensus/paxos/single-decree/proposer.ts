@@ -1,6 +1,7 @@
 /**
- * The proposer: gets one value chosen, its own or one that may already have been. Lamport, "Paxos Made Simple", 2001, sections 2.2 and 2.4; quorums
- * of the two phases may differ (Howard, Malkhi, Spiegelman, "Flexible Paxos", OPODIS 2016).
+ * The proposer gets one value chosen: its own, or one that may already have been chosen. Lamport, "Paxos Made Simple",
+ * 2001, sections 2.2 and 2.4. The two phases may use different quorums (Howard, Malkhi, Spiegelman, "Flexible Paxos",
+ * OPODIS 2016).
  *
  *          propose            phase-1 quorum           phase-2 quorum
  *     idle ------> preparing ---------------> accepting -------------> chosen
@@ -9,10 +10,10 @@
  *                    |  v                        |
  *                 backing-off <------------------+
  *
- * Two proposers can outbid each other forever (section 2.4); each therefore waits for a random while that doubles before it bids again. It
- * needs no leader to be safe, and with one only ever proposes.
+ * Two proposers can preempt each other forever (section 2.4), so each retries with randomised exponential backoff.
+ * Safety does not require a leader; a leader only avoids this contention.
  *
- * Pure. O(acceptors) per step.
+ * The class does no I/O. O(acceptors) per step.
  */
 
 import { assert, Instant, type RandomNumber } from '../../../base/index.ts';
@@ -26,30 +27,30 @@ import type { SendEffect } from '../send-effect.ts';
 import type { AcceptorAnswer, AcceptorRequest } from './messages.ts';
 
 export interface ProposerOptions {
-  /** A proposer for all time: an id whose disk was lost is never used again. */
+  /** The proposer's permanent id. It must not be reused after its disk is lost. */
   readonly self: NodeId;
   readonly quorums: QuorumSystem<NodeId>;
   /** Uniform in [0, 1). */
   readonly random: RandomNumber;
-  /** Without an answer, the question is repeated after so long. Default 100. */
+  /** How long to wait for a response before resending a request. Default 100. */
   readonly resendMs?: number;
-  /** After a ballot that was outbid. Default: full jitter, 20 ms doubling up to 2,000. */
+  /** The backoff after a ballot is preempted. Default: full jitter, from 20 ms doubling up to 2,000 ms. */
   readonly backoff?: BackoffOptions;
   /** Rounds reserved by one write to disk. Default 1. */
   readonly roundsPerWrite?: number;
 }
 
 export type ProposerInput<Value> =
-  /** The first value stands: a second while the first is under way, or after, changes nothing. */
+  /** Proposes a value. Only the first `propose` has any effect. */
   | { readonly kind: 'propose'; readonly value: Value }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: AcceptorAnswer<Value> }
   | { readonly kind: 'tick' };
 
 export type ProposerEffect<Value> =
-  /** Rounds up to this one may be used: make it durable, in the order of tickets. */
+  /** Write the reservation of all rounds up to `reservedRound` to disk, in ticket order. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly reservedRound: number }
   | SendEffect<AcceptorRequest<Value>>
-  /** Once. `value` need not be the one proposed here. */
+  /** Reports the chosen value, which may be another proposer's. Emitted once. */
   | { readonly kind: 'chosen'; readonly value: Value };
 
 interface Promised<Value> {
@@ -69,24 +70,24 @@ type Phase<Value> =
   | { readonly kind: 'backing-off' }
   | { readonly kind: 'chosen'; readonly value: Value };
 
-/** All that a proposer knows. Immutable; only `rounds.reserved` has to outlive a restart. */
+/** A proposer's immutable state. Only `rounds.reserved` must survive a restart. */
 export interface ProposerState<Value> {
   readonly rounds: Rounds;
-  /** An object, so that a value may itself be undefined. */
+  /** The value to propose. It is wrapped so that the value itself may be undefined. */
   readonly own: { readonly value: Value } | undefined;
   readonly phase: Phase<Value>;
-  /** Who has refused the ballot under way. */
+  /** The acceptors that have rejected the current ballot. */
   readonly refusedBy: readonly NodeId[];
-  /** Ballots in a row that came to nothing. */
+  /** The number of consecutive failed ballots. */
   readonly failures: number;
-  /** How long it waited, or waits, after the latest of them; 0 before the first. */
+  /** The backoff delay after the latest failure, or 0 if there was none. */
   readonly delayMs: number;
   readonly deadline: Instant | undefined;
-  /** The latest ticket given out. */
+  /** The last ticket issued. */
   readonly ticket: number;
 }
 
-/** The state of a proposer whose disk says that rounds up to `reservedRound` may have been used; 0 for a new one. */
+/** Returns a proposer's state after a restart, given the reservation found on disk (0 for a new proposer). */
 export function restartedProposer(reservedRound: number): ProposerState<never> {
   const rounds = roundsAfterRestart(reservedRound);
   return {
@@ -109,7 +110,7 @@ export class Proposer<Value> {
   readonly #rules: PaxosRules;
   #state: ProposerState<Value>;
 
-  /** `rules` is for tests that break one. */
+  /** `rules` lets tests substitute a deliberately broken rule. */
   constructor(
     options: ProposerOptions,
     restart: ProposerState<Value> = restartedProposer(0),
@@ -129,7 +130,7 @@ export class Proposer<Value> {
     return this.#state;
   }
 
-  /** When `tick` is next useful. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     return this.#state.deadline;
   }
@@ -151,7 +152,7 @@ export class Proposer<Value> {
   #answered(from: NodeId, message: AcceptorAnswer<Value>, now: Instant, out: ProposerEffect<Value>[]): void {
     const { phase } = this.#state;
     if (phase.kind !== 'preparing' && phase.kind !== 'accepting') return;
-    // An answer to an earlier ballot says nothing about this one.
+    // Ignore responses to earlier ballots, and from nodes that are not acceptors.
     if (!sameBallot(message.ballot, phase.ballot) || !this.#options.quorums.members.includes(from)) return;
     if (message.kind === 'rejected') this.#refused(from, message.promised, now);
     else if (message.kind === 'promise' && phase.kind === 'preparing')
@@ -202,7 +203,7 @@ export class Proposer<Value> {
     this.#become({ rounds: roundsBeyond(rounds, promised.round), refusedBy });
     const { quorums } = this.#options;
     const kind = phase.kind === 'preparing' ? 'read' : 'write';
-    // One who refuses does not matter while the others suffice: whoever outbid us may be gone.
+    // Ignore a rejection while a quorum is still possible: the competing proposer may have crashed.
     if (!quorums.isQuorum(kind, (member) => !refusedBy.includes(member))) this.#backOff(now);
   }
 
@@ -216,12 +217,12 @@ export class Proposer<Value> {
     const { deadline, phase, refusedBy } = this.#state;
     if (deadline === undefined || now < deadline) return;
     if (phase.kind !== 'preparing' && phase.kind !== 'accepting') return this.#prepare(now, out);
-    // The rest would have answered by now: only a higher ballot helps.
+    // The other acceptors have had time to respond, so only a higher ballot can succeed.
     if (refusedBy.length > 0) return this.#backOff(now);
     this.#ask(phase, now, out);
   }
 
-  /** Asks whoever has not answered under the ballot under way. */
+  /** Sends the current phase's request to the acceptors that have not responded, and schedules a resend. */
   #ask(
     phase: Extract<Phase<Value>, { kind: 'preparing' | 'accepting' }>,
     now: Instant,
