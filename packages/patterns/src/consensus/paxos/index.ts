@@ -27,11 +27,11 @@ export {
   shrinkSteps,
 } from './caspaxos/membership-change.ts';
 export type {
-  CollectorAnswer,
+  CollectorResponse,
   CollectorRequest,
-  ConfigureAnswer,
+  ConfigureResponse,
   ConfigureRequest,
-  RegisterAnswer,
+  RegisterResponse,
   RegisterRefusal,
   RegisterRequest,
   Tombstone,
@@ -89,7 +89,7 @@ export {
   NEW_ACCEPTOR,
 } from './single-decree/acceptor.ts';
 export { Learner, type LearnerEffect, type LearnerInput } from './single-decree/learner.ts';
-export type { AcceptorAnswer, AcceptorRequest, SynodMessage } from './single-decree/messages.ts';
+export type { AcceptorResponse, AcceptorRequest, SynodMessage } from './single-decree/messages.ts';
 export {
   Proposer,
   type ProposerEffect,
@@ -98,3 +98,4 @@ export {
   type ProposerState,
   restartedProposer,
 } from './single-decree/proposer.ts';
+export type { AcceptorAnswer, CollectorAnswer, ConfigureAnswer, RegisterAnswer } from './deprecated.ts';

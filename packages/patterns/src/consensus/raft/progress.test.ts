@@ -9,9 +9,9 @@ const progressFrom = (next: number): Progress =>
 
 test('in probe the place where the logs meet is sought until it is right before the next entry', () => {
   const peer = progressFrom(2);
-  expect(peer.unmet).toBe(true);
+  expect(peer.needsProbe).toBe(true);
   peer.accepted(1);
-  expect([peer.match, peer.next, peer.unmet]).toEqual([1, 2, false]);
+  expect([peer.match, peer.next, peer.needsProbe]).toEqual([1, 2, false]);
 });
 
 test('a late acceptance takes nothing back', () => {

@@ -16,22 +16,22 @@
 import { Instant } from '../../../base/index.ts';
 import { type NodeId, sameBallot } from '../ballot.ts';
 import { type Held, heldAfter } from './held.ts';
-import type { RegisterAnswer, RegisterRefusal, RegisterRequest } from './messages.ts';
+import type { RegisterResponse, RegisterRefusal, RegisterRequest } from './messages.ts';
 import type { ProposerCore } from './proposer-core.ts';
 import type { ReadyRegisters } from './ready-registers.ts';
-import type { Attempt, Change, ChangePhase, Proposed, RegisterFailure, Wanted } from './register-types.ts';
-import { Timetable } from './timetable.ts';
+import type { Attempt, Change, ChangePhase, Proposed, RegisterFailure, ChangeRequest } from './register-types.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
 
-type Answer<Value, Kind> = Extract<RegisterAnswer<Value>, { readonly kind: Kind }>;
+type Answer<Value, Kind> = Extract<RegisterResponse<Value>, { readonly kind: Kind }>;
 type Phase<Value, Kind> = Extract<ChangePhase<Value>, { readonly kind: Kind }>;
 
 export class Changes<Value> {
   readonly #core: ProposerCore<Value>;
   readonly #ready: ReadyRegisters<Value>;
-  readonly #underWay = new Map<string, Change<Value>>();
+  readonly #inFlight = new Map<string, Change<Value>>();
   /** FIFO queues of waiting changes, by register. `changesMax` limits these and the in-flight changes together. */
-  readonly #waiting = new Map<string, Wanted[]>();
-  readonly #timetable = new Timetable<string>();
+  readonly #waiting = new Map<string, ChangeRequest[]>();
+  readonly #deadlines = new DeadlineQueue<string>();
   #waitingCount = 0;
 
   constructor(core: ProposerCore<Value>, ready: ReadyRegisters<Value>) {
@@ -39,42 +39,42 @@ export class Changes<Value> {
     this.#ready = ready;
   }
 
-  restore(changes: readonly Change<Value>[], waiting: readonly Wanted[]): void {
+  restore(changes: readonly Change<Value>[], waiting: readonly ChangeRequest[]): void {
     for (const change of changes) this.#set(change);
-    for (const wanted of waiting) this.#wait(wanted);
+    for (const request of waiting) this.#wait(request);
   }
 
   get size(): number {
-    return this.#underWay.size + this.#waitingCount;
+    return this.#inFlight.size + this.#waitingCount;
   }
 
   get deadline(): Instant | undefined {
-    return this.#timetable.deadline;
+    return this.#deadlines.deadline;
   }
 
-  get underWay(): Iterable<Change<Value>> {
-    return this.#underWay.values();
+  get inFlight(): Iterable<Change<Value>> {
+    return this.#inFlight.values();
   }
 
-  get waiting(): Wanted[] {
+  get waiting(): ChangeRequest[] {
     return [...this.#waiting.values()].flat();
   }
 
-  want(wanted: Wanted): void {
-    if (this.#underWay.has(wanted.key)) this.#wait(wanted);
-    else this.#begin(wanted);
+  submit(request: ChangeRequest): void {
+    if (this.#inFlight.has(request.key)) this.#wait(request);
+    else this.#begin(request);
   }
 
-  #wait(wanted: Wanted): void {
-    const waiting = this.#waiting.get(wanted.key) ?? [];
-    waiting.push(wanted);
-    this.#waiting.set(wanted.key, waiting);
+  #wait(request: ChangeRequest): void {
+    const waiting = this.#waiting.get(request.key) ?? [];
+    waiting.push(request);
+    this.#waiting.set(request.key, waiting);
     this.#waitingCount += 1;
   }
 
-  #begin(wanted: Wanted): void {
+  #begin(request: ChangeRequest): void {
     const change: Change<Value> = {
-      ...wanted,
+      ...request,
       phase: { kind: 'backing-off' },
       proposals: [],
       refusedBy: [],
@@ -82,10 +82,10 @@ export class Changes<Value> {
       delayMs: 0,
       dueAt: this.#core.now,
     };
-    const ready = this.#ready.take(wanted.key);
+    const ready = this.#ready.take(request.key);
     // A sweep for garbage collection must not use the prepared ballot: it needs its own phase 1, so that the
     // tombstone's ballot is the only one that each acceptor knows.
-    if (ready === undefined || wanted.reach === 'everywhere') return this.#prepare(change);
+    if (ready === undefined || request.reach === 'everywhere') return this.#prepare(change);
     this.#apply(change, { ballot: ready.next, age: ready.age }, ready.accepted.value);
   }
 
@@ -96,7 +96,7 @@ export class Changes<Value> {
   }
 
   promised(from: NodeId, { key, ballot, accepted }: Answer<Value, 'promise'>): void {
-    const change = this.#underWay.get(key);
+    const change = this.#inFlight.get(key);
     if (change?.phase.kind !== 'preparing' || !sameBallot(change.phase.ballot, ballot)) return;
     const { phase } = change;
     if (phase.promises.some((promise) => promise.from === from)) return;
@@ -144,7 +144,7 @@ export class Changes<Value> {
   }
 
   applied(id: number, key: string, round: number, next: Value | undefined): void {
-    const change = this.#underWay.get(key);
+    const change = this.#inFlight.get(key);
     if (change?.id !== id || change.phase.kind !== 'applying' || change.phase.ballot.round !== round) return;
     const { ballot, before } = change.phase;
     const result = { ballot, value: next };
@@ -159,7 +159,7 @@ export class Changes<Value> {
   }
 
   accepted(from: NodeId, { key, ballot }: Answer<Value, 'accepted'>): void {
-    const change = this.#underWay.get(key);
+    const change = this.#inFlight.get(key);
     if (change?.phase.kind !== 'accepting' || !sameBallot(change.phase.ballot, ballot)) return;
     const { phase } = change;
     if (phase.acceptedBy.includes(from)) return;
@@ -185,7 +185,7 @@ export class Changes<Value> {
 
   rejected(from: NodeId, { key, ballot, why, promised }: Answer<Value, 'rejected'>): void {
     this.#core.saw(promised.round);
-    const change = this.#underWay.get(key);
+    const change = this.#inFlight.get(key);
     if (change === undefined) return;
     const { phase } = change;
     if ((phase.kind !== 'preparing' && phase.kind !== 'accepting') || !sameBallot(phase.ballot, ballot)) return;
@@ -208,7 +208,7 @@ export class Changes<Value> {
   }
 
   tick(): void {
-    for (const key of this.#timetable.takeDue(this.#core.now)) this.#due(this.#underWay.get(key)!);
+    for (const key of this.#deadlines.takeDue(this.#core.now)) this.#due(this.#inFlight.get(key)!);
   }
 
   #due(change: Change<Value>): void {
@@ -224,7 +224,7 @@ export class Changes<Value> {
   outdated(keys: readonly string[]): void {
     // Promises obtained at the previous age are no longer valid, so restart or fail each change.
     for (const key of keys) {
-      const change = this.#underWay.get(key);
+      const change = this.#inFlight.get(key);
       if (change === undefined) continue;
       if (this.#core.rules.outlivesErasure(change.proposals.length)) this.#restart(change);
       else this.#fail(change, 'deleted');
@@ -233,7 +233,7 @@ export class Changes<Value> {
 
   configured(): void {
     this.#ready.clear();
-    for (const change of [...this.#underWay.values()]) this.#restart(change);
+    for (const change of [...this.#inFlight.values()]) this.#restart(change);
   }
 
   #restart(change: Change<Value>): void {
@@ -269,8 +269,8 @@ export class Changes<Value> {
   }
 
   #end({ key }: Change<Value>): void {
-    this.#underWay.delete(key);
-    this.#timetable.clear(key);
+    this.#inFlight.delete(key);
+    this.#deadlines.clear(key);
     const waiting = this.#waiting.get(key);
     const next = waiting?.shift();
     if (next === undefined) return;
@@ -281,7 +281,7 @@ export class Changes<Value> {
 
   #set(change: Change<Value>): void {
     const { key, dueAt, giveUpAt } = change;
-    this.#underWay.set(key, change);
-    this.#timetable.set(key, Instant.of(Math.min(dueAt, giveUpAt)));
+    this.#inFlight.set(key, change);
+    this.#deadlines.set(key, Instant.of(Math.min(dueAt, giveUpAt)));
   }
 }

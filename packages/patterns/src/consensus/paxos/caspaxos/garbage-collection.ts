@@ -23,7 +23,7 @@
 import { assert, Instant } from '../../../base/index.ts';
 import { expectTime } from '../../../base/numbers.ts';
 import { compareBallots, type NodeId, showBallot } from '../ballot.ts';
-import type { CollectorAnswer, CollectorRequest, Tombstone } from './messages.ts';
+import type { CollectorResponse, CollectorRequest, Tombstone } from './messages.ts';
 
 export type CollectionStep = 'sweep' | 'outdate' | 'require-ages' | 'erase';
 
@@ -42,7 +42,7 @@ export type GarbageCollectionInput =
   | { readonly kind: 'start' }
   /** The result of `sweep`. `ballot` is undefined if the register has a value or was not written to all acceptors. */
   | { readonly kind: 'swept'; readonly key: string; readonly ballot: Tombstone['ballot'] | undefined }
-  | { readonly kind: 'message'; readonly from: NodeId; readonly message: CollectorAnswer }
+  | { readonly kind: 'message'; readonly from: NodeId; readonly message: CollectorResponse }
   | { readonly kind: 'tick' };
 
 export type GarbageCollectionEffect =
@@ -135,7 +135,7 @@ export class GarbageCollection {
     if (this.#state.sweeping.length === 0) this.#advance(now, out);
   }
 
-  #answered(from: NodeId, message: CollectorAnswer, now: Instant, out: GarbageCollectionEffect[]): void {
+  #answered(from: NodeId, message: CollectorResponse, now: Instant, out: GarbageCollectionEffect[]): void {
     const { answeredBy, ages, kept } = this.#state;
     if (message.run !== this.#run || !this.#asked.includes(from) || answeredBy.includes(from)) return;
     if (message.kind !== this.#answer) return;
@@ -149,14 +149,14 @@ export class GarbageCollection {
    * Sends the current step's request to the nodes that have not responded. The driver performs the sweep step itself.
    */
   #ask(now: Instant, out: GarbageCollectionEffect[]): void {
-    const message = this.#question();
+    const message = this.#request();
     if (message === undefined) return;
     this.#become({ deadline: Instant.add(now, this.#options.resendMs ?? 500) });
     for (const to of this.#asked)
       if (!this.#state.answeredBy.includes(to)) out.push({ kind: 'send', to, message, after: 0 });
   }
 
-  #question(): CollectorRequest | undefined {
+  #request(): CollectorRequest | undefined {
     const { step, tombstones, ages } = this.#state;
     const run = this.#run;
     switch (step) {
@@ -174,7 +174,7 @@ export class GarbageCollection {
     }
   }
 
-  get #answer(): CollectorAnswer['kind'] | undefined {
+  get #answer(): CollectorResponse['kind'] | undefined {
     const { step } = this.#state;
     if (step === 'outdate') return 'outdated';
     if (step === 'require-ages') return 'ages-required';

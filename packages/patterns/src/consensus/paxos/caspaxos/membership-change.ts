@@ -21,7 +21,7 @@ import { expectTime } from '../../../base/numbers.ts';
 import { majoritySize } from '../../../quorum/index.ts';
 import type { NodeId } from '../ballot.ts';
 import type { PhaseMembers, RegisterConfiguration } from './configuration.ts';
-import type { ConfigureAnswer, ConfigureRequest } from './messages.ts';
+import type { ConfigureResponse, ConfigureRequest } from './messages.ts';
 
 export type MembershipStep =
   | { readonly kind: 'configure'; readonly configuration: RegisterConfiguration }
@@ -86,7 +86,7 @@ export type MembershipChangeInput =
   | { readonly kind: 'start' }
   /** The result of `rescan`: a proposer with the current configuration has rewritten every register. */
   | { readonly kind: 'rescanned' }
-  | { readonly kind: 'message'; readonly from: NodeId; readonly message: ConfigureAnswer }
+  | { readonly kind: 'message'; readonly from: NodeId; readonly message: ConfigureResponse }
   | { readonly kind: 'tick' };
 
 export type MembershipChangeEffect =
@@ -148,7 +148,7 @@ export class MembershipChange {
     this.#begin(now, out);
   }
 
-  #configured(from: NodeId, { version }: ConfigureAnswer, now: Instant, out: MembershipChangeEffect[]): void {
+  #configured(from: NodeId, { version }: ConfigureResponse, now: Instant, out: MembershipChangeEffect[]): void {
     const { left, answeredBy } = this.#state;
     const [step] = left;
     if (step?.kind !== 'configure' || version < step.configuration.version) return;

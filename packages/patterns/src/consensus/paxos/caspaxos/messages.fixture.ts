@@ -1,11 +1,11 @@
 /** What the parts of small systems say to each other, what clients are told included. */
 import { type Ballot, showBallot } from '../ballot.ts';
 import type {
-  CollectorAnswer,
+  CollectorResponse,
   CollectorRequest,
-  ConfigureAnswer,
+  ConfigureResponse,
   ConfigureRequest,
-  RegisterAnswer,
+  RegisterResponse,
   RegisterRequest,
 } from './messages.ts';
 
@@ -18,11 +18,11 @@ export interface Ack {
 
 export type Message =
   | RegisterRequest<string>
-  | RegisterAnswer<string>
+  | RegisterResponse<string>
   | CollectorRequest
-  | CollectorAnswer
+  | CollectorResponse
   | ConfigureRequest
-  | ConfigureAnswer
+  | ConfigureResponse
   | Ack
   | { readonly kind: 'write everywhere' }
   | { readonly kind: 'written'; readonly ballot: Ballot | undefined }

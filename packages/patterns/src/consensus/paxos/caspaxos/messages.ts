@@ -25,7 +25,7 @@ export type RegisterRequest<Value> =
 export type RegisterRefusal = 'outbid' | 'outdated' | 'full';
 
 /** A response from an acceptor to a proposer. */
-export type RegisterAnswer<Value> =
+export type RegisterResponse<Value> =
   | {
       readonly kind: 'promise';
       readonly key: string;
@@ -64,7 +64,7 @@ export type CollectorRequest =
     }
   | { readonly kind: 'erase'; readonly run: string; readonly tombstones: readonly Tombstone[] };
 
-export type CollectorAnswer =
+export type CollectorResponse =
   | { readonly kind: 'outdated'; readonly run: string; readonly age: number }
   | { readonly kind: 'ages-required'; readonly run: string }
   /** `kept` lists the registers that have changed since the tombstone, and were not erased. */
@@ -76,7 +76,7 @@ export interface ConfigureRequest {
   readonly configuration: RegisterConfiguration;
 }
 
-export interface ConfigureAnswer {
+export interface ConfigureResponse {
   readonly kind: 'configured';
   readonly version: number;
 }

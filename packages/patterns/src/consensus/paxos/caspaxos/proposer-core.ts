@@ -4,7 +4,7 @@ import { Backoff } from '../../../resilience/backoff.ts';
 import type { Ballot, NodeId } from '../ballot.ts';
 import { type Rounds, roundsBeyond, takeRound } from '../rounds.ts';
 import { PhaseQuorum, type RegisterConfiguration } from './configuration.ts';
-import type { CollectorAnswer, ConfigureAnswer, RegisterRequest } from './messages.ts';
+import type { CollectorResponse, ConfigureResponse, RegisterRequest } from './messages.ts';
 import type { RegisterRules } from './register-rules.ts';
 import type { RegisterProposerEffect, RegisterProposerImage, RegisterProposerOptions } from './register-types.ts';
 
@@ -87,7 +87,7 @@ export class ProposerCore<Value> {
   }
 
   /** Section 3.1, step 2 (b): increments the age, and durably skips all rounds up to `round`. */
-  growOlder(round: number): void {
+  incrementAge(round: number): void {
     const rounds = roundsBeyond(this.#rounds, this.rules.roundToPass(round));
     this.#rounds = { last: rounds.last, reserved: Math.max(rounds.reserved, rounds.last) };
     this.age += 1;
@@ -108,7 +108,7 @@ export class ProposerCore<Value> {
     this.out.push({ kind: 'persist', ticket, record });
   }
 
-  send(to: NodeId, message: RegisterRequest<Value> | CollectorAnswer | ConfigureAnswer): void {
+  send(to: NodeId, message: RegisterRequest<Value> | CollectorResponse | ConfigureResponse): void {
     this.out.push({ kind: 'send', to, message, after: this.ticket });
   }
 }

@@ -8,17 +8,17 @@ import { Instant } from '../../../base/index.ts';
 import { type Accepted, type NodeId, sameBallot } from '../ballot.ts';
 import type { Changes } from './changes.ts';
 import type { Held } from './held.ts';
-import type { RegisterAnswer } from './messages.ts';
+import type { RegisterResponse } from './messages.ts';
 import type { ProposerCore } from './proposer-core.ts';
 import type { Promised, Query } from './register-types.ts';
-import { Timetable } from './timetable.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
 
 export class QuickReads<Value> {
   readonly #core: ProposerCore<Value>;
   readonly #changes: Changes<Value>;
   /** Pending reads by id. `changesMax` limits reads and changes together. */
   readonly #queries = new Map<number, Query<Value>>();
-  readonly #timetable = new Timetable<number>();
+  readonly #deadlines = new DeadlineQueue<number>();
 
   constructor(core: ProposerCore<Value>, changes: Changes<Value>) {
     this.#core = core;
@@ -34,7 +34,7 @@ export class QuickReads<Value> {
   }
 
   get deadline(): Instant | undefined {
-    return this.#timetable.deadline;
+    return this.#deadlines.deadline;
   }
 
   get all(): Iterable<Query<Value>> {
@@ -46,7 +46,7 @@ export class QuickReads<Value> {
     this.#ask({ id, key, answers: [], dueAt: core.now, giveUpAt: core.after(core.changeMs) });
   }
 
-  answered(from: NodeId, { id, key, accepted }: Extract<RegisterAnswer<Value>, { readonly kind: 'queried' }>): void {
+  answered(from: NodeId, { id, key, accepted }: Extract<RegisterResponse<Value>, { readonly kind: 'queried' }>): void {
     const query = this.#queries.get(id);
     if (query?.key !== key || query.answers.some((answer) => answer.from === from)) return;
     const answers = [...query.answers, { from, accepted }];
@@ -67,7 +67,7 @@ export class QuickReads<Value> {
 
   tick(): void {
     const core = this.#core;
-    for (const id of this.#timetable.takeDue(core.now)) {
+    for (const id of this.#deadlines.takeDue(core.now)) {
       const query = this.#queries.get(id)!;
       if (core.now >= query.giveUpAt) {
         this.#end(id);
@@ -109,18 +109,18 @@ export class QuickReads<Value> {
 
   #fallBack({ id, key, giveUpAt }: Query<Value>): void {
     this.#end(id);
-    this.#changes.want({ id, key, kind: 'read', reach: 'quorum', giveUpAt });
+    this.#changes.submit({ id, key, kind: 'read', reach: 'quorum', giveUpAt });
   }
 
   #end(id: number): void {
     this.#queries.delete(id);
-    this.#timetable.clear(id);
+    this.#deadlines.clear(id);
   }
 
   #set(query: Query<Value>): void {
     const { id, dueAt, giveUpAt } = query;
     this.#queries.set(id, query);
-    this.#timetable.set(id, Instant.of(Math.min(dueAt, giveUpAt)));
+    this.#deadlines.set(id, Instant.of(Math.min(dueAt, giveUpAt)));
   }
 }
 

@@ -11,9 +11,9 @@ import type { SendEffect } from '../send-effect.ts';
 import { type AcceptorState, NEW_ACCEPTOR } from '../single-decree/acceptor.ts';
 import type { Held } from './held.ts';
 import type {
-  CollectorAnswer,
+  CollectorResponse,
   CollectorRequest,
-  RegisterAnswer,
+  RegisterResponse,
   RegisterRefusal,
   RegisterRequest,
 } from './messages.ts';
@@ -52,7 +52,7 @@ export type RegisterWrite<Value> =
 export type RegisterAcceptorEffect<Value> =
   /** Write to disk, in ticket order. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly write: RegisterWrite<Value> }
-  | SendEffect<RegisterAnswer<Value> | CollectorAnswer>;
+  | SendEffect<RegisterResponse<Value> | CollectorResponse>;
 
 type Message<Value, Kind> = Extract<RegisterAcceptorMessage<Value>, { readonly kind: Kind }>;
 
@@ -179,7 +179,7 @@ export class RegisterAcceptor<Value> {
   }
 
   /** Responds once the latest write is durable. Even if this step wrote nothing, an earlier write may be pending. */
-  #answer(to: NodeId, message: RegisterAnswer<Value> | CollectorAnswer): void {
+  #answer(to: NodeId, message: RegisterResponse<Value> | CollectorResponse): void {
     this.#out.push({ kind: 'send', to, message, after: this.#rules.answerAfter(this.#ticket) });
   }
 

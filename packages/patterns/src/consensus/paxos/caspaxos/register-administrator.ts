@@ -17,7 +17,7 @@ import {
   type MembershipChangeInput,
   type MembershipStep,
 } from './membership-change.ts';
-import type { CollectorAnswer, CollectorRequest, ConfigureAnswer, ConfigureRequest, Tombstone } from './messages.ts';
+import type { CollectorResponse, CollectorRequest, ConfigureResponse, ConfigureRequest, Tombstone } from './messages.ts';
 
 export interface RegisterAdministratorOptions {
   /** Every proposer in the system. Omitting one is unsafe. */
@@ -99,7 +99,7 @@ export class RegisterAdministrator implements Disposable {
     });
   }
 
-  receive(from: NodeId, message: CollectorAnswer | ConfigureAnswer): void {
+  receive(from: NodeId, message: CollectorResponse | ConfigureResponse): void {
     if (this.#task !== undefined) this.#step(this.#task.kernel, { kind: 'message', from, message } as AnyInput);
   }
 

@@ -84,7 +84,7 @@ export class RegisterProposer<Value> {
       record: { reservedRound: rounds.reserved, age, configuration },
       rounds,
       ticket,
-      changes: [...this.#changes.underWay],
+      changes: [...this.#changes.inFlight],
       waiting: this.#changes.waiting,
       ready: [...this.#ready.all],
       queries: [...this.#reads.all],
@@ -99,9 +99,9 @@ export class RegisterProposer<Value> {
     core.out = out;
     switch (input.kind) {
       case 'change':
-        return this.#want(input.id, input.key, 'change', 'quorum');
+        return this.#submit(input.id, input.key, 'change', 'quorum');
       case 'identity':
-        return this.#want(input.id, input.key, 'identity', input.reach);
+        return this.#submit(input.id, input.key, 'identity', input.reach);
       case 'read':
         if (this.#hasRoom(input.id)) this.#reads.begin(input.id, input.key);
         return;
@@ -115,9 +115,9 @@ export class RegisterProposer<Value> {
     }
   }
 
-  #want(id: number, key: string, kind: 'change' | 'identity', reach: Reach): void {
+  #submit(id: number, key: string, kind: 'change' | 'identity', reach: Reach): void {
     const core = this.#core;
-    if (this.#hasRoom(id)) this.#changes.want({ id, key, kind, reach, giveUpAt: core.after(core.changeMs) });
+    if (this.#hasRoom(id)) this.#changes.submit({ id, key, kind, reach, giveUpAt: core.after(core.changeMs) });
   }
 
   #hasRoom(id: number): boolean {
@@ -149,14 +149,14 @@ export class RegisterProposer<Value> {
     const core = this.#core;
     if (run !== this.#outdatedBy) {
       this.#outdatedBy = run;
-      core.growOlder(round);
+      core.incrementAge(round);
       this.#changes.outdated(keys);
       this.#reads.outdated(keys);
     }
     core.send(from, { kind: 'outdated', run, age: core.age });
   }
 
-  #beginAnew(): void {
+  #restartPending(): void {
     this.#changes.configured();
     this.#reads.configured();
   }
@@ -165,7 +165,7 @@ export class RegisterProposer<Value> {
     const core = this.#core;
     if (configuration.version > core.configuration.version) {
       core.configure(configuration);
-      if (!core.rules.outlivesConfiguration()) this.#beginAnew();
+      if (!core.rules.outlivesConfiguration()) this.#restartPending();
     }
     core.send(from, { kind: 'configured', version: core.configuration.version });
   }

@@ -2,7 +2,7 @@
 import { Instant } from '../../../base/index.ts';
 import type { NodeId } from '../ballot.ts';
 import { DurableOutbox } from './durable-outbox.ts';
-import type { CollectorAnswer, RegisterAnswer } from './messages.ts';
+import type { CollectorResponse, RegisterResponse } from './messages.ts';
 import {
   RegisterAcceptor,
   type RegisterAcceptorEffect,
@@ -18,7 +18,7 @@ export interface RegisterServerOptions<Value> extends RegisterAcceptorOptions {
    * must be shut down.
    */
   readonly write: (batch: readonly RegisterWrite<Value>[]) => Promise<void>;
-  readonly send: (to: NodeId, message: RegisterAnswer<Value> | CollectorAnswer) => void;
+  readonly send: (to: NodeId, message: RegisterResponse<Value> | CollectorResponse) => void;
   readonly failed: (reason: unknown) => void;
   /** The state recovered from disk. Default: empty. */
   readonly restart?: RegisterAcceptorRestart<Value>;

@@ -7,11 +7,11 @@ import type { SendEffect } from '../send-effect.ts';
 import type { RegisterConfiguration } from './configuration.ts';
 import type { Held } from './held.ts';
 import type {
-  CollectorAnswer,
+  CollectorResponse,
   CollectorRequest,
-  ConfigureAnswer,
+  ConfigureResponse,
   ConfigureRequest,
-  RegisterAnswer,
+  RegisterResponse,
   RegisterRequest,
 } from './messages.ts';
 
@@ -69,7 +69,7 @@ export type RegisterProposerInput<Value> =
       readonly kind: 'message';
       readonly from: NodeId;
       readonly message:
-        | RegisterAnswer<Value>
+        | RegisterResponse<Value>
         | Extract<CollectorRequest, { readonly kind: 'outdate' }>
         | ConfigureRequest;
     }
@@ -83,7 +83,7 @@ export type RegisterFailure = 'contended' | 'timed-out' | 'deleted' | 'full' | '
 export type RegisterProposerEffect<Value> =
   /** Write to disk, in ticket order. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly record: RegisterProposerRecord }
-  | SendEffect<RegisterRequest<Value> | CollectorAnswer | ConfigureAnswer>
+  | SendEffect<RegisterRequest<Value> | CollectorResponse | ConfigureResponse>
   /**
    * Call the change function and report `applied`. This may recur with another `round`, so the function must depend
    * only on `current`.
@@ -166,7 +166,7 @@ export interface Change<Value> {
 }
 
 /** A requested change that has not started yet. */
-export type Wanted = Pick<Change<never>, 'id' | 'key' | 'kind' | 'reach' | 'giveUpAt'>;
+export type ChangeRequest = Pick<Change<never>, 'id' | 'key' | 'kind' | 'reach' | 'giveUpAt'>;
 
 /** A register whose next ballot is already promised, and the proposal accepted together with that promise. */
 export interface Ready<Value> {
@@ -191,7 +191,7 @@ export interface RegisterProposerImage<Value> {
   readonly rounds: Rounds;
   readonly ticket: number;
   readonly changes: readonly Change<Value>[];
-  readonly waiting: readonly Wanted[];
+  readonly waiting: readonly ChangeRequest[];
   readonly ready: readonly Ready<Value>[];
   readonly queries: readonly Query<Value>[];
   /** The id of the garbage collection that last incremented the proposer's age. */

@@ -6,7 +6,7 @@ import { type Accepted, type Ballot, NodeId } from '../ballot.ts';
 import { majorityConfiguration } from './configuration.ts';
 import type { Held } from './held.ts';
 import { growthSteps } from './membership-change.ts';
-import type { RegisterAnswer, RegisterRequest } from './messages.ts';
+import type { RegisterResponse, RegisterRequest } from './messages.ts';
 import { RegisterAcceptor, type RegisterAcceptorEffect } from './register-acceptor.ts';
 import { newRegisterProposer } from './register-proposer.ts';
 import { Cluster, ids, members } from './registers.fixture.ts';
@@ -336,7 +336,7 @@ test('with a transport that answers at once, thousands of calls that wait for ea
         out,
       );
       for (const effect of out.splice(0))
-        if (effect.kind === 'send') registers.receive(to, effect.message as RegisterAnswer<number>);
+        if (effect.kind === 'send') registers.receive(to, effect.message as RegisterResponse<number>);
     },
   });
   const results = await Promise.all(Array.from({ length: 4_000 }, () => registers.change('x', increment)));

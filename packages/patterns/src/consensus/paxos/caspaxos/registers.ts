@@ -10,7 +10,7 @@ import { firstToken } from '../../raft/follower-reads.ts';
 import type { NodeId } from '../ballot.ts';
 import type { RegisterConfiguration } from './configuration.ts';
 import { DurableOutbox } from './durable-outbox.ts';
-import type { CollectorAnswer, ConfigureAnswer, RegisterRequest, Tombstone } from './messages.ts';
+import type { CollectorResponse, ConfigureResponse, RegisterRequest, Tombstone } from './messages.ts';
 import { RegisterError } from './register-error.ts';
 import { RegisterProposer, restartedRegisterProposer } from './register-proposer.ts';
 import type {
@@ -29,7 +29,7 @@ export interface RegistersOptions<Value> extends RegisterProposerOptions {
   /** Makes the record durable. Never called concurrently. If it rejects, all calls fail and the proposer must stop. */
   readonly save: (record: RegisterProposerRecord) => Promise<void>;
   /** Sends a message. The transport may lose, duplicate and reorder messages. Pass responses to `receive`. */
-  readonly send: (to: NodeId, message: RegisterRequest<Value> | CollectorAnswer | ConfigureAnswer) => void;
+  readonly send: (to: NodeId, message: RegisterRequest<Value> | CollectorResponse | ConfigureResponse) => void;
 }
 
 type Ended<Value> = Extract<

@@ -19,7 +19,7 @@ export class Accepting<Value> {
   }
 
   /** Leader stickiness: whether to ignore this candidate because another leader was heard from recently. */
-  isLoyal(candidate: NodeId): boolean {
+  isSticky(candidate: NodeId): boolean {
     const { leader, heardAt, now, options } = this.#core;
     if (heardAt === undefined || leader === undefined || leader === candidate) return false;
     return now - heardAt < options.loyaltyMs;

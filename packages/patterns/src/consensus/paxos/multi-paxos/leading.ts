@@ -11,7 +11,7 @@ import { Instant } from '../../../base/index.ts';
 import { type Ballot, type NodeId, sameBallot } from '../ballot.ts';
 import type { Learning } from './learning.ts';
 import type { Entry, MultiPaxosMessage } from './messages.ts';
-import type { Candidacy, InFlight, MultiPaxosFailure, Reign } from './multi-paxos-types.ts';
+import type { Candidacy, InFlight, MultiPaxosFailure, LeaderState } from './multi-paxos-types.ts';
 import type { ReplicaCore } from './replica-core.ts';
 
 type Message<Value, Kind> = Extract<MultiPaxosMessage<Value>, { readonly kind: Kind }>;
@@ -27,9 +27,9 @@ export class Leading<Value> {
   #heardFrom = new Map<NodeId, Instant>();
   /** Proposals by slot, in ascending order. At most `windowMax`. */
   #inFlight = new Map<number, InFlight<Value>>();
-  #backlog: Reign<Value>['backlog'] = [];
+  #backlog: LeaderState<Value>['backlog'] = [];
 
-  constructor(core: ReplicaCore<Value>, learning: Learning<Value>, reign: Reign<Value> | undefined) {
+  constructor(core: ReplicaCore<Value>, learning: Learning<Value>, reign: LeaderState<Value> | undefined) {
     this.#core = core;
     this.#learning = learning;
     if (reign === undefined) return;
@@ -41,7 +41,7 @@ export class Leading<Value> {
     for (const each of reign.inFlight) this.#inFlight.set(each.slot, each);
   }
 
-  get image(): Reign<Value> | undefined {
+  get image(): LeaderState<Value> | undefined {
     if (this.#ballot === undefined) return undefined;
     return {
       ballot: this.#ballot,
@@ -116,7 +116,7 @@ export class Leading<Value> {
 
   #refill(): void {
     while (this.#backlog.length > 0 && this.#inFlight.size < this.#core.options.windowMax) {
-      const [{ slot, entry }, ...rest] = this.#backlog as [Reign<Value>['backlog'][number]];
+      const [{ slot, entry }, ...rest] = this.#backlog as [LeaderState<Value>['backlog'][number]];
       this.#backlog = rest;
       this.#put(slot, entry, undefined);
     }

@@ -13,7 +13,7 @@ import type { ReplicaCore } from './replica-core.ts';
 type Message<Value, Kind> = Extract<MultiPaxosMessage<Value>, { readonly kind: Kind }>;
 
 /** How many times every member is asked without progress before a leader that is catching up steps down. */
-const ROUNDS_IN_VAIN = 2;
+const STALLED_ROUNDS_MAX = 2;
 
 export class Learning<Value> {
   readonly #core: ReplicaCore<Value>;
@@ -33,9 +33,9 @@ export class Learning<Value> {
   }
 
   /** Whether catch-up has stalled, which suggests that the replicas with the missing slots are down. */
-  get isInVain(): boolean {
+  get isStalled(): boolean {
     const { members } = this.#core.options.quorums;
-    return this.#catchUp !== undefined && this.#catchUp.inVain >= ROUNDS_IN_VAIN * members.length;
+    return this.#catchUp !== undefined && this.#catchUp.inVain >= STALLED_ROUNDS_MAX * members.length;
   }
 
   /** Handles the announcement by the leader of `ballot` that all slots up to `through` are chosen. */
@@ -90,7 +90,7 @@ export class Learning<Value> {
       log.advance();
     }
     const through = Math.max(chosen, this.#catchUp?.through ?? 0);
-    if (log.chosen > before) this.#notInVain();
+    if (log.chosen > before) this.#resetStall();
     // If the sender helped and has more, ask it again immediately. Otherwise the resend timer tries another replica.
     if (log.chosen > before && log.chosen < chosen) this.#catchUp = undefined;
     this.ask(by, through);
@@ -98,7 +98,7 @@ export class Learning<Value> {
 
   forgotten(by: NodeId, { first }: Message<Value, 'forgotten'>): void {
     if (first <= this.#core.log.chosen + 1) return;
-    this.#notInVain();
+    this.#resetStall();
     this.#core.out.push({ kind: 'snapshot-needed', from: by, first });
   }
 
@@ -112,7 +112,7 @@ export class Learning<Value> {
     this.ask(core.self, through);
   }
 
-  #notInVain(): void {
+  #resetStall(): void {
     if (this.#catchUp !== undefined) this.#catchUp = { ...this.#catchUp, inVain: 0 };
   }
 

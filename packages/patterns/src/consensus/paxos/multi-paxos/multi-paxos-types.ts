@@ -139,7 +139,7 @@ export interface InFlight<Value> {
   readonly sentAt: Instant;
 }
 
-export interface Reign<Value> {
+export interface LeaderState<Value> {
   readonly ballot: Ballot;
   /** The next free slot. */
   readonly next: number;
@@ -172,6 +172,6 @@ export interface MultiPaxosImage<Value> extends MultiPaxosRestart<Value> {
   /** The backoff delay to use if the latest election fails, or 0 before the first. */
   readonly delayMs: number;
   readonly candidacy: Candidacy<Value> | undefined;
-  readonly reign: Reign<Value> | undefined;
+  readonly reign: LeaderState<Value> | undefined;
   readonly catchUp: CatchUp | undefined;
 }

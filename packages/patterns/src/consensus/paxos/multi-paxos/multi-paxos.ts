@@ -32,7 +32,7 @@ import type {
   MultiPaxosRole,
 } from './multi-paxos-types.ts';
 import { ReplicaCore } from './replica-core.ts';
-import { Standing } from './standing.ts';
+import { Election } from './election.ts';
 
 /** The initial durable state of a new replica. */
 export const NEW_REPLICA: MultiPaxosRestart<never> = {
@@ -63,8 +63,8 @@ export class MultiPaxos<Value> {
   readonly #learning: Learning<Value>;
   readonly #accepting: Accepting<Value>;
   readonly #leading: Leading<Value>;
-  readonly #standing: Standing<Value>;
-  #shown: { readonly role: MultiPaxosRole; readonly leader: NodeId | undefined };
+  readonly #election: Election<Value>;
+  #reported: { readonly role: MultiPaxosRole; readonly leader: NodeId | undefined };
 
   /**
    * Creates a replica. `rules` lets tests substitute a deliberately broken rule.
@@ -81,8 +81,8 @@ export class MultiPaxos<Value> {
     this.#learning = new Learning(this.#core, image.catchUp);
     this.#accepting = new Accepting(this.#core, this.#learning);
     this.#leading = new Leading(this.#core, this.#learning, image.reign);
-    this.#standing = new Standing(this.#core, image);
-    this.#shown = { role: this.role, leader: this.#core.leader };
+    this.#election = new Election(this.#core, image);
+    this.#reported = { role: this.role, leader: this.#core.leader };
   }
 
   get #isLeader(): boolean {
@@ -91,7 +91,7 @@ export class MultiPaxos<Value> {
 
   get role(): MultiPaxosRole {
     if (this.#isLeader) return 'leader';
-    return this.#standing.ballot === undefined ? 'follower' : 'candidate';
+    return this.#election.ballot === undefined ? 'follower' : 'candidate';
   }
 
   /** A snapshot of the replica's whole state, for inspection or for constructing a copy. O(slots). */
@@ -108,7 +108,7 @@ export class MultiPaxos<Value> {
       ticket,
       leader,
       heardAt,
-      ...this.#standing.image,
+      ...this.#election.image,
       reign,
       catchUp,
     };
@@ -116,7 +116,7 @@ export class MultiPaxos<Value> {
 
   /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
-    const own = this.#isLeader ? this.#leading.deadline : this.#standing.deadline;
+    const own = this.#isLeader ? this.#leading.deadline : this.#election.deadline;
     const { deadline: learning } = this.#learning;
     return own === undefined || (learning !== undefined && learning < own) ? learning : own;
   }
@@ -124,11 +124,11 @@ export class MultiPaxos<Value> {
   step(input: MultiPaxosInput<Value>, now: Instant, out: MultiPaxosEffect<Value>[]): void {
     const core = this.#core;
     core.begin(now, out);
-    this.#standing.awake();
+    this.#election.startTimer();
     this.#handle(input);
     this.#leading.advance();
     core.end();
-    this.#show();
+    this.#reportRole();
   }
 
   #handle(input: MultiPaxosInput<Value>): void {
@@ -145,7 +145,7 @@ export class MultiPaxos<Value> {
       case 'install':
         return this.#learning.install(input.through);
       case 'campaign':
-        if (!this.#isLeader) this.#standing.campaign();
+        if (!this.#isLeader) this.#election.campaign();
         return;
       case 'tick':
         return this.#tick();
@@ -154,8 +154,8 @@ export class MultiPaxos<Value> {
 
   #tick(): void {
     this.#learning.tick();
-    if (!this.#isLeader) return this.#standing.tick();
-    if (this.#leading.hasQuorum && !this.#learning.isInVain) this.#leading.tick();
+    if (!this.#isLeader) return this.#election.tick();
+    if (this.#leading.hasQuorum && !this.#learning.isStalled) this.#leading.tick();
     else this.#depose();
   }
 
@@ -164,7 +164,7 @@ export class MultiPaxos<Value> {
       case 'prepare':
         return this.#prepare(from, message);
       case 'promise': {
-        const won = this.#standing.promised(from, message);
+        const won = this.#election.promised(from, message);
         if (won !== undefined) this.#leading.begin(won);
         return;
       }
@@ -188,7 +188,7 @@ export class MultiPaxos<Value> {
   }
 
   #prepare(from: NodeId, message: Extract<MultiPaxosMessage<Value>, { readonly kind: 'prepare' }>): void {
-    if (!this.#core.isMember || this.#accepting.isLoyal(from)) return;
+    if (!this.#core.isMember || this.#accepting.isSticky(from)) return;
     // Leader stickiness also applies to the leader itself, as long as it has a quorum.
     if (this.#isLeader && this.#leading.hasQuorum && this.#core.options.loyaltyMs > 0) return;
     this.#accepting.prepare(from, message);
@@ -203,13 +203,13 @@ export class MultiPaxos<Value> {
     this.#yieldTo(message.ballot);
     const follows =
       message.kind === 'accept' ? this.#accepting.accept(from, message) : this.#accepting.heartbeat(from, message);
-    if (follows) this.#standing.heardLeader();
+    if (follows) this.#election.heardLeader();
   }
 
   /** Steps down as leader, or abandons the election, if `ballot` is higher than this replica's. */
   #yieldTo(ballot: Ballot): void {
-    const { ballot: candidate } = this.#standing;
-    if (candidate !== undefined && compareBallots(ballot, candidate) > 0) this.#standing.refused();
+    const { ballot: candidate } = this.#election;
+    if (candidate !== undefined && compareBallots(ballot, candidate) > 0) this.#election.refused();
     const { ballot: own } = this.#leading;
     if (own !== undefined && compareBallots(ballot, own) > 0) this.#depose();
   }
@@ -217,14 +217,14 @@ export class MultiPaxos<Value> {
   #depose(): void {
     this.#core.leader = undefined;
     this.#leading.end();
-    this.#standing.deposed();
+    this.#election.deposed();
   }
 
-  #show(): void {
+  #reportRole(): void {
     const { role } = this;
     const { leader } = this.#core;
-    if (role === this.#shown.role && leader === this.#shown.leader) return;
-    this.#shown = { role, leader };
+    if (role === this.#reported.role && leader === this.#reported.leader) return;
+    this.#reported = { role, leader };
     this.#core.out.push({ kind: 'role', role, leader });
   }
 }

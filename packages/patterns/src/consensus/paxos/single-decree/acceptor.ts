@@ -12,7 +12,7 @@ import type { Instant } from '../../../base/index.ts';
 import { type Accepted, type Ballot, compareBallots, NO_BALLOT, type NodeId, sameBallot } from '../ballot.ts';
 import { PaxosRules } from '../rules.ts';
 import type { SendEffect } from '../send-effect.ts';
-import type { AcceptorAnswer, AcceptorRequest } from './messages.ts';
+import type { AcceptorResponse, AcceptorRequest } from './messages.ts';
 
 /** An acceptor's durable state. Immutable. */
 export interface AcceptorState<Value> {
@@ -39,7 +39,7 @@ export interface AcceptorInput<Value> {
 export type AcceptorEffect<Value> =
   /** Write to disk, in ticket order. Responses whose `after` is this ticket or a later one wait for it. */
   | { readonly kind: 'persist'; readonly ticket: number; readonly state: AcceptorState<Value> }
-  | SendEffect<AcceptorAnswer<Value>>;
+  | SendEffect<AcceptorResponse<Value>>;
 
 export class Acceptor<Value> {
   readonly #learners: readonly NodeId[];
@@ -99,7 +99,7 @@ export class Acceptor<Value> {
     out.push({ kind: 'persist', ticket: this.#ticket, state });
   }
 
-  #answer(to: NodeId, message: AcceptorAnswer<Value>, out: AcceptorEffect<Value>[]): void {
+  #answer(to: NodeId, message: AcceptorResponse<Value>, out: AcceptorEffect<Value>[]): void {
     // Wait for the latest write even if this step wrote nothing, since an earlier write may still be pending.
     out.push({ kind: 'send', to, message, after: this.#rules.answerAfter(this.#ticket) });
   }

@@ -8,12 +8,12 @@ import type { Instant } from '../../../base/index.ts';
 import type { QuorumSystem } from '../../../quorum/index.ts';
 import { type Accepted, compareBallots, type NodeId, sameBallot } from '../ballot.ts';
 import { PaxosRules } from '../rules.ts';
-import type { AcceptorAnswer } from './messages.ts';
+import type { AcceptorResponse } from './messages.ts';
 
 export interface LearnerInput<Value> {
   readonly kind: 'message';
   readonly from: NodeId;
-  readonly message: AcceptorAnswer<Value>;
+  readonly message: AcceptorResponse<Value>;
 }
 
 /** Reports the chosen value. Emitted once. */

@@ -7,7 +7,7 @@ export type AcceptorRequest<Value> =
   /** Phase 2 (a). */
   | { readonly kind: 'accept'; readonly ballot: Ballot; readonly value: Value };
 
-export type AcceptorAnswer<Value> =
+export type AcceptorResponse<Value> =
   /** Phase 1 (b): the acceptor will accept no lower ballot. `accepted` is its latest accepted proposal. */
   | { readonly kind: 'promise'; readonly ballot: Ballot; readonly accepted: Accepted<Value> | undefined }
   /** Phase 2 (b). */
@@ -15,4 +15,4 @@ export type AcceptorAnswer<Value> =
   /** The request's `ballot` was rejected because the acceptor promised a higher one. Safety does not depend on this. */
   | { readonly kind: 'rejected'; readonly ballot: Ballot; readonly promised: Ballot };
 
-export type SynodMessage<Value> = AcceptorRequest<Value> | AcceptorAnswer<Value>;
+export type SynodMessage<Value> = AcceptorRequest<Value> | AcceptorResponse<Value>;

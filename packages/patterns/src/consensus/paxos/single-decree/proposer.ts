@@ -24,7 +24,7 @@ import { type Accepted, type Ballot, type NodeId, sameBallot } from '../ballot.t
 import { type Rounds, roundsAfterRestart, roundsBeyond, takeRound } from '../rounds.ts';
 import { PaxosRules } from '../rules.ts';
 import type { SendEffect } from '../send-effect.ts';
-import type { AcceptorAnswer, AcceptorRequest } from './messages.ts';
+import type { AcceptorResponse, AcceptorRequest } from './messages.ts';
 
 export interface ProposerOptions {
   /** The proposer's permanent id. It must not be reused after its disk is lost. */
@@ -43,7 +43,7 @@ export interface ProposerOptions {
 export type ProposerInput<Value> =
   /** Proposes a value. Only the first `propose` has any effect. */
   | { readonly kind: 'propose'; readonly value: Value }
-  | { readonly kind: 'message'; readonly from: NodeId; readonly message: AcceptorAnswer<Value> }
+  | { readonly kind: 'message'; readonly from: NodeId; readonly message: AcceptorResponse<Value> }
   | { readonly kind: 'tick' };
 
 export type ProposerEffect<Value> =
@@ -149,7 +149,7 @@ export class Proposer<Value> {
     }
   }
 
-  #answered(from: NodeId, message: AcceptorAnswer<Value>, now: Instant, out: ProposerEffect<Value>[]): void {
+  #answered(from: NodeId, message: AcceptorResponse<Value>, now: Instant, out: ProposerEffect<Value>[]): void {
     const { phase } = this.#state;
     if (phase.kind !== 'preparing' && phase.kind !== 'accepting') return;
     // Ignore responses to earlier ballots, and from nodes that are not acceptors.

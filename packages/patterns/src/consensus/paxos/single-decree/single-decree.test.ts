@@ -7,7 +7,7 @@ import type { SendEffect } from '../send-effect.ts';
 import { outOf } from '../steps.fixture.ts';
 import { Acceptor, type AcceptorEffect } from './acceptor.ts';
 import { Learner, type LearnerEffect } from './learner.ts';
-import type { AcceptorAnswer, AcceptorRequest, SynodMessage } from './messages.ts';
+import type { AcceptorResponse, AcceptorRequest, SynodMessage } from './messages.ts';
 import { Proposer, type ProposerEffect, type ProposerOptions, restartedProposer } from './proposer.ts';
 import { acceptorIds, showMessage } from './world.fixture.ts';
 
@@ -98,7 +98,7 @@ describe('an acceptor', () => {
 });
 
 describe('a learner', () => {
-  const told = (kernel: Learner<string>, from: NodeId, message: AcceptorAnswer<string>): string[] =>
+  const told = (kernel: Learner<string>, from: NodeId, message: AcceptorResponse<string>): string[] =>
     outOf<LearnerEffect<string>>((out) => kernel.step({ kind: 'message', from, message }, at(0), out)).map(
       ({ value }) => value,
     );
@@ -155,7 +155,7 @@ describe('a proposer', () => {
     propose(value: string): string[] {
       return this.#step({ kind: 'propose', value });
     }
-    hear(from: NodeId, message: AcceptorAnswer<string>): string[] {
+    hear(from: NodeId, message: AcceptorResponse<string>): string[] {
       return this.#step({ kind: 'message', from, message });
     }
     promise(from: NodeId, round: number, accepted?: readonly [Ballot, string]): string[] {

@@ -7,7 +7,7 @@ import { type Hosting, host } from '../host.fixture.ts';
 import { PaxosRules } from '../rules.ts';
 import { Acceptor, type AcceptorEffect, type AcceptorState, NEW_ACCEPTOR } from './acceptor.ts';
 import { Learner } from './learner.ts';
-import type { AcceptorAnswer, AcceptorRequest, SynodMessage } from './messages.ts';
+import type { AcceptorResponse, AcceptorRequest, SynodMessage } from './messages.ts';
 import { Proposer, type ProposerEffect, type ProposerState, restartedProposer } from './proposer.ts';
 
 type Message = SynodMessage<string>;
@@ -159,7 +159,7 @@ function proposerPart(
         start: (reserved) => restartedProposer(roundsFromDisk(reserved)),
         receive: (memory, from, message, out) =>
           step(memory, (proposer) => {
-            const answer = message as AcceptorAnswer<string>;
+            const answer = message as AcceptorResponse<string>;
             proposer.step({ kind: 'message', from: NodeId.of(from), message: answer }, AT, out);
           }),
         moves: (memory) => {
@@ -207,7 +207,7 @@ function learnerPart(quorums: QuorumSystem<NodeId>, rules: PaxosRules): Part<Mes
     receive: (memory, from, message) => {
       if (memory.chosen !== undefined) return { local: memory, sent: [] };
       const learner = new Learner<string>(quorums, new Map(memory.votes), rules);
-      learner.step({ kind: 'message', from: NodeId.of(from), message: message as AcceptorAnswer<string> }, AT, []);
+      learner.step({ kind: 'message', from: NodeId.of(from), message: message as AcceptorResponse<string> }, AT, []);
       const votes = [...learner.votes].sort(([a], [b]) => a - b);
       const chosen = learner.chosen?.value;
       return { local: { votes: chosen === undefined ? votes : [], chosen }, sent: [] };

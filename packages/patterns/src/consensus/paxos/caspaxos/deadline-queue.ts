@@ -6,7 +6,7 @@ interface Entry<Key> extends Due {
   readonly key: Key;
 }
 
-export class Timetable<Key> {
+export class DeadlineQueue<Key> {
   readonly #heap = new DeadlineHeap<Entry<Key>>();
   readonly #entries = new Map<Key, Entry<Key>>();
 

@@ -9,7 +9,7 @@ import type { MultiPaxosMessage } from './messages.ts';
 import type { Candidacy, MultiPaxosImage } from './multi-paxos-types.ts';
 import type { ReplicaCore } from './replica-core.ts';
 
-export class Standing<Value> {
+export class Election<Value> {
   readonly #core: ReplicaCore<Value>;
   #candidacy: Candidacy<Value> | undefined;
   #standsAt: Instant | undefined;
@@ -43,14 +43,14 @@ export class Standing<Value> {
   }
 
   /** Starts the election timer on the first step after a restart. */
-  awake(): void {
+  startTimer(): void {
     if (this.#standsAt === undefined && this.#core.isMember) this.#wait();
   }
 
   /** Abandons any election and resets the timer, after a message from a leader. */
   heardLeader(): void {
     this.#candidacy = undefined;
-    this.#calm();
+    this.#resetBackoff();
     if (this.#core.isMember) this.#wait();
   }
 
@@ -91,7 +91,7 @@ export class Standing<Value> {
       return undefined;
     const won = this.#candidacy;
     this.#candidacy = undefined;
-    this.#calm();
+    this.#resetBackoff();
     return won;
   }
 
@@ -111,7 +111,7 @@ export class Standing<Value> {
   }
 
   /** Resets the backoff once there is a leader. */
-  #calm(): void {
+  #resetBackoff(): void {
     this.#failures = 0;
     this.#delayMs = 0;
   }
