@@ -1,33 +1,39 @@
 /**
- * A record that several leaders write at the same time: which of its versions are concurrent, and what to make of those. Parker et al., "Detection of Mutual
- * Inconsistency in Distributed Systems", 1983; Almeida et al., DAIS 2014 (dotted version vector sets); DeCandia et al., "Dynamo", SOSP 2007, section 4.4.
+ * Conflict detection and resolution for a record that several leaders write concurrently. Parker et al., "Detection of
+ * Mutual Inconsistency in Distributed Systems", 1983; Almeida et al., DAIS 2014 (dotted version vector sets); DeCandia
+ * et al., "Dynamo", SOSP 2007, section 4.4.
  *
- * Versions that nobody has overwritten are kept until a write that has seen them does. Resolution is a way of *reading*: it writes nothing. So leaders that resolve the
- * same conflict at the same time make no new one, and whoever has the same versions reads the same; which of them a later write keeps, its author decides.
+ * A version is kept until a write that has seen it replaces it. Conflicts are resolved on read, without writing.
+ * Leaders that resolve the same conflict concurrently therefore create no new one, and replicas with the same versions
+ * read the same value.
  *
- * Immutable. A leader's write covers all that leader has, unless it names an older context, so there are as many siblings as leaders at most. `siblings` tells.
+ * Records are immutable. A write supersedes all versions on its leader unless it passes an older context, so there is
+ * normally at most one sibling per leader.
  */
 import { compareNodeTimestamps, DottedVersionVectorSet, type NodeTimestamp, type VectorClock } from '../time/index.ts';
 
 /** One version. `value` is undefined when the record was deleted. */
 export interface RecordVersion<V> {
   readonly value: V | undefined;
-  /** Of the leader's hybrid clock, unique by its node. Decides only between concurrent versions. */
+  /** The leader's hybrid timestamp, made unique by its node id. Used only to order concurrent versions. */
   readonly stamp: NodeTimestamp;
 }
 
 export type ConflictResolution<V> =
-  /** Show them all. Nothing is lost; the application decides. */
+  /** Return all concurrent versions. Nothing is lost, and the application decides. */
   | { readonly kind: 'keep-siblings' }
-  /** The version with the highest stamp. All other concurrent writes, though acknowledged, are never seen again once it is overwritten. */
+  /**
+   * Return the version with the highest timestamp. The other concurrent writes, although acknowledged, are lost when
+   * the record is next overwritten.
+   */
   | { readonly kind: 'last-writer' }
-  /** One value out of all. Concurrent deletions do not count. `merge` must pass `checkMerge`. */
+  /** Merge all versions into one value, ignoring concurrent deletions. `merge` must pass `checkMerge`. */
   | { readonly kind: 'merge'; readonly merge: (a: V, b: V) => V };
 
 export interface Resolved<V> {
-  /** None: there is no such record. More than one only with `keep-siblings`. */
+  /** The resolved values: empty if the record does not exist, and several only with `keep-siblings`. */
   readonly values: readonly V[];
-  /** Versions that are current and not shown. */
+  /** Concurrent versions that the resolution left out. */
   readonly hidden: readonly V[];
 }
 
@@ -36,24 +42,27 @@ export class ReplicatedRecord<V> {
     return new ReplicatedRecord<V>(DottedVersionVectorSet.of<RecordVersion<V>>([]));
   }
 
-  /** For codecs and for read repair. */
+  /** The underlying version set, for codecs and read repair. */
   readonly versions: DottedVersionVectorSet<RecordVersion<V>>;
 
   constructor(versions: DottedVersionVectorSet<RecordVersion<V>>) {
     this.versions = versions;
   }
 
-  /** How many versions are current: above 1, there is a conflict. */
+  /** The number of concurrent versions. More than one means a conflict. */
   get siblings(): number {
     return this.versions.size;
   }
 
-  /** What a reader is given, to hand back with its write. */
+  /** The causal context to give a reader, which passes it back with its next write. */
   get context(): VectorClock {
     return this.versions.context;
   }
 
-  /** A write, or (`undefined`) a deletion, by the leader `actor`. It overwrites what `context` covers: by default all that is here. */
+  /**
+   * Writes `value` on the leader `actor`, or deletes the record if it is undefined. The write supersedes the versions
+   * that `context` covers; by default, all of them.
+   */
   write(
     value: V | undefined,
     by: { readonly actor: string; readonly stamp: NodeTimestamp; readonly context?: VectorClock },
@@ -63,14 +72,14 @@ export class ReplicatedRecord<V> {
     return new ReplicatedRecord(written.update(by.actor, this.versions));
   }
 
-  /** Commutative, associative, idempotent. `this` or equal to it when `other` adds nothing. */
+  /** Merges two replicas of the record. Commutative, associative and idempotent. */
   merge(other: ReplicatedRecord<V>): ReplicatedRecord<V> {
     return new ReplicatedRecord(this.versions.merge(other.versions));
   }
 
-  /** O(siblings · log siblings). */
+  /** Resolves concurrent versions for a reader. O(siblings · log siblings). */
   resolve(resolution: ConflictResolution<V>): Resolved<V> {
-    // Latest first. Equal stamps (a node restored from a backup) keep the order of their dots, which is the same everywhere.
+    // Newest first. Ties (after a node is restored from a backup) keep their dot order, which all replicas share.
     const versions = this.versions.values.sort((a, b) => compareNodeTimestamps(b.stamp, a.stamp));
     const live = versions.flatMap(({ value }): V[] => (value === undefined ? [] : [value]));
     switch (resolution.kind) {
@@ -87,9 +96,11 @@ export class ReplicatedRecord<V> {
 }
 
 /**
- * Tries the laws of a merge on all triples of `samples`; what is broken, in words, or undefined. Resolved values are written back by several leaders, and then merged with
- * each other and with what they were made of: unless a merge is idempotent, commutative and associative, that adds up twice, or never ends.
- * O(samples³).
+ * Tests that `merge` is idempotent, commutative and associative on all triples of `samples`. Returns a description of
+ * the first violation, or undefined. O(samples³).
+ *
+ * These laws matter because several leaders write back resolved values, which are then merged with each other and with
+ * their inputs. Without them, updates are counted twice or replicas never converge.
  */
 export function checkMerge<V>(
   merge: (a: V, b: V) => V,

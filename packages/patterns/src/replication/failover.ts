@@ -1,17 +1,20 @@
 /**
- * Failover: fence enough replicas, then let the one that lags least lead. Kernel of whoever is in charge of it, such as a process that holds a lease.
+ * Leader failover: fence enough replicas, then promote the most up-to-date one. This kernel runs in the controller, for
+ * example a process that holds a lease.
  *
- *     fencing --(enough have answered, and all have or gatherMs is over)--> chosen
- *        |  \--(lossAfterMs is over, not enough, but somebody)----------> chosen, may lose
- *        +--(a higher generation is met)--------------------------------> superseded
+ *     fencing --(enough have responded, and all have or gatherMs has passed)--> chosen
+ *        |  \--(too few but at least one, and lossAfterMs has passed)---------> chosen, may lose data
+ *        +--(a higher generation is seen)-------------------------------------> superseded
  *
- * First fence, then ask: a replica that says how far it is, and then goes on taking records from the old leader, helps that to acknowledge what the new one lacks.
- * Here the answer *is* the promise to take no more. Enough answers are as many as meet every set that can have acknowledged a record (`replicationFacts`).
+ * Fencing must come before reading positions. A replica that reported its position and kept accepting records would
+ * help the old leader to acknowledge records that the new one lacks. Here, the response is itself the promise to accept
+ * no more. There are enough responses when they intersect every possible write quorum (`replicationFacts`).
  *
- * Least lag is by (synced, end), not by the end alone: a longer log may be one that an earlier leader left behind, and nobody acknowledged. Oki and Liskov,
- * "Viewstamped Replication", PODC 1988; Joshi, "Patterns of Distributed Systems", 2023, "Leader and Followers".
+ * Replicas are ranked by (synced, end), not by length alone: a longer log may hold unacknowledged records from an
+ * earlier leader. Oki and Liskov, "Viewstamped Replication", PODC 1988; Joshi, "Patterns of Distributed Systems", 2023,
+ * "Leader and Followers".
  *
- * Pure. O(replicas).
+ * The class does no I/O. O(replicas).
  */
 import { Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -19,17 +22,23 @@ import type { LogMessage } from './log-types.ts';
 import { type ReplicationMode, replicationFacts } from './replication-mode.ts';
 
 export interface FailoverOptions {
-  /** Never used before, above all earlier ones: a token of a safe election, or a number from a core. */
+  /**
+   * The new generation, which must be higher than all earlier ones. Use a fencing token from an election or a consensus
+   * store.
+   */
   readonly generation: number;
   readonly mode: ReplicationMode;
   readonly replicas: readonly string[];
-  /** In synchronous mode, as decided when this generation was given out; a decision that an older generation asked for must be refused from then on. */
+  /**
+   * In synchronous mode: the in-sync set at the time this generation was issued. From then on, the controller must
+   * reject changes to it that an older generation proposes.
+   */
   readonly inSync?: readonly string[];
-  /** How long to wait for more answers when there are enough: the better choice against a longer outage. */
+  /** How long to wait for all replicas before settling for enough. Longer gives a better choice but a longer outage. */
   readonly gatherMs: number;
-  /** After how long those that have not answered are asked again. */
+  /** How long to wait before resending `fence` to replicas that have not responded. */
   readonly retryMs: number;
-  /** From when on availability counts more than acknowledged records. Absent: never. */
+  /** How long to wait before choosing a leader even if acknowledged records may be lost. Default: never. */
   readonly lossAfterMs?: number;
 }
 
@@ -40,7 +49,10 @@ export type FailoverInput =
 
 export type FailoverEffect =
   | { readonly kind: 'send'; readonly to: string; readonly message: LogMessage }
-  /** Let `leader` lead `generation` and all others follow it. `mayLose`: acknowledged records may be missing; `why` says so in words. */
+  /**
+   * Make `leader` lead `generation`, and all others follow it. If `mayLose` is set, acknowledged records may be
+   * missing. `why` is a human-readable explanation.
+   */
   | {
       readonly kind: 'chosen';
       readonly generation: number;
@@ -48,9 +60,9 @@ export type FailoverEffect =
       readonly mayLose: boolean;
       readonly why: string;
     }
-  /** Not enough answers after `gatherMs`. It goes on. */
+  /** Too few replicas responded within `gatherMs`. The failover keeps waiting. */
   | { readonly kind: 'short'; readonly answers: number; readonly needed: number }
-  /** Somebody runs a failover with a higher generation. This one is over. */
+  /** Another failover with a higher generation has started, so this one has ended. */
   | { readonly kind: 'superseded'; readonly generation: number };
 
 interface Answer {
@@ -69,10 +81,10 @@ export class Failover {
   #saidShort = false;
   #over = false;
 
-  /** `RangeError` when the mode does not fit the replicas, one of them is named twice, or the in-sync set is missing. */
+  /** Throws `RangeError` if the mode does not fit the replicas, a replica is listed twice, or `inSync` is missing. */
   constructor(options: FailoverOptions) {
     this.#options = options;
-    // One that is named twice would count for two that promise.
+    // A duplicate would be counted as two fenced replicas.
     for (const names of [options.replicas, options.inSync ?? []])
       if (new Set(names).size < names.length)
         throw new RangeError(`replicas must be distinct, not ${names.join(', ')}`);
@@ -125,7 +137,7 @@ export class Failover {
       out.push({ kind: 'superseded', generation: message.generation });
     }
     if (message.kind !== 'position' || message.generation !== generation || !replicas.includes(from)) return;
-    // Who does not say how far it is has not answered: it could be taken for the one that lags least.
+    // Ignore an invalid position such as NaN, which could otherwise be ranked as the most up-to-date.
     if (!(message.synced >= 0 && message.end >= 0)) return;
     this.#answers.set(from, { replica: from, synced: message.synced, end: message.end });
     this.#decide(now, out);
@@ -150,7 +162,7 @@ export class Failover {
 
   #choose(from: readonly string[], mayLose: boolean, out: FailoverEffect[]): void {
     const candidates = from.flatMap((replica) => this.#answers.get(replica) ?? []);
-    // Of equals the first in the list, so that an operator's order of preference counts.
+    // Ties go to the first in the list, which lets an operator state a preference.
     const best = candidates.reduce((a, b) => (b.synced > a.synced || (b.synced === a.synced && b.end > a.end) ? b : a));
     this.#over = true;
     const { generation } = this.#options;

@@ -1,22 +1,23 @@
 /**
- * Reads at a follower: served here when this replica shows what the reader needs, else after waiting, else at the leader, or not at all. Joshi, "Patterns of Distributed
- * Systems", 2023, "Follower Reads"; Terry et al., PDIS 1994 (sessions); Corbett et al., "Spanner", OSDI 2012, section 4.2 (bounded staleness).
+ * Follower reads. A read is served locally once this replica is fresh enough for it. After a timeout it is forwarded to
+ * the leader or refused. Joshi, "Patterns of Distributed Systems", 2023, "Follower Reads"; Terry et al., PDIS 1994
+ * (sessions); Corbett et al., "Spanner", OSDI 2012, section 4.2 (bounded staleness).
  *
- *     read --(shown here)--------------------------------> serve
- *       \---(not yet)---> waiting --(shown)-------------> serve
- *        \                     \---(waitMaxMs is over)--> forward, or refuse
- *         \--(it never will be)-------------------------> refuse: lost
+ *     read --(fresh enough)------------------------------> serve
+ *       \---(not yet)---> waiting --(caught up)----------> serve
+ *        \                     \---(waitMaxMs passed)----> forward, or refuse
+ *         \--(position lost in a failover)---------------> refuse: lost
  *
- * Not linearizable, whatever is asked for: that needs the leader to be confirmed after the read began (`consensus/raft`, reads).
+ * These reads are never linearizable. That requires confirming the leader after the read starts; see `consensus/raft`.
  *
- * Pure. O(waiting) per step; bounded by `waitingMax`, and one more is refused.
+ * The class does no I/O. O(waiting reads) per step.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
-/** Any replica that can say what it shows: a `LogReplica` is one. */
+/** A replica that can report how far it is readable, such as a `LogReplica`. */
 export interface ReadableReplica<P> {
-  /** What it shows now. */
+  /** The position up to which records are visible to readers. */
   readonly shown: P;
   relationTo(position: P): 'has' | 'behind' | 'lost';
   readonly status: {
@@ -28,36 +29,37 @@ export interface ReadableReplica<P> {
 
 export interface FollowerReadsOptions<P> {
   readonly replica: ReadableReplica<P>;
-  /** Default 1000. */
+  /** Maximum number of waiting reads. Further ones are refused as `full`. Default 1000. */
   readonly waitingMax?: number;
 }
 
 export type FollowerReadsInput<P> =
   | {
       readonly kind: 'read';
-      /** Used once while it waits. */
+      /** Must be unique among the waiting reads. */
       readonly id: number;
-      /** Serve only where this is shown. */
+      /** Serve the read only once this position is visible. */
       readonly position?: P;
-      /** Serve only where everything that was acknowledged that long ago is shown. */
+      /** Serve the read only if everything acknowledged more than this long ago is visible. */
       readonly staleMaxMs?: number;
-      /** 0: do not wait. */
+      /** How long to wait for the replica to catch up. With 0, the read does not wait. */
       readonly waitMaxMs: number;
       readonly otherwise: 'refuse' | 'forward';
     }
-  /** The replica shows more, or heard from its leader, or changed its role. */
+  /** The replica has advanced, heard from its leader, or changed its role. */
   | { readonly kind: 'progress' }
-  /** Who asked is gone. */
+  /** The caller no longer wants the read. */
   | { readonly kind: 'cancel'; readonly id: number }
   | { readonly kind: 'tick' };
 
 /**
- * `behind`, `stale`: in vain. `lost`: a failover has lost what the reader had seen or written; it must be told, and begin a new session.
+ * Why a read was refused. `behind`, `stale`: the replica did not catch up in time. `lost`: a failover lost records that
+ * the client had read or written, so it must start a new session. `full`: too many reads are waiting.
  */
 export type ReadRefusal = 'behind' | 'stale' | 'lost' | 'full';
 
 export type FollowerReadsEffect<P> =
-  /** Read here, now. `position` goes into the session's token. */
+  /** Serve the read locally now, and add `position` to the session token. */
   | { readonly kind: 'serve'; readonly id: number; readonly position: P }
   | { readonly kind: 'forward'; readonly id: number; readonly leader: string }
   | { readonly kind: 'refuse'; readonly id: number; readonly why: ReadRefusal };
@@ -101,7 +103,7 @@ export class FollowerReads<P> {
     const { staleMaxMs = 0, waitMaxMs } = read;
     assert(staleMaxMs >= 0, `staleMaxMs must be >= 0, not ${staleMaxMs}`);
     assert(waitMaxMs >= 0, `waitMaxMs must be >= 0, not ${waitMaxMs}`);
-    assert(!this.#waiting.has(read.id), `read ${read.id} waits already; ids are used once`);
+    assert(!this.#waiting.has(read.id), `read ${read.id} is already waiting; ids are used once`);
     const obstacle = this.#obstacle(read, now);
     if (obstacle === undefined || obstacle === 'lost' || read.waitMaxMs <= 0) return this.#end(read, obstacle, out);
     if (this.#waiting.size >= this.#waitingMax) return void out.push({ kind: 'refuse', id: read.id, why: 'full' });
@@ -117,7 +119,7 @@ export class FollowerReads<P> {
     }
   }
 
-  /** What keeps it from being served here and now. */
+  /** Returns why the read cannot be served yet, or undefined if it can. */
   #obstacle({ position, staleMaxMs }: Read<P>, now: Instant): 'behind' | 'stale' | 'lost' | undefined {
     if (position !== undefined) {
       const relation = this.#replica.relationTo(position);

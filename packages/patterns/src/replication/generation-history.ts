@@ -1,34 +1,35 @@
 /**
- * Which generation wrote which part of a log: the start of each run of records of one generation. With it two logs find where they part by exchanging two
- * numbers, instead of records.
+ * Records the index at which each leader generation starts in a log. Two replicas use it to find where their logs
+ * diverge by exchanging two numbers instead of records.
  *
- * Kafka's leader epoch cache (KIP-101), with the answer of KIP-279: the largest generation that is not above the one asked for, and where it ends. Following one
- * leader after another, two logs that agree in (generation, index) of a record agree in all before it, as in Raft, section 5.3.
+ * This is Kafka's leader epoch cache (KIP-101) with the response of KIP-279: the largest generation not above the
+ * requested one, and where it ends. If two logs have a record with the same generation and index, they match up to it,
+ * as in Raft, section 5.3.
  *
- * Immutable. Bound: one entry for each generation that has records in the log, so at most as many as records.
+ * Immutable. It has one entry per generation with records in the log.
  */
 import { assert } from '../base/index.ts';
 
-/** All records below `index`, of which the last one was written in `generation`. Generation 0: nothing was written. */
+/** The log prefix before `index`, whose last record was written in `generation`. Generation 0 means an empty log. */
 export interface LogPosition {
   readonly generation: number;
   readonly index: number;
 }
 
-/** The records from `start` on are of `generation`, up to the next start. */
+/** The records from `start` up to the next entry's start were written in `generation`. */
 export interface GenerationStart {
   readonly generation: number;
   readonly start: number;
 }
 
-/** A run of records of one generation: from somewhere to `end`, exclusive. Generation 0: none. */
+/** The exclusive end of a generation's records. Generation 0 means that there is none. */
 export interface GenerationEnd {
   readonly generation: number;
   readonly end: number;
 }
 
 export class GenerationHistory {
-  // Not by name: the compiler's emit puts an alias in its place here, which is not yet assigned.
+  // Use `this`, not the class name: the compiler replaces the name with an alias that is not yet assigned here.
   static readonly empty: GenerationHistory = new this([]);
 
   /** Generations and starts both ascend. */
@@ -38,7 +39,7 @@ export class GenerationHistory {
     this.starts = starts;
   }
 
-  /** As read from disk. Throws unless generations and starts ascend. */
+  /** Restores a history read from disk. Throws unless the generations and starts are in ascending order. */
   static of(starts: Iterable<GenerationStart>): GenerationHistory {
     let history = GenerationHistory.empty;
     for (const { generation, start } of starts) {
@@ -53,7 +54,7 @@ export class GenerationHistory {
     return this.starts[this.starts.length - 1]?.generation ?? 0;
   }
 
-  /** With records of `generation` appended at `index`. O(1) while the generation stays the same. */
+  /** Returns the history after appending records of `generation` at `index`. O(1) if the generation is unchanged. */
   appended(generation: number, index: number): GenerationHistory {
     const last = this.starts[this.starts.length - 1];
     if (last?.generation === generation) return this;
@@ -65,13 +66,16 @@ export class GenerationHistory {
     return new GenerationHistory([...this.starts, { generation, start: index }]);
   }
 
-  /** With all records from `end` on removed. */
+  /** Returns the history after removing the records from `end` on. */
   truncated(end: number): GenerationHistory {
     const kept = this.starts.filter(({ start }) => start < end);
     return kept.length === this.starts.length ? this : new GenerationHistory(kept);
   }
 
-  /** With all records below `start` removed. The last generation stays known, though it may have no record left. */
+  /**
+   * Returns the history after removing the records before `start`. The last generation is kept even if it has none
+   * left.
+   */
   trimmed(start: number): GenerationHistory {
     const next = this.starts.findIndex((run) => run.start > start);
     const first = (next < 0 ? this.starts.length : next) - 1;
@@ -83,8 +87,8 @@ export class GenerationHistory {
   }
 
   /**
-   * The largest generation in a log that ends at `logEnd` which is not above `generation`, and where it ends. When there is none: generation 0, which ends where the
-   * log begins. O(generations).
+   * Returns the largest generation not above `generation`, and where it ends in a log that ends at `logEnd`. If there
+   * is none, returns generation 0 ending at the start of the log. O(generations).
    */
   endOf(generation: number, logEnd: number): GenerationEnd {
     let found: GenerationEnd = { generation: 0, end: this.starts[0]?.start ?? logEnd };
@@ -96,7 +100,10 @@ export class GenerationHistory {
     return found;
   }
 
-  /** The run that holds the record at `index` of a log that ends at `logEnd`; undefined when no record is there. O(generations). */
+  /**
+   * Returns the generation of the record at `index` and where it ends, or undefined if there is no such record.
+   * O(generations).
+   */
   runAt(index: number, logEnd: number): GenerationEnd | undefined {
     if (index >= logEnd) return undefined;
     for (let at = this.starts.length - 1; at >= 0; at--) {
@@ -107,8 +114,8 @@ export class GenerationHistory {
   }
 
   /**
-   * The position behind the record at `index` − 1. Of what is below the log's start the first generation that is known is said: a later one, so that nobody takes
-   * less for it. O(generations).
+   * Returns the position after the record at `index` − 1. If that record has been trimmed, the oldest known generation
+   * is used. That may be too high, which errs on the safe side. O(generations).
    */
   positionAt(index: number, logEnd: number): LogPosition {
     assert(index <= logEnd, 'a position must be within the log');
@@ -116,14 +123,15 @@ export class GenerationHistory {
   }
 
   /**
-   * How a log with this history that ends at `logEnd` compares with a position in another one: it has all of that (`has`), may get it yet (`behind`), or has gone on
-   * without it, so that it is lost here (`lost`). What is below the log's start counts as had. O(generations).
+   * Compares this log with a position from another replica. The log contains the position (`has`), may still reach it
+   * (`behind`), or has diverged from it (`lost`). Positions before the start of the log count as contained.
+   * O(generations).
    */
   relationTo({ generation, index }: LogPosition, logEnd: number): 'has' | 'behind' | 'lost' {
     const found = this.endOf(generation, logEnd);
     if (index <= (this.starts[0]?.start ?? logEnd)) return 'has';
     if (found.generation === generation && index <= found.end) return 'has';
-    // Behind the end of that generation stand records of a later one, whose leader did not have the position.
+    // If records of a later generation follow, their leader did not have the position, so it is lost.
     return found.end < logEnd ? 'lost' : 'behind';
   }
 }

@@ -1,27 +1,29 @@
 /**
- * How fast to give hints back to one target: faster while it answers in time, half as fast as soon as it does not. Additive increase, multiplicative decrease, with
- * a doubling start (Chiu and Jain, 1989; Jacobson, "Congestion Avoidance and Control", SIGCOMM 1988), on bytes per second.
+ * Adaptive throttling of hint replay to one target. The rate grows while the target responds in time, and halves when
+ * it does not. This is AIMD with slow start, on bytes per second (Chiu and Jain, 1989; Jacobson, "Congestion Avoidance
+ * and Control", SIGCOMM 1988).
  *
- * A constant is wrong in both directions: by Cassandra's own arithmetic ten minutes of hints at 100 Mbit/s take two hours to replay at its default of 1 MiB/s, while a target
- * that has just come up, with many nodes replaying to it at once, may be able to take less than that.
+ * A fixed rate can be wrong in both directions. By Cassandra's own figures, ten minutes of hints at 100 Mbit/s take two
+ * hours to replay at its default of 1 MiB/s. Yet a target that has just restarted, with many nodes replaying to it, may
+ * not manage even that.
  *
- * Pure: no clock. O(1).
+ * The class has no clock. O(1).
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectAtLeast, expectFinite, expectTime } from '../base/numbers.ts';
 
 export interface HandoffPaceOptions {
-  /** Default 1 MiB/s. */
+  /** The initial rate. Default 1 MiB/s. */
   readonly startBytesPerSecond?: number;
-  /** It is never slower, so that the end can be foreseen. Default 64 KiB/s. */
+  /** The lowest rate, which bounds the time that a replay takes. Default 64 KiB/s. */
   readonly minBytesPerSecond?: number;
-  /** Default 1 GiB/s. */
+  /** The highest rate. Default 1 GiB/s. */
   readonly maxBytesPerSecond?: number;
-  /** What a steady target's rate grows by in each window. Default 1 MiB/s. */
+  /** The additive increase per window. Default 1 MiB/s. */
   readonly stepBytesPerSecond?: number;
-  /** A hint that takes longer says that the target has too much to do. Default 100. */
+  /** A delivery slower than this is a sign of overload. Default 100. */
   readonly slowMs?: number;
-  /** At most one step up or down in this time. Default 250. */
+  /** The rate changes at most once in each direction per window of this length. Default 250. */
   readonly windowMs?: number;
 }
 
@@ -34,7 +36,10 @@ export class HandoffPace {
   readonly #slowMs: number;
   readonly #windowMs: number;
   #rate: number;
-  /** Below it the rate doubles, above it grows by steps: half of where the target last became slow. */
+  /**
+   * The slow-start threshold: half of the rate at the last overload. The rate doubles below it and grows linearly above
+   * it.
+   */
   #threshold = Number.POSITIVE_INFINITY;
   #windowEndsAt: Instant | undefined;
   #hadGood = false;
@@ -60,7 +65,7 @@ export class HandoffPace {
     return this.#rate;
   }
 
-  /** When the next hint may go. */
+  /** The earliest time at which the next hint may be sent. */
   get nextAt(): Instant {
     return this.#nextAt;
   }
@@ -72,7 +77,7 @@ export class HandoffPace {
     this.#nextAt = Instant.add(Instant.of(Math.max(now, this.#nextAt)), (sizeBytes / this.#rate) * 1000);
   }
 
-  /** The target took a hint. */
+  /** Records a successful delivery and its latency. */
   took(tookMs: number, now: Instant): void {
     expectFinite('tookMs', tookMs);
     this.#endWindow(now);
@@ -80,13 +85,13 @@ export class HandoffPace {
     else this.#hadGood = true;
   }
 
-  /** It refused, failed, or did not answer in time. */
+  /** Records a delivery that was rejected, failed or timed out. */
   failed(now: Instant): void {
     this.#endWindow(now);
     this.#slower();
   }
 
-  /** A target that comes back is another: nothing is known of it. */
+  /** Restarts slow start for a target that has come back up, since its capacity may have changed. */
   restart(): void {
     this.#threshold = Number.POSITIVE_INFINITY;
     this.#windowEndsAt = undefined;
@@ -98,7 +103,7 @@ export class HandoffPace {
   #slower(): void {
     if (this.#hadBad) return;
     this.#hadBad = true;
-    // Where trouble began counts, not how far down it went: or a target that recovers waits as long again.
+    // Set the threshold only when an overload starts. Lowering it in every bad window would slow the recovery.
     if (!this.#wasBad) this.#threshold = this.#rate / 2;
     this.#rate = Math.max(this.#min, this.#rate / 2);
   }

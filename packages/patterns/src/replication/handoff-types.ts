@@ -1,28 +1,31 @@
-/** What goes into `HintedHandoff` and what comes out of it. Data only. */
+/** The options, inputs and effects of `HintedHandoff`. */
 import type { Instant } from '../base/index.ts';
 import type { HandoffPaceOptions } from './handoff-pace.ts';
 
 export interface HintedHandoffOptions {
   readonly countMax: number;
   readonly sizeBytesMax: number;
-  /** For one target, so that one that is gone for good does not take the room of all others. */
+  /** A limit per target, so that one dead target cannot use up the space of all others. */
   readonly targetCountMax: number;
   readonly targetSizeBytesMax: number;
-  /** How long a hint may be given back after it was written, delivery included. Below `tombstoneGraceMs`; where that is `Infinity` this may be too. */
+  /**
+   * How long after a write its hint may be delivered, including transit time. Must be below `tombstoneGraceMs`, unless
+   * that is `Infinity`.
+   */
   readonly ttlMs: number;
-  /** How long replicas keep tombstones at least. */
+  /** The minimum time for which replicas keep tombstones. */
   readonly tombstoneGraceMs: number;
-  /** No more hints are taken for a target whose oldest is older than this: it is gone for longer than hints are good for. At most `ttlMs`. */
+  /** The hint window. New hints for a target are refused while its oldest hint is older than this. At most `ttlMs`. */
   readonly windowMs: number;
-  /** When a hint that was sent counts as failed. */
+  /** The timeout for delivering one hint. */
   readonly answerMs: number;
-  /** After a failure the target is left alone for so long, twice as long after the next, up to 64 times. */
+  /** The initial backoff after a failed delivery. It doubles with each failure, up to 64 times this value. */
   readonly backoffMs: number;
-  /** Hints under way to one target. Default 64. */
+  /** Maximum number of hints in flight to one target. Default 64. */
   readonly inFlightMax?: number;
-  /** Targets that hints are kept for at once. Default 1024. */
+  /** Maximum number of targets with stored hints. Default 1024. */
   readonly targetsMax?: number;
-  /** Default 16. */
+  /** Maximum number of pending sync points. Default 16. */
   readonly syncPointsMax?: number;
   readonly pace?: HandoffPaceOptions;
 }
@@ -30,7 +33,10 @@ export interface HintedHandoffOptions {
 export type HintRefusal = 'full' | 'target-full' | 'window' | 'too-many-targets' | 'too-old';
 
 export type HintedHandoffInput =
-  /** Keep a write for `target`, written `ageMs` ago (default 0; after a restart, hints from disk, oldest first). Ids are used once. */
+  /**
+   * Stores a hint for `target`, for a write made `ageMs` ago (default 0). After a restart, store the hints from disk
+   * oldest first. Ids must be unique.
+   */
   | {
       readonly kind: 'store';
       readonly id: number;
@@ -38,41 +44,44 @@ export type HintedHandoffInput =
       readonly sizeBytes: number;
       readonly ageMs?: number;
     }
-  /** The failure detector's opinion. Nobody is up at first. */
+  /** A report from the failure detector. All targets start as down. */
   | { readonly kind: 'up' | 'down'; readonly target: string }
-  /** The target merged it. Also when that comes late. */
+  /** The target applied the hint. Accepted even after the delivery has timed out. */
   | { readonly kind: 'delivered'; readonly id: number }
-  /** It did not, or says that it has too much to do. */
+  /** The delivery failed, or the target reported overload. */
   | { readonly kind: 'failed'; readonly id: number }
-  /** It is not to be given back any more, for what it is about has another owner. Discarded as `removed`. */
+  /** The hint is obsolete because its key has a new owner. It is discarded as `removed`. */
   | { readonly kind: 'withdrawn'; readonly id: number }
-  /** The target has left for good: whoever has its keys now must get them by anti-entropy. */
+  /** The target has left permanently. The new owners of its keys must get them by anti-entropy. */
   | { readonly kind: 'removed'; readonly target: string }
-  /** Anti-entropy with this target, begun at `begunAt`, is complete: what was missed before then is there. */
+  /** An anti-entropy run with this target, started at `begunAt`, has completed. It covers all earlier missed writes. */
   | { readonly kind: 'repaired'; readonly target: string; readonly begunAt: Instant }
-  /** Say when all hints kept now are settled. */
+  /** Requests `sync-point-reached` once all currently stored hints are delivered or discarded. */
   | { readonly kind: 'sync-point'; readonly id: number }
   | { readonly kind: 'tick' };
 
 export type HintedHandoffEffect =
-  /** Write it down. It counts as kept only when it is durable. */
+  /** Write the hint to disk. It counts as stored only once it is durable. */
   | { readonly kind: 'keep'; readonly id: number; readonly target: string }
-  /** It is not kept, and must not be counted as written. */
+  /** The hint was not stored, and must not count towards the write quorum. */
   | { readonly kind: 'refused'; readonly id: number; readonly target: string; readonly why: HintRefusal }
-  /** Send it. The target must refuse it when it comes more than `remainingMs` later. */
+  /** Send the hint. The target must reject it if it arrives more than `remainingMs` from now. */
   | { readonly kind: 'deliver'; readonly id: number; readonly target: string; readonly remainingMs: number }
-  /** Forget it. `delivered`: all is well. */
+  /** Delete the stored hint. `why` is `delivered` in the normal case. */
   | {
       readonly kind: 'discard';
       readonly id: number;
       readonly target: string;
       readonly why: 'delivered' | 'expired' | 'removed';
     }
-  /** This target lacks writes that no hint will bring: ask for anti-entropy. Once, until `repaired`; `gaps` has the numbers. */
+  /**
+   * The target has missed writes that no hint covers, so start anti-entropy. Emitted once until `repaired`;
+   * `HintedHandoff.gaps` has the details.
+   */
   | { readonly kind: 'gap'; readonly target: string }
-  /** All hints of this target are settled. */
+  /** No hints remain for this target. */
   | { readonly kind: 'drained'; readonly target: string }
-  /** `missed`: of the hints meant, so many were not delivered. */
+  /** All hints covered by the sync point are settled. `missed` of them were discarded without being delivered. */
   | { readonly kind: 'sync-point-reached'; readonly id: number; readonly missed: number };
 
 export interface HintGap {
@@ -80,6 +89,6 @@ export interface HintGap {
   readonly count: number;
   readonly sizeBytes: number;
   readonly since: Instant;
-  /** The last miss. */
+  /** The time of the most recent missed write. */
   readonly until: Instant;
 }

@@ -5,25 +5,28 @@ export interface Hint {
   readonly target: string;
   readonly sizeBytes: number;
   readonly writtenAt: Instant;
-  /** In the order in which they were taken. */
+  /** A sequence number, in the order in which hints were stored. */
   readonly serial: number;
   state: 'waiting' | 'sent' | 'gone';
   sentAt: Instant;
 }
 
-/** The hints of one target, oldest first. What is settled leaves when it comes to the front; O(1) each, for hints that come in order of age. */
+/**
+ * The hints for one target, oldest first. Settled hints are removed lazily from the front. Operations are O(1) if hints
+ * are added in order of age.
+ */
 export class HintQueue {
   #hints: Hint[] = [];
   #head = 0;
-  /** Where to look for the next one to send. */
+  /** Where the search for the next hint to send starts. */
   #next = 0;
   count = 0;
   sizeBytes = 0;
   sent = 0;
-  /** None of those under way was sent before. */
+  /** A lower bound on the send time of the hints in flight. */
   #firstSentAt = Number.POSITIVE_INFINITY;
 
-  /** Those recovered after a restart may be older than what is there. */
+  /** Inserts a hint in order of age. Hints recovered after a restart may be older than those already queued. */
   add(hint: Hint): void {
     let at = this.#hints.length;
     while (at > this.#head && this.#hints[at - 1]!.writtenAt > hint.writtenAt) at -= 1;
@@ -34,7 +37,7 @@ export class HintQueue {
     this.sizeBytes += hint.sizeBytes;
   }
 
-  /** The oldest that is not settled. */
+  /** The oldest hint that is not yet delivered or discarded. */
   get oldest(): Hint | undefined {
     while (this.#hints[this.#head]?.state === 'gone') this.#head += 1;
     if (this.#head > 1024 && this.#head * 2 > this.#hints.length) {
@@ -45,7 +48,7 @@ export class HintQueue {
     return this.#hints[this.#head];
   }
 
-  /** The oldest that waits to be sent. */
+  /** The oldest hint that is waiting to be sent. */
   get next(): Hint | undefined {
     this.#next = Math.max(this.#next, this.#head);
     while (this.#next < this.#hints.length && this.#hints[this.#next]!.state !== 'waiting') this.#next += 1;
@@ -59,7 +62,7 @@ export class HintQueue {
     this.sent += 1;
   }
 
-  /** It was not taken; it waits in its old place. */
+  /** Returns a hint whose delivery failed to its original place in the queue. */
   putBack(hint: Hint): void {
     if (hint.state !== 'sent') return;
     hint.state = 'waiting';
@@ -78,7 +81,7 @@ export class HintQueue {
     return this.sent === 0 ? Number.POSITIVE_INFINITY : this.#firstSentAt;
   }
 
-  /** Those sent `answerMs` ago or longer. O(1) when there can be none. */
+  /** Returns the in-flight hints sent at least `answerMs` ago. O(1) if there cannot be any. */
   unanswered(answerMs: number, now: Instant): readonly Hint[] {
     if (this.firstSentAt + answerMs > now) return [];
     const late: Hint[] = [];
@@ -89,7 +92,7 @@ export class HintQueue {
     return late;
   }
 
-  /** Those under way, oldest first. O(hints before the last one sent). */
+  /** Yields the in-flight hints, oldest first. O(hints before the last one sent). */
   *underWay(): Generator<Hint> {
     for (let at = this.#head, left = this.sent; left > 0 && at < this.#hints.length; at++) {
       const hint = this.#hints[at]!;

@@ -1,20 +1,23 @@
 /**
- * Hinted handoff: writes for a node that is down are kept by another, which gives them back when it is up. DeCandia et al., "Dynamo", SOSP 2007, section 4.6;
- * Joshi, "Patterns of Distributed Systems", 2023.
+ * Hinted handoff: a node stores writes (hints) for a replica that is down, and replays them when it is back. DeCandia
+ * et al., "Dynamo", SOSP 2007, section 4.6; Joshi, "Patterns of Distributed Systems", 2023.
  *
  *     store --(room)--> waiting --(target up, its turn)--> sent --delivered--> gone
  *       |                 ^ \                               |
- *       v                 |  \--(too old)--> discarded      | failed, or no answer
+ *       v                 |  \--(too old)--> discarded      | failed, or timed out
  *    refused              +---------------------------------+
  *
- * Hints shorten the time for which replicas differ. They are no guarantee: a node that keeps some can be lost with them. So nothing is dropped silently: what is refused
- * or discarded opens a *gap* for its target, which only anti-entropy (`repaired`) closes.
+ * Hints shorten the time for which replicas diverge, but guarantee nothing: they are lost with the node that stores
+ * them. No hint is dropped silently. A refused or expired hint opens a gap for its target, which only anti-entropy
+ * (`repaired`) closes.
  *
- * Hints are older than what is written meanwhile. One that arrives after the tombstone of a deletion was collected brings the deleted value back; so a hint lives shorter than
- * tombstones are kept, and `oldestAt` tells those who collect by other rules than by time (scylladb #23712).
+ * A hint that arrives after a later deletion's tombstone has been collected resurrects the deleted value. Hints
+ * therefore expire before tombstones do. Stores that do not collect tombstones by time must check `oldestAt` (scylladb
+ * #23712).
  *
- * Pure; the hints themselves are the driver's. Bounds: count and bytes, in all and for each target; `targetsMax`; `syncPointsMax`; and a record for each node that is up.
- * O(targets and nodes that are up) per step, and O(1) for each hint.
+ * The class does no I/O, and the driver stores the hints' payloads. Memory is bounded by the count and size limits,
+ * `targetsMax` and `syncPointsMax`, plus one record per node that is up. O(targets + nodes that are up) per step, and
+ * O(1) per hint.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -46,7 +49,7 @@ export class HintedHandoff {
   readonly #syncPoints: SyncPoints;
   #serial = 0;
   #sizeBytes = 0;
-  /** Targets that hints are kept for; the others are up, and need no room. */
+  /** The number of targets with stored hints. Targets without any do not count towards `targetsMax`. */
   #owed = 0;
 
   constructor(options: HintedHandoffOptions) {
@@ -86,7 +89,7 @@ export class HintedHandoff {
     return this.#sizeBytes;
   }
 
-  /** When the oldest hint was written: no tombstone of that time or later may be collected yet. */
+  /** The write time of the oldest hint. Tombstones from that time or later must not be collected yet. */
   get oldestAt(): Instant | undefined {
     let oldest: Instant | undefined;
     for (const { queue } of this.#targets.values()) {
@@ -96,12 +99,12 @@ export class HintedHandoff {
     return oldest;
   }
 
-  /** Who lacks what, since when. */
+  /** The targets that have missed writes and need anti-entropy. */
   get gaps(): readonly HintGap[] {
     return [...this.#gaps.values()];
   }
 
-  /** At which rate a target is being served; undefined when there is nothing for it. */
+  /** The current replay rate for a target, or undefined if the target is not tracked. */
   bytesPerSecond(target: string): number | undefined {
     return this.#targets.get(target)?.pace.bytesPerSecond;
   }
@@ -150,7 +153,7 @@ export class HintedHandoff {
     const { id, target: name, sizeBytes, ageMs = 0 } = input;
     assert(sizeBytes >= 0, `sizeBytes must be >= 0, not ${sizeBytes}`);
     assert(ageMs >= 0, `ageMs must be >= 0, not ${ageMs}`);
-    assert(!this.#hints.has(id), `hint ${id} is kept already; ids are used once`);
+    assert(!this.#hints.has(id), `hint ${id} is already stored; ids are used once`);
     const why = this.#refusal(name, sizeBytes, ageMs, now);
     if (why !== undefined) {
       out.push({ kind: 'refused', id, target: name, why });
@@ -185,7 +188,8 @@ export class HintedHandoff {
       return sizeBytes > targetSizeBytesMax ? 'target-full' : undefined;
     }
     if (queue.count >= targetCountMax || queue.sizeBytes + sizeBytes > targetSizeBytesMax) return 'target-full';
-    // By the age of what is kept, not by how long it has been down this time: who comes and goes does not begin anew (CASSANDRA-14309).
+    // Use the age of the oldest hint, not the current downtime, so that a flapping node does not restart its hint
+    // window (CASSANDRA-14309).
     const oldestAt = queue.oldest?.writtenAt;
     return ageMs === 0 && oldestAt !== undefined && now - oldestAt > windowMs ? 'window' : undefined;
   }
@@ -214,7 +218,7 @@ export class HintedHandoff {
       target.quietUntil = now;
     }
     target.isUp = isUp;
-    // What was under way to one that is down is not awaited.
+    // Requeue the hints in flight to a target that went down, rather than wait for their timeouts.
     if (!isUp) for (const hint of [...target.queue.underWay()]) target.queue.putBack(hint);
   }
 
@@ -232,7 +236,7 @@ export class HintedHandoff {
     if (hint?.state !== 'sent' || target === undefined) return;
     target.queue.putBack(hint);
     target.pace.failed(now);
-    // Of all that were under way the first failure counts; the others say the same.
+    // Count only the first of several concurrent failures towards the backoff.
     if (now < target.quietUntil) return;
     target.quietUntil = Instant.add(now, this.#options.backoffMs * 2 ** Math.min(6, target.failures));
     target.failures += 1;
@@ -255,7 +259,7 @@ export class HintedHandoff {
       const hint = queue.next;
       if (hint === undefined) break;
       const remainingMs = hint.writtenAt + ttlMs - now;
-      // It could arrive too late: better now than then.
+      // The hint could expire in transit, so expire it now.
       if (remainingMs <= answerMs) {
         this.#expire(hint, now, out);
         continue;
@@ -287,7 +291,7 @@ export class HintedHandoff {
     const known = this.#gaps.get(target);
     if (known === undefined) out.push({ kind: 'gap', target });
     const { targetsMax = 1024 } = this.#options;
-    // With too many to count, it is said each time.
+    // With too many gaps to track, the `gap` effect is repeated for every missed write instead.
     if (known === undefined && this.#gaps.size >= targetsMax) return;
     const { count, sizeBytes: before, since } = known ?? { count: 0, sizeBytes: 0, since: now };
     this.#gaps.set(target, { target, count: count + 1, sizeBytes: before + sizeBytes, since, until: now });

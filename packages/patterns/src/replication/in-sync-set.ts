@@ -1,18 +1,20 @@
 /**
- * Who counts in synchronous mode: a set of replicas that have every acknowledged record, so that any of them can lead. It is decided outside, under a version; the
- * leader proposes. Lin et al., "PacificA", 2008; Kafka's in-sync replicas, with KIP-497's rule for a change under way: count whoever is in the set or may be by now.
+ * The in-sync replica set of synchronous mode: the replicas that have every acknowledged record, so that any of them
+ * can become leader. The leader proposes changes, and an external controller decides and versions them. Lin et al.,
+ * "PacificA", 2008; Kafka's in-sync replicas. As in KIP-497, a pending change counts both the old and the proposed
+ * members.
  *
- * It never shrinks below `copiesMin`: records that were acknowledged by so many must find so many candidates for the next leadership (what KIP-966 adds to Kafka,
- * where the last one left in the set was the only one that could lead).
+ * The set never shrinks below `copiesMin`, so that many replicas always remain eligible to lead. KIP-966 adds this to
+ * Kafka, where the last replica left in the set used to be the only candidate.
  *
- * Pure. Bounded by the number of replicas.
+ * The class does no I/O. Memory is bounded by the number of replicas.
  */
 import { assert, Instant } from '../base/index.ts';
 import type { InSync, LogEffect } from './log-types.ts';
 
 export interface InSyncCandidate {
   readonly replica: string;
-  /** When it last had all that the leader had, and whether it has all that is acknowledged. */
+  /** When the replica last had the leader's whole log, and (below) whether it has all acknowledged records. */
   readonly caughtUpAt: Instant;
   readonly hasAcknowledged: boolean;
 }
@@ -34,13 +36,13 @@ export class InSyncSet {
     return this.#decided;
   }
 
-  /** All that are in the set, or would be if what was proposed has been decided. */
+  /** The replicas that an acknowledgement must wait for: the current members and any proposed ones. */
   get counted(): readonly string[] {
     const proposed = this.#proposed?.members ?? [];
     return [...this.#decided.members, ...proposed.filter((one) => !this.#decided.members.includes(one))];
   }
 
-  /** When `review` is next worth calling, if nothing is heard before. */
+  /** When `review` is next due, if nothing else happens first. */
   deadline(candidates: readonly InSyncCandidate[]): number {
     if (this.#proposed !== undefined) return this.#askedAt + this.#lagMaxMs;
     const { members } = this.#decided;
@@ -50,20 +52,21 @@ export class InSyncSet {
   }
 
   /**
-   * Takes news. Only a version as high as the proposed one ends a proposal: a lower one may be old news, while the proposal is decided at this moment.
+   * Applies a decision from the controller. A pending proposal ends only at its own version or a higher one, because a
+   * lower version may be a stale message while the proposal is still being decided.
    */
   decide(inSync: InSync): void {
     if (inSync.version > this.#decided.version) this.#decided = distinct(inSync);
     if (this.#proposed !== undefined && this.#decided.version >= this.#proposed.version) this.#proposed = undefined;
   }
 
-  /** Who is in the set and has caught up lately, the leader included. */
+  /** The number of members that caught up within `lagMaxMs`, including the leader. */
   liveCount(candidates: readonly InSyncCandidate[], now: Instant): number {
     const { members } = this.#decided;
     return 1 + candidates.filter((one) => members.includes(one.replica) && this.#isLive(one, now)).length;
   }
 
-  /** Proposes one change at a time, the same again when nothing was heard of it. */
+  /** Proposes at most one change at a time, and repeats a proposal that got no response. */
   review(candidates: readonly InSyncCandidate[], generation: number, now: Instant, out: LogEffect[]): void {
     if (this.#proposed !== undefined) {
       if (now >= this.#askedAt + this.#lagMaxMs) this.#ask(this.#proposed, generation, now, out);
@@ -82,7 +85,7 @@ export class InSyncSet {
 
   #wanted(candidates: readonly InSyncCandidate[], now: Instant): readonly string[] | undefined {
     const { members } = this.#decided;
-    // Reaching what is acknowledged is not enough: a straggler that just about does would come and go (KAFKA-19996).
+    // Reaching the high-water mark is not enough to join: a straggler that barely does would flap (KAFKA-19996).
     const ready = candidates.find(
       (one) => !members.includes(one.replica) && one.hasAcknowledged && this.#isLive(one, now),
     );
@@ -99,7 +102,7 @@ export class InSyncSet {
   }
 }
 
-/** One that is named twice would count for two copies. */
+/** Rejects duplicate members, which would be counted as two copies. */
 function distinct(inSync: InSync): InSync {
   const { members } = inSync;
   assert(new Set(members).size === members.length, `members must be distinct, not ${members.join(', ')}`);

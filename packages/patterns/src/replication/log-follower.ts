@@ -1,8 +1,10 @@
 /**
- * A replica that follows: it fetches, one request at a time, and lets its log be cut where it parts from the leader's. See `log-replica.ts`.
+ * The follower role of `log-replica.ts`. It fetches from the leader, one request at a time, and truncates its log where
+ * it diverges from the leader's.
  *
- * Never cut back to the high-water mark, which lags behind what is acknowledged (KIP-101, both scenarios): cut to where the leader says that the generation of
- * the last record ends, again and again with the generation before, until the logs agree (KIP-279).
+ * It never truncates to its high-water mark, which lags behind the acknowledged records (both scenarios of KIP-101).
+ * Instead, it truncates to where its last generation ends in the leader's log, and repeats that with earlier
+ * generations until the logs match (KIP-279).
  */
 import { Instant } from '../base/index.ts';
 import type { LogState } from './log-state.ts';
@@ -10,7 +12,7 @@ import type { LogEffect, LogMessage } from './log-types.ts';
 
 type Of<Kind extends LogMessage['kind']> = Extract<LogMessage, { readonly kind: Kind }>;
 
-/** What a leader answers to a fetch. */
+/** A leader's response to a fetch. */
 type LogAnswer = Of<'records' | 'diverged' | 'restart'>;
 
 interface LogFollowerOptions {
@@ -40,7 +42,7 @@ export class LogFollower {
   fetch(now: Instant, out: LogEffect[]): void {
     const state = this.#state;
     this.#asked = undefined;
-    // A disk that cannot keep up must not be fed from a faster network: `persisted` goes on.
+    // Backpressure: stop fetching while the disk is behind. `persisted` resumes it.
     if (state.writes > this.#options.writesMax) return;
     this.#id += 1;
     this.#asked = { id: this.#id, at: now };
@@ -55,7 +57,7 @@ export class LogFollower {
       answered: this.#answered,
       held: this.#held,
     };
-    // Only the promise must be on disk before we take part; that is the case once anything written later is.
+    // The first fetch waits until the promise for this generation is durable. Later ones need not wait.
     out.push({ kind: 'send', to: this.leader, message, after: this.#answered === 0 ? state.pending : 0 });
   }
 
@@ -92,7 +94,10 @@ export class LogFollower {
     if (deadline !== undefined && now >= deadline) this.fetch(now, out);
   }
 
-  /** Counted by the leader only from here on: before, the log may lack what was acknowledged. */
+  /**
+   * The durable end to report to the leader. Undefined until the log is durably synced to this generation, because it
+   * may lack acknowledged records before that.
+   */
   get #held(): number | undefined {
     return this.#state.durableSynced === this.#state.generation ? this.#state.durableEnd : undefined;
   }

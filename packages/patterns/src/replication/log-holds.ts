@@ -1,11 +1,13 @@
 /**
- * The low-water mark of a replicated log: below it nobody needs a record any more. Each holder (a follower, a reader, a snapshot) says from where on it does;
- * the lowest decides. Joshi, "Patterns of Distributed Systems", 2023, "Low-Water Mark".
+ * Computes the low-water mark of a replicated log, below which no record is needed. Each holder (a follower, reader or
+ * snapshot) registers the first index that it needs, and the mark is the lowest of these. Joshi, "Patterns of
+ * Distributed Systems", 2023, "Low-Water Mark".
  *
- * A holder that is gone must not keep the log for ever and fill the disk (PostgreSQL's replication slots without `max_slot_wal_keep_size`), nor may it be cut off
- * without a word (MySQL's `binlog_expire_logs_seconds`): one that holds more than `retainMax` records is abandoned, and named.
+ * A dead holder must not fill the disk (like a PostgreSQL replication slot without `max_slot_wal_keep_size`), nor be
+ * dropped silently (like with MySQL's `binlog_expire_logs_seconds`). A holder that retains more than `retainMax`
+ * records is therefore abandoned and reported.
  *
- * Pure. Bounded by `holdersMax`; one more is refused.
+ * The class does no I/O, and accepts at most `holdersMax` holders.
  */
 import { assert } from '../base/index.ts';
 import { expectAtLeast } from '../base/numbers.ts';
@@ -21,7 +23,10 @@ export class LogHolds {
     assert(this.#retainMax > 0, `retainMax must be above 0, not ${this.#retainMax}`);
   }
 
-  /** `holder` needs the records from `index` on. False when there are too many holders. It may go back: then what is gone is gone. */
+  /**
+   * Records that `holder` needs the log from `index` on. Returns false if there are too many holders. A hold may move
+   * backwards, but that does not restore records that were already dropped.
+   */
   hold(holder: string, index: number): boolean {
     expectAtLeast('index', index, 0);
     if (!this.#holds.has(holder) && this.#holds.size >= this.#holdersMax) return false;
@@ -37,7 +42,7 @@ export class LogHolds {
     this.#holds.delete(holder);
   }
 
-  /** Lets go of those that hold more than `retainMax` records of a log that ends at `end`, and says who they were. O(holders). */
+  /** Removes and returns the holders that are more than `retainMax` records behind `end`. O(holders). */
   abandon(end: number): string[] {
     expectAtLeast('end', end, 0);
     const gone = [...this.#holds].filter(([, index]) => end - index > this.#retainMax).map(([holder]) => holder);
@@ -45,7 +50,7 @@ export class LogHolds {
     return gone;
   }
 
-  /** The lowest index that somebody needs; infinity when nobody needs any. O(holders). */
+  /** The lowest index that any holder needs, or infinity if there are no holders. O(holders). */
   get lowest(): number {
     return Math.min(...this.#holds.values(), Number.POSITIVE_INFINITY);
   }

@@ -1,8 +1,10 @@
 /**
- * A replica that leads: it appends, answers fetches, and acknowledges what enough replicas hold. See `log-replica.ts`.
+ * The leader role of `log-replica.ts`. It appends records, serves fetches, and acknowledges the records that enough
+ * replicas hold.
  *
- * It counts a follower only once that is synced: has been found to agree up to where this generation began. So the high-water mark never moves on the strength of
- * records alone that an earlier leader wrote (Raft, section 5.4.2, figure 8; KAFKA-7128).
+ * A follower counts only once it is synced, meaning that its log matches up to the start of this generation. The
+ * high-water mark therefore never advances by counting replicas of an earlier leader's records alone (Raft, section
+ * 5.4.2, figure 8; KAFKA-7128).
  */
 import { assert, Instant } from '../base/index.ts';
 import { type InSyncCandidate, InSyncSet } from './in-sync-set.ts';
@@ -15,16 +17,16 @@ type Fetch = LogMessage & { readonly kind: 'fetch' };
 type Append = LogInput & { readonly kind: 'append' };
 
 interface Progress {
-  /** Up to where it agrees with this log, on disk; undefined until it has said so in this generation. */
+  /** How far the follower's log durably matches this one. Undefined until it reports in this generation. */
   held: number | undefined;
   caughtUpAt: Instant;
-  /** The end of this log, and when, at the last news of it. Whoever reaches that was caught up then. */
+  /** The leader's log end at the follower's last report. Once the follower reaches it, it was caught up as of `at`. */
   goal: { readonly end: number; readonly at: Instant };
   parked: { readonly fetch: Fetch; readonly arrivedAt: Instant; readonly until: Instant } | undefined;
   sent: { readonly id: number; readonly at: Instant } | undefined;
-  /** It took part in this generation at this time or later. */
+  /** The latest time at which the follower is known to have still been in this generation. */
   heardSince: Instant | undefined;
-  /** No records are kept for it until it is heard of. */
+  /** The follower never reported and has fallen too far behind, so no records are retained for it. */
   isAbandoned: boolean;
 }
 
@@ -38,11 +40,11 @@ export class LogLeader {
   readonly #followers = new Map<string, Progress>();
   readonly #holds: LogHolds;
   readonly #inSync: InSyncSet | undefined;
-  /** In the order of the log. Bounded by `unacknowledgedMax`. */
+  /** Appends waiting for acknowledgement, in log order. Bounded by `unacknowledgedMax`. */
   readonly #waiting: { readonly id: number; readonly first: number; readonly end: number; readonly dueAt: Instant }[] =
     [];
   #unacknowledged = 0;
-  /** Nothing below is needed on this replica. */
+  /** The local application no longer needs the records below this index. */
   #released: number;
 
   constructor(
@@ -85,7 +87,7 @@ export class LogLeader {
 
   append({ id, count }: Append, now: Instant, out: LogEffect[]): void {
     const { unacknowledgedMax, appendTimeoutMs, mode, self } = this.#options;
-    assert(Number.isInteger(count) && count >= 1, `count must be a whole number from 1 on, not ${count}`);
+    assert(Number.isInteger(count) && count >= 1, `count must be a positive integer, not ${count}`);
     const refuse = (why: 'full' | 'too-few-copies'): void => void out.push({ kind: 'refused', id, why, leader: self });
     if (this.#unacknowledged + count > unacknowledgedMax) return refuse('full');
     if (mode.kind === 'synchronous' && this.#liveCount(now) < mode.copiesMin) return refuse('too-few-copies');
@@ -126,12 +128,12 @@ export class LogLeader {
     this.#raiseLowMark(out);
   }
 
-  /** All that was acknowledged before then, by whomever, is below the high-water mark. */
+  /** Every record that any leader acknowledged before this time is below the high-water mark. */
   get freshAsOf(): Instant | undefined {
     return this.#confirmedAt(Instant.of(Number.POSITIVE_INFINITY));
   }
 
-  /** Something has become durable, here or at a follower. */
+  /** Advances the high-water and low-water marks after a write became durable, locally or on a follower. */
   advance(now: Instant, out: LogEffect[]): void {
     const before = this.#state.highWaterMark;
     const end = reachedByEnough(this.#options.mode, this.#replicas, this.#counted, (one) => this.#heldBy(one), 0);
@@ -150,7 +152,7 @@ export class LogLeader {
     this.#inSync?.review(this.#candidates(), this.#state.generation, now, out);
   }
 
-  /** Another generation has begun: what waits may survive or not. */
+  /** Fails the pending appends as `unknown`. They may or may not survive into the new generation. */
   stepDown(out: LogEffect[]): void {
     while (this.#waiting.length > 0) this.#giveUp(out);
   }
@@ -178,7 +180,7 @@ export class LogLeader {
   }
 
   #observe(replica: string, progress: Progress, held: number, now: Instant): void {
-    // What is no number would count for as much as any.
+    // Ignore an invalid position such as NaN, which would corrupt the quorum calculation.
     if (!(held >= 0)) return;
     progress.held = Math.max(progress.held ?? 0, held);
     const { end } = this.#state;
@@ -189,7 +191,7 @@ export class LogLeader {
     if (end - progress.held <= this.#options.retainMax) this.#holds.hold(replica, progress.held);
   }
 
-  /** Answers when the follower's log is not the beginning of this one. */
+  /** Responds with `restart` or `diverged`, and returns true, if the follower's log is not a prefix of this one. */
   #disagrees(to: string, { id, from, latest }: Fetch, out: LogEffect[]): boolean {
     const { generation, history, start, end } = this.#state;
     const answer = (message: LogMessage): true => {
@@ -197,7 +199,7 @@ export class LogLeader {
       return true;
     };
     if (from < start) return answer({ kind: 'restart', generation, id, start });
-    // It has no record: whatever was below its start is dropped there, and acknowledged.
+    // An empty log cannot diverge. Any records before its start were acknowledged and then dropped.
     if (latest === 0 && from <= end) return false;
     const known = history.endOf(latest, end);
     if (known.generation === 0) return answer({ kind: 'restart', generation, id, start });
@@ -230,12 +232,12 @@ export class LogLeader {
       generationStart: this.#generationStart,
       confirmedAgoMs: confirmedAt === undefined ? undefined : arrivedAt - confirmedAt,
     } as const;
-    // Records need not be on this disk first; that this generation is led from here must.
+    // Records may be sent before they are durable here, but not before this node's leadership of the generation is.
     const after = this.#state.durableSynced === generation ? 0 : this.#state.pending;
     out.push({ kind: 'send', to, message, after });
   }
 
-  /** There is news, or (`dueAt`) only those that have waited long enough. */
+  /** Completes the parked (long-polling) fetches: all of them, or only those that have timed out by `dueAt`. */
   #answerParked(now: Instant, out: LogEffect[], dueAt: number = Number.POSITIVE_INFINITY): void {
     for (const [replica, progress] of this.#followers) {
       const { parked } = progress;
@@ -245,8 +247,9 @@ export class LogLeader {
   }
 
   /**
-   * When it was certain that no higher generation could have a leader, and so nobody else could acknowledge. What earlier leaders have acknowledged is known only
-   * once the mark has reached the beginning of this generation.
+   * The latest time at which this leader was certainly the only one that could acknowledge records. Undefined until the
+   * high-water mark reaches the start of this generation, because only then does it cover everything that earlier
+   * leaders acknowledged.
    */
   #confirmedAt(now: Instant): Instant | undefined {
     if (this.#state.highWaterMark < this.#generationStart) return undefined;
@@ -276,7 +279,7 @@ export class LogLeader {
     let isWaiting = false;
     for (const [replica, progress] of this.#followers) {
       if (progress.held !== undefined || progress.isAbandoned) continue;
-      // Where it stands is not known. It gets the benefit of the doubt for as many records as are retained.
+      // This follower's position is unknown. Retain the log for it until `retainMax` records have been written.
       progress.isAbandoned = end - this.#generationStart > this.#options.retainMax;
       if (progress.isAbandoned) out.push({ kind: 'abandoned', replica });
       else isWaiting = true;

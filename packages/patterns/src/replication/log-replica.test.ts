@@ -485,7 +485,7 @@ describe('what a mode promises', () => {
     const bench = trio();
     bench.lead('a', 1, ['b', 'c']);
     for (const wrong of [0, -1, 0.5, Number.NaN])
-      expect(() => bench.step('a', append(1, wrong))).toThrow(`count must be a whole number from 1 on, not ${wrong}`);
+      expect(() => bench.step('a', append(1, wrong))).toThrow(`count must be a positive integer, not ${wrong}`);
     expect(ends(bench)).toEqual([0, 0, 0]);
   });
 });

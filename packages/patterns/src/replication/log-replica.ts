@@ -1,20 +1,24 @@
 /**
- * One replica of a replicated log: leader and followers, with fencing by generation. Joshi, "Patterns of Distributed Systems", 2023, "Leader and Followers",
- * "High-Water Mark", "Low-Water Mark", "Generation Clock"; Kafka's replication with KIP-101, 279, 392 and 497; Oki and Liskov, "Viewstamped Replication", PODC 1988,
- * for what a failover needs to know.
+ * One replica of a leader-follower replicated log, with fencing by generation. Joshi, "Patterns of Distributed
+ * Systems", 2023, "Leader and Followers", "High-Water Mark", "Low-Water Mark", "Generation Clock"; Kafka's replication
+ * with KIP-101, 279, 392 and 497; Oki and Liskov, "Viewstamped Replication", PODC 1988, for the state that a failover
+ * needs.
  *
- *                    lead                          a higher generation is heard of
+ *                    lead                          a higher generation is seen
  *     fenced ---------------------> leader ----------------------------+
  *       ^  |  follow                                                   |
  *       |  +-----------------------> follower                          |
- *       |   <--- a higher generation is heard of ---+                  |
+ *       |   <----- a higher generation is seen -----+                  |
  *       +--------------------------------------------------------------+
  *
- * Who leads is decided outside, once per generation: by `Failover`, in the name of whoever gives out generations (a lease, a core). What this kernel
- * sees to: nothing of a lower generation is taken any more once a higher one is promised; what followers wrote under a deposed leader is cut away, and nothing else
- * is; nothing is acknowledged or shown before as many have it as the mode says.
+ * The leader of each generation is chosen externally, by `Failover` on behalf of the controller that issues generations
+ * (a lease holder or a consensus store). This kernel guarantees that:
  *
- * Pure: no clock, no I/O, no records. O(replicas) per step.
+ * - after promising a generation, it accepts nothing from a lower one;
+ * - it truncates the divergent records of a deposed leader, and no others;
+ * - no record is acknowledged or visible before it is replicated as the mode requires.
+ *
+ * The class has no clock or I/O, and never sees record payloads. O(replicas) per step.
  */
 import { assert, type Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -80,14 +84,15 @@ export class LogReplica {
     };
   }
 
-  /** What may be shown here, as a position that others can be asked about. */
+  /** The position up to which records are visible to readers. It can be passed to another replica's `relationTo`. */
   get shown(): LogPosition {
     return this.#state.history.positionAt(this.#state.highWaterMark, this.#state.end);
   }
 
   /**
-   * Whether what was seen or written at `position`, somewhere, is among what may be shown here. `lost`: it never will be; acknowledged records of a later generation
-   * stand there. (Others may yet be cut away.)
+   * Whether a position from any replica is visible here. `lost` means that it never will be, because acknowledged
+   * records of a later generation have replaced it. Unacknowledged records are ignored, since they may still be
+   * truncated.
    */
   relationTo(position: LogPosition): 'has' | 'behind' | 'lost' {
     const { history, highWaterMark } = this.#state;
@@ -99,7 +104,7 @@ export class LogReplica {
     return deadline === Number.POSITIVE_INFINITY ? undefined : deadline;
   }
 
-  /** Advances the machine. Effects are appended to `out`, in the order they must run. */
+  /** Handles one input, and appends its effects to `out` in the order in which they must run. */
   step(input: LogInput, now: Instant, out: LogEffect[]): void {
     expectTime(now);
     switch (input.kind) {
@@ -171,7 +176,7 @@ export class LogReplica {
     }
   }
 
-  /** From here on nothing of a lower generation is taken. Nobody may count on that before it is on disk. */
+  /** Fences off lower generations. The promise must be durable before any other node relies on it. */
   #promise(generation: number, out: LogEffect[]): void {
     this.#state.generation = generation;
     if (this.#role.kind === 'leader') this.#role.part.stepDown(out);
@@ -180,7 +185,7 @@ export class LogReplica {
   }
 
   #sayPosition(to: string, out: LogEffect[]): void {
-    // Whoever has begun to take part in the generation is asked by a failover that is over.
+    // If this replica already has a role in the generation, the request is from a failover that has finished.
     if (this.#role.kind !== 'fenced') return;
     const { generation, synced, end, pending } = this.#state;
     out.push({ kind: 'send', to, message: { kind: 'position', generation, synced, end }, after: pending });
@@ -190,11 +195,11 @@ export class LogReplica {
     const { mode, self } = this.#options;
     const { generation, replicas, inSync } = input;
     assert(replicas.includes(self), 'a leader must be one of its replicas');
-    // One that is named twice would count for two copies.
+    // A duplicate would be counted as two copies.
     assert(new Set(replicas).size === replicas.length, `replicas must be distinct, not ${replicas.join(', ')}`);
     assert(mode.kind !== 'synchronous' || inSync !== undefined, 'a synchronous leader must know the in-sync set');
     replicationFacts(mode, replicas.length);
-    // Once per generation: after a crash, records of it that others have may be missing here.
+    // Lead each generation at most once. After a crash, followers may have records of it that this replica lost.
     if (generation < this.#state.generation) return;
     if (generation > this.#state.generation) this.#promise(generation, out);
     if (this.#role.kind !== 'fenced' || this.#state.synced >= generation) return;

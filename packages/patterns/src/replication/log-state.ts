@@ -1,5 +1,6 @@
 /**
- * What a replica knows of its own log, and which of it is durable. The part that leader and follower share; they change, this remains.
+ * A replica's log metadata, and how much of it is durable. It is shared by the leader and follower roles, and outlives
+ * them.
  */
 import { assert, Instant } from '../base/index.ts';
 import { GenerationHistory } from './generation-history.ts';
@@ -9,11 +10,12 @@ type PersistEffect = LogEffect & { readonly kind: 'persist' };
 type Change = Pick<PersistEffect, 'truncateTo' | 'restartAt' | 'records'>;
 
 export class LogState {
-  /** The highest generation promised: nothing of a lower one is taken any more. */
+  /** The highest generation promised. Messages from lower generations are rejected. */
   generation: number;
   /**
-   * The last generation with whose leader's log this one agreed up to where that leader began: what the leader of that generation knew to be acknowledged is here.
-   * (Viewstamped Replication's "latest normal view".) Not the generation of the last record: a record can be there without what was acknowledged after it elsewhere.
+   * The last generation whose leader's log this one matched up to the start of that generation. This log then has
+   * everything that leader knew to be acknowledged. Viewstamped Replication calls it the "latest normal view". It
+   * differs from the generation of the last record, which can be present while later acknowledged records are missing.
    */
   synced: number;
   history: GenerationHistory;
@@ -26,7 +28,7 @@ export class LogState {
   durableSynced: number;
   #ticket = 0;
   #durableTicket = 0;
-  /** Writes under way, oldest first. A follower bounds them by `writesMax`, a leader by `unacknowledgedMax`. */
+  /** Writes in flight, oldest first. Bounded by `writesMax` on a follower, and by `unacknowledgedMax` on a leader. */
   readonly #writes: { readonly ticket: number; readonly end: number; readonly synced: number }[] = [];
 
   constructor(recovered: LogRecovery | undefined) {
@@ -48,7 +50,7 @@ export class LogState {
     return this.#writes.length;
   }
 
-  /** The last ticket given out: what waits for it waits for everything. 0 when all is durable. */
+  /** The ticket to wait for until all writes so far are durable, or 0 if they already are. */
   get pending(): number {
     return this.#ticket === this.#durableTicket ? 0 : this.#ticket;
   }
@@ -61,7 +63,7 @@ export class LogState {
   }
 
   persisted(ticket: number): void {
-    assert(ticket <= this.#ticket, 'a ticket must have been given out');
+    assert(ticket <= this.#ticket, 'a persisted ticket must have been issued');
     while (this.#writes.length > 0 && this.#writes[0]!.ticket <= ticket) {
       const { end, synced } = this.#writes.shift()!;
       this.durableEnd = end;
@@ -84,7 +86,9 @@ export class LogState {
     this.persist({ truncateTo: to }, out);
   }
 
-  /** Forgets all records; the next will have index `start`. What is below that is acknowledged, or the leader would not have dropped it. */
+  /**
+   * Discards the log and continues at `start`. Earlier records are acknowledged, or the leader would have kept them.
+   */
   restart(start: number, out: LogEffect[]): void {
     this.#lowerMark(start, out);
     this.history = GenerationHistory.empty;
@@ -102,7 +106,7 @@ export class LogState {
     this.history = this.history.trimmed(start);
   }
 
-  /** To `index`, or as far as the log goes. */
+  /** Raises the high-water mark to `index`, or to the end of the log if that is lower. */
   raiseMark(index: number, out: LogEffect[]): void {
     const mark = Math.min(index, this.end);
     if (mark <= this.highWaterMark) return;

@@ -1,8 +1,10 @@
 /**
- * What goes into a replica of a log and what comes out of it: the contract between the kernel (`log-replica.ts`), the driver and the codec of the wire. Data only.
+ * The inputs, effects and messages of a log replica: the contract between the kernel (`log-replica.ts`), the driver and
+ * the wire codec.
  *
- * Indexes count records from 0. Ends and marks are exclusive: `end` is the index of the next record, records below the high-water mark are acknowledged.
- * The kernel never sees a record: the driver has the log, and puts the bytes of records [from, from + count) into a `records` message.
+ * Indexes start at 0. Ends and marks are exclusive: `end` is the index of the next record, and the records below the
+ * high-water mark are acknowledged. The kernel never sees payloads. The driver stores the log, and attaches the records
+ * [from, from + count) to each `records` message.
  */
 import type { Instant } from '../base/index.ts';
 import type { GenerationStart, LogPosition } from './generation-history.ts';
@@ -10,8 +12,9 @@ import type { ReplicationMode } from './replication-mode.ts';
 
 export type LogMessage =
   /**
-   * A follower wants records from `from` on; `latest` is the generation of its record before that (0: it has none), `mark` the high-water mark it knows. `answered`
-   * is the id of the last answer it got, 0 for none; `held` as in the message of that name, undefined while that cannot be said.
+   * A follower requests the records from `from` on. `latest` is the generation of its last record (0 if it has none),
+   * and `mark` is its high-water mark. `answered` is the id of the last response that it received (0 if none). `held`
+   * is as in the `held` message, or undefined if the follower is not yet synced.
    */
   | {
       readonly kind: 'fetch';
@@ -23,11 +26,12 @@ export type LogMessage =
       readonly answered: number;
       readonly held: number | undefined;
     }
-  /** The follower's log agrees with the leader's, on disk, up to `end`. */
+  /** The follower's log durably matches the leader's up to `end`. */
   | { readonly kind: 'held'; readonly generation: number; readonly end: number }
   /**
-   * `count` records (or none) from `from` on, written in generation `run`. `generationStart` is where the leader's own generation begins. What was acknowledged
-   * `confirmedAgoMs` before the fetch arrived (negative: after), by whomever, is below `mark`; undefined while the leader does not know that it still leads.
+   * `count` records (possibly none) starting at `from`, written in generation `run`. The leader's own generation starts
+   * at `generationStart`. Everything that any leader acknowledged more than `confirmedAgoMs` before the fetch arrived
+   * is below `mark`. That value can be negative, and is undefined until the leader has confirmed its leadership.
    */
   | {
       readonly kind: 'records';
@@ -41,7 +45,10 @@ export type LogMessage =
       readonly generationStart: number;
       readonly confirmedAgoMs: number | undefined;
     }
-  /** The follower's log is not the beginning of the leader's: in that, generation `run` (the largest not above `latest`) ends at `end`. */
+  /**
+   * The follower's log is not a prefix of the leader's. `run` is the leader's largest generation not above `latest`,
+   * and it ends at `end`.
+   */
   | {
       readonly kind: 'diverged';
       readonly generation: number;
@@ -49,26 +56,31 @@ export type LogMessage =
       readonly run: number;
       readonly end: number;
     }
-  /** The leader no longer has what the follower would need, or they have nothing in common: begin anew at `start`. */
+  /** The leader has dropped the records that the follower needs, or the logs share none. Restart the log at `start`. */
   | { readonly kind: 'restart'; readonly generation: number; readonly id: number; readonly start: number }
-  /** Promise to take part in no generation below this one, and say how far your log is. From who runs a failover. */
+  /** From a failover: promise to reject generations below this one, and report the log's position. */
   | { readonly kind: 'fence'; readonly generation: number }
-  /** The promise, and the log on disk: complete up to the beginning of generation `synced`, and as far as `end`. */
+  /** The response to `fence`. The durable log is complete up to the start of generation `synced`, and ends at `end`. */
   | { readonly kind: 'position'; readonly generation: number; readonly synced: number; readonly end: number }
-  /** You are of the past: a higher generation has been promised. */
+  /** The recipient's generation is stale, because the sender has promised a higher one. */
   | { readonly kind: 'superseded'; readonly generation: number };
 
-/** Who has every acknowledged record, as decided outside (by a consistent core): versions grow by one with each decision. */
+/**
+ * The replicas that have every acknowledged record, as decided by the controller. Each decision increments `version`.
+ */
 export interface InSync {
   readonly version: number;
   readonly members: readonly string[];
 }
 
 export type LogInput =
-  /** Add `count` records. Answered by `write` and later one of `acknowledged` and `unknown`, or by `refused` alone. Ids are used once. */
+  /**
+   * Appends `count` records. Results in `persist` followed by `acknowledged` or `unknown`, or in `refused` alone. Ids
+   * must be unique.
+   */
   | { readonly kind: 'append'; readonly id: number; readonly count: number }
   | { readonly kind: 'message'; readonly from: string; readonly message: LogMessage }
-  /** This replica was chosen (`Failover`) to lead `generation`, which nobody else was, over these replicas. `inSync` in synchronous mode. */
+  /** `Failover` chose this replica as the only leader of `generation`. `inSync` is required in synchronous mode. */
   | {
       readonly kind: 'lead';
       readonly generation: number;
@@ -78,9 +90,9 @@ export type LogInput =
   | { readonly kind: 'follow'; readonly generation: number; readonly leader: string }
   /** Everything up to and including `ticket` is durable. */
   | { readonly kind: 'persisted'; readonly ticket: number }
-  /** What was decided outside about the in-sync set: the answer to `propose-in-sync`, whether it was taken or not, or news. */
+  /** The controller's current in-sync set. Send it in response to every `propose-in-sync`, and whenever it changes. */
   | { readonly kind: 'in-sync'; readonly inSync: InSync }
-  /** Nothing below `index` is needed here any more (retention, a snapshot, the slowest reader). */
+  /** The application no longer needs the records below `index`, given its retention, snapshots and readers. */
   | { readonly kind: 'release'; readonly index: number }
   /** The log now begins at `start`, which is at most the low-water mark. */
   | { readonly kind: 'dropped'; readonly start: number }
@@ -90,10 +102,11 @@ export type AppendRefusal = 'not-leader' | 'full' | 'too-few-copies';
 
 export type LogEffect =
   /**
-   * Make durable, in the order of tickets: truncation (`end`: all records from there on go), `restartAt` (all records go, the next has that index), then the records,
-   * then the promise and what the log is synced to. Answered by `persisted` once it, and all before it, is durable.
+   * Write to disk, in ticket order. First apply `truncateTo` (remove the records from that index on) or `restartAt`
+   * (remove all records and continue at that index). Then write the records, and then `generation` and `synced`. Report
+   * `persisted` once this write and all earlier ones are durable.
    *
-   * `records` are those of the `append` or of the message that this step was given.
+   * `records` refers to the payloads of the `append` or message that was this step's input.
    */
   | {
       readonly kind: 'persist';
@@ -104,25 +117,32 @@ export type LogEffect =
       readonly restartAt?: number;
       readonly records?: { readonly first: number; readonly count: number; readonly generation: number };
     }
-  /** `after`: the ticket that must be durable before this message may leave; 0 when it need not wait. */
+  /** `after`: the ticket that must be durable before this message is sent, or 0 to send it immediately. */
   | { readonly kind: 'send'; readonly to: string; readonly message: LogMessage; readonly after: number }
-  /** The records begin at `first`; `position` is behind the last one, for sessions. */
+  /** The append succeeded. Its records start at `first`. `position` is just after the last one, for session tokens. */
   | { readonly kind: 'acknowledged'; readonly id: number; readonly first: number; readonly position: LogPosition }
-  /** Whether these records survive is not known: time is up, or another generation has begun. */
+  /** The append timed out or a new generation started. Its records may or may not survive. */
   | { readonly kind: 'unknown'; readonly id: number }
   | { readonly kind: 'refused'; readonly id: number; readonly why: AppendRefusal; readonly leader: string | undefined }
   /**
-   * Records below `index` may be shown. Grows within a generation. Write it down now and then: a replica that starts knows no other. But not before the ticket
-   * `after` is durable: until then there may be other records on disk below it.
+   * The records below `index` are visible to readers. It only increases within a generation. Checkpoint it periodically
+   * for restarts, but only once the ticket `after` is durable: until then, the disk may hold different records below
+   * it.
    */
   | { readonly kind: 'high-water-mark'; readonly index: number; readonly after: number }
   /** Records below `index` may be dropped. */
   | { readonly kind: 'low-water-mark'; readonly index: number }
-  /** Records that may have been shown here are gone: a failover has lost them. Never in a mode that promises otherwise, unless loss was allowed. */
+  /**
+   * A failover has lost records that may have been visible here. This happens only if the mode or `lossAfterMs` allows
+   * it.
+   */
   | { readonly kind: 'lost'; readonly from: number; readonly to: number }
-  /** This follower is too far behind to keep records for; when it comes back it begins anew. */
+  /** This follower is too far behind to retain records for. It will restart its log when it returns. */
   | { readonly kind: 'abandoned'; readonly replica: string }
-  /** Ask outside to make these the in-sync set, if its version is still `version` − 1 and the generation in force is `generation`. */
+  /**
+   * Ask the controller to make `members` the in-sync set, provided that its version is still `version` − 1 and the
+   * current generation is `generation`.
+   */
   | {
       readonly kind: 'propose-in-sync';
       readonly generation: number;
@@ -131,44 +151,47 @@ export type LogEffect =
     }
   | { readonly kind: 'role'; readonly role: LogRole; readonly generation: number; readonly leader: string | undefined };
 
-/** `fenced`: has promised a generation and does not know who leads it. */
+/** A replica's role. It is `fenced` when it has promised a generation but does not know its leader. */
 export type LogRole = 'fenced' | 'follower' | 'leader';
 
 export interface LogReplicaOptions {
-  /** A replica for all time: one that has lost its disk must come back under another name. */
+  /** The replica's permanent name. A replica that has lost its disk must rejoin under a new one. */
   readonly self: string;
   readonly mode: ReplicationMode;
-  /** Records of one answer. Default 1000. */
+  /** Maximum number of records in one response. Default 1000. */
   readonly batchMax?: number;
-  /** Records that wait to be acknowledged; more are refused as `full`. Default 10,000. */
+  /** Maximum number of unacknowledged records. Further appends are refused as `full`. Default 10,000. */
   readonly unacknowledgedMax?: number;
   /** How long an `append` waits before its outcome is `unknown`. Default 10,000. */
   readonly appendTimeoutMs?: number;
-  /** How long a leader holds back the answer to a follower that has everything. An idle log is known to be fresh up to twice as long ago. Default 500. */
+  /**
+   * How long the leader holds the fetch of an up-to-date follower (long polling). On an idle log, a follower's
+   * `freshAsOf` lags by up to twice this. Default 500.
+   */
   readonly waitMaxMs?: number;
-  /** When a follower asks again. Above `waitMaxMs`. Default 2000. */
+  /** How long a follower waits before repeating a fetch. Must be above `waitMaxMs`. Default 2000. */
   readonly fetchTimeoutMs?: number;
-  /** Disk writes that a follower has under way; at more it does not fetch. Default 16. */
+  /** A follower stops fetching while it has more than this many disk writes in flight. Default 16. */
   readonly writesMax?: number;
-  /** A replica that has not caught up for so long is proposed to leave the in-sync set. Default 10,000. */
+  /** The leader proposes removing a replica from the in-sync set after it has lagged for this long. Default 10,000. */
   readonly lagMaxMs?: number;
-  /** Records that are kept for a follower that is behind; at more it is abandoned. Default 1,000,000. */
+  /** Maximum number of records retained for a lagging follower before it is abandoned. Default 1,000,000. */
   readonly retainMax?: number;
 }
 
-/** What was on disk. A new replica starts without. */
+/** The state recovered from disk. Omit it for a new replica. */
 export interface LogRecovery {
   readonly generation: number;
   readonly synced: number;
-  /** With the generation of the last record, also when that has been dropped. */
+  /** Must include the generation of the last record, even if that record has been dropped. */
   readonly starts: readonly GenerationStart[];
   readonly start: number;
   readonly end: number;
-  /** The last one written down. */
+  /** The last checkpointed high-water mark. */
   readonly highWaterMark: number;
 }
 
-/** A replica as others in its process see it. */
+/** The observable state of a log replica. */
 export interface LogStatus {
   readonly role: LogRole;
   readonly generation: number;
@@ -177,6 +200,8 @@ export interface LogStatus {
   readonly end: number;
   readonly highWaterMark: number;
   readonly lowWaterMark: number;
-  /** All that was acknowledged before that instant, on the clock of this process, is below the high-water mark; undefined when nothing is known. */
+  /**
+   * Every record acknowledged before this time, on the local clock, is below the high-water mark. Undefined if unknown.
+   */
   readonly freshAsOf: Instant | undefined;
 }

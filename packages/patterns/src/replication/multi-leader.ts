@@ -1,24 +1,28 @@
 /**
- * Multi-leader replication: every leader takes writes, and changes travel along links until all have all. Petersen, Spreitzer, Terry, Theimer, Demers, "Flexible Update
- * Propagation for Weakly Consistent Replication" (Bayou), SOSP 1997; Kleppmann, "Designing Data-Intensive Applications", 2017, chapter 5, for topologies.
+ * Multi-leader replication: every leader accepts writes, and changes propagate along links until all leaders have them.
+ * Petersen, Spreitzer, Terry, Theimer, Demers, "Flexible Update Propagation for Weakly Consistent Replication" (Bayou),
+ * SOSP 1997; Kleppmann, "Designing Data-Intensive Applications", 2017, chapter 5, for topologies.
  *
- * Each leader numbers its changes. A version vector says exactly what a leader has, so what comes twice, by another way or round a ring, is dropped, and never sent on:
- * no loop, not even of changes whose author is gone (MySQL, bugs 25998 and 27808: events of a removed server circle for ever). Nothing relies on a message arriving:
- * neighbours tell each other what they have (`summary`), and send what the other lacks.
+ * Each leader numbers its changes, and a version vector records exactly which ones it has. A duplicate that arrives by
+ * another route is dropped and not forwarded. Changes therefore never loop, even if their origin has been removed
+ * (compare MySQL bugs 25998 and 27808). Messages may be lost: neighbours periodically exchange version vectors
+ * (`summary`) and resend what is missing.
  *
- *     write ----> own changes --push--> neighbours --apply, push on--> their neighbours …
+ *     write ----> own changes --push--> neighbours --apply, forward--> their neighbours …
  *     every summaryMs: "I have {a:7, b:3}" ---> the neighbour sends what is missing
  *     what is missing is no longer in the neighbour's backlog ---> copy-state, then `adopted`
  *
- * Conflicts are no business of this kernel; see `conflict.ts`. Changes of one leader arrive in order, those of several in any order: apply them by a merge.
+ * This kernel does not resolve conflicts; see `conflict.ts`. The changes of one leader arrive in order, but those of
+ * different leaders in any order, so apply them by merging.
  *
- * Pure. Bounds: `backlogMax` changes; one counter for each leader there ever was. O(links) for a change, O(backlog) for a summary that shows a gap.
+ * The class does no I/O. It keeps at most `backlogMax` changes, and one counter per leader that ever existed. O(links)
+ * per change, and O(backlog) for a summary that shows a gap.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 import { VectorClock } from '../time/index.ts';
 
-/** The `sequence`-th change of a leader, from 1. */
+/** A change made by the leader `origin`. Its `sequence` numbers start at 1. */
 export interface LeaderChange<T> {
   readonly origin: string;
   readonly sequence: number;
@@ -26,18 +30,21 @@ export interface LeaderChange<T> {
 }
 
 export type LeaderMessage<T> =
-  /** `more`: the sender has more than it could send at once. */
+  /** `more` is set if further changes did not fit in this batch. */
   | { readonly kind: 'changes'; readonly changes: readonly LeaderChange<T>[]; readonly more: boolean }
-  /** What the sender has. Whoever gets it sends what it lacks. */
+  /** The sender's version vector. The recipient responds with the changes that the sender lacks. */
   | { readonly kind: 'summary'; readonly have: VectorClock }
-  /** What you lack is no longer kept here as changes, up to `floor`. */
+  /** The changes up to `floor` are no longer in the sender's backlog, so the recipient must copy the whole state. */
   | { readonly kind: 'gone'; readonly floor: VectorClock };
 
 export type MultiLeaderInput<T> =
-  /** A write was made here. What the step gives out may leave only when it is durable, together with `have`: a number must not be given twice. */
+  /**
+   * A local write. Send this step's messages only once the write and `have` are durable, so that a crash cannot cause a
+   * sequence number to be reused.
+   */
   | { readonly kind: 'write'; readonly payload: T }
   | { readonly kind: 'message'; readonly from: string; readonly message: LeaderMessage<T> }
-  /** The whole state of a neighbour was merged into ours; `have` is what it contained. */
+  /** A neighbour's whole state, with the version vector `have`, was merged into the local state. */
   | { readonly kind: 'adopted'; readonly have: VectorClock }
   /** The topology has changed. */
   | { readonly kind: 'links'; readonly links: readonly string[] }
@@ -45,40 +52,45 @@ export type MultiLeaderInput<T> =
 
 export type MultiLeaderEffect<T> =
   | { readonly kind: 'send'; readonly to: string; readonly message: LeaderMessage<T> }
-  /** New here: merge it. */
+  /** Merge this new change into the local state. */
   | { readonly kind: 'apply'; readonly change: LeaderChange<T> }
-  /** Too far behind for changes: get the whole state from this neighbour, merge it, and say `adopted`. */
+  /** This leader is too far behind. Fetch this neighbour's whole state, merge it, and report `adopted`. */
   | { readonly kind: 'copy-state'; readonly from: string };
 
 export interface MultiLeaderOptions {
-  /** A name and an epoch (`ActorId`): a leader that lost its disk must not number anew what it has numbered before. */
+  /**
+   * A name and an epoch (`ActorId`). A leader that lost its disk needs a new epoch, or it would reuse sequence numbers.
+   */
   readonly self: string;
   readonly links: readonly string[];
-  /** `all`: pass on what others wrote (ring, star, trees). `own`: everybody is linked with everybody; gaps are left to summaries. */
+  /**
+   * `all` forwards other leaders' changes (for rings, stars and trees). `own` sends only local changes (for a full
+   * mesh), and relies on summaries to fill gaps.
+   */
   readonly relay: 'all' | 'own';
-  /** How often neighbours are told what we have. */
+  /** The interval between summaries. */
   readonly summaryMs: number;
-  /** Changes kept for neighbours that lack them. Default 10,000. */
+  /** Maximum number of changes retained for lagging neighbours. Default 10,000. */
   readonly backlogMax?: number;
-  /** Changes in a message. Default 100. */
+  /** Maximum number of changes in one message. Default 100. */
   readonly batchMax?: number;
-  /** What was durable here. */
+  /** The version vector recovered from disk. */
   readonly have?: VectorClock;
 }
 
 interface Neighbour {
-  /** What it has said that it has. */
+  /** The version vector in the neighbour's last summary. */
   confirmed: VectorClock;
-  /** … and what was sent to it since, if that arrived. */
+  /** `confirmed`, plus the changes sent to or received from the neighbour since then. */
   assumed: VectorClock;
 }
 
 export class MultiLeader<T> {
   readonly #options: MultiLeaderOptions;
   readonly #neighbours = new Map<string, Neighbour>();
-  /** In the order in which they came, so that changes of one leader ascend. */
+  /** In order of arrival, so each leader's changes are in ascending order. */
   #backlog: LeaderChange<T>[] = [];
-  /** Changes up to here may be missing in the backlog. */
+  /** Changes up to this version vector may have been removed from the backlog. */
   #floor: VectorClock;
   #have: VectorClock;
   #summaryAt: Instant = Instant.of(0);
@@ -87,7 +99,7 @@ export class MultiLeader<T> {
     const { summaryMs, backlogMax = 10_000, batchMax = 100 } = options;
     assert(summaryMs > 0, `summaryMs must be > 0, not ${summaryMs}`);
     assert(backlogMax >= 0, `backlogMax must be >= 0, not ${backlogMax}`);
-    // A batch of none would be asked for again at once, for ever.
+    // Empty batches would be requested again in an endless loop.
     assert(batchMax >= 1, `batchMax must be >= 1, not ${batchMax}`);
     this.#options = options;
     this.#have = options.have ?? VectorClock.empty;
@@ -95,7 +107,7 @@ export class MultiLeader<T> {
     this.#link(options.links);
   }
 
-  /** What is here: how many changes of each leader. */
+  /** The local version vector: the number of changes received from each leader. */
   get have(): VectorClock {
     return this.#have;
   }
@@ -135,19 +147,19 @@ export class MultiLeader<T> {
 
   #message(from: string, message: LeaderMessage<T>, out: MultiLeaderEffect<T>[]): void {
     const neighbour = this.#neighbours.get(from);
-    // Of somebody who is linked with us no longer, or not yet: its next summary says the same.
+    // Ignore a leader that is not currently a neighbour. If it becomes one, summaries recover what was dropped.
     if (neighbour === undefined) return;
     switch (message.kind) {
       case 'changes':
         return this.#changes(from, neighbour, message.changes, message.more, out);
       case 'summary':
-        // Not merged with what it said before: it may have crashed and lost what was not on its disk.
+        // Replace rather than merge: the neighbour may have crashed and lost changes that were not durable.
         neighbour.confirmed = message.have;
         neighbour.assumed = message.have;
         this.#trim();
         return this.#sendMissing(from, neighbour, out);
       case 'gone':
-        // The answer to an old summary may come when all is well again.
+        // This may be a late response to an old summary, and the gap may have been filled since.
         if (!this.#have.descends(message.floor)) out.push({ kind: 'copy-state', from });
         return;
     }
@@ -179,15 +191,15 @@ export class MultiLeader<T> {
     this.#have = withChange(this.#have, change);
     this.#backlog.push(change);
     if (this.#backlog.length > this.#backlogMax) this.#trim();
-    // Who lacks it now gets the whole state.
+    // Evict the oldest changes. A neighbour that still lacks them must copy the whole state.
     while (this.#backlog.length > this.#backlogMax) this.#floor = withChange(this.#floor, this.#backlog.shift()!);
   }
 
-  /** To all neighbours but the one they came from, as far as they are not known to have them. */
+  /** Sends changes to every neighbour except `source`, unless the neighbour is known to have them. */
   #push(changes: readonly LeaderChange<T>[], source: string | undefined, out: MultiLeaderEffect<T>[]): void {
     for (const [to, neighbour] of this.#neighbours) {
       if (to === source) continue;
-      // One that lacks something before would refuse it; a summary brings both.
+      // A neighbour that lacks an earlier change would drop this one. Its next summary fetches both.
       const due = changes.filter(({ origin, sequence }) => {
         const isNext = origin !== to && neighbour.assumed.get(origin) === sequence - 1;
         if (isNext) neighbour.assumed = withChange(neighbour.assumed, { origin, sequence });
@@ -212,7 +224,7 @@ export class MultiLeader<T> {
       out.push({ kind: 'send', to, message: { kind: 'summary', have: this.#have } });
   }
 
-  /** Forgets what all neighbours have. */
+  /** Removes the changes that all neighbours have confirmed from the backlog. */
   #trim(): void {
     const needed = ({ origin, sequence }: LeaderChange<T>): boolean =>
       [...this.#neighbours.values()].some(({ confirmed }) => confirmed.get(origin) < sequence);

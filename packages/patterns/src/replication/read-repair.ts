@@ -1,20 +1,22 @@
 /**
- * A quorum read that mends the replicas it finds behind. DeCandia et al., "Dynamo", SOSP 2007, section 5; Cassandra's digest reads and blocking read repair
- * (CASSANDRA-10726).
+ * A quorum read that repairs the stale replicas it finds. DeCandia et al., "Dynamo", SOSP 2007, section 5; Cassandra's
+ * digest reads and blocking read repair (CASSANDRA-10726).
  *
  *            start            R states are known             enough replicas have the result
  *     idle --------> reading --------------------> repairing --------------------------------> done
  *                       |         \---(asynchronous, or all agree)---------------------------> done, and then repairs
- *                       +--(too few can answer, or time is up)--> failed
+ *                       +--(too few replicas, or timeout)--> failed
  *
- * `blocking`: answers only when R replicas have what it answers. So with R a majority a later read never sees an older value, though the write may have failed halfway.
- * `asynchronous`: answers at once; until the repairs arrive, a later read may go back.
- * `none`: for stores whose writes must not be torn apart: a repair carries one key of what may have been a write of several.
+ * - `blocking` returns only once R replicas have the result. If R is a majority, a later read never sees an older
+ *   value, even after a partially failed write.
+ * - `asynchronous` returns immediately. A later read may see an older value until the repairs arrive.
+ * - `none` never repairs. Use it if multi-key writes must stay atomic, because a repair copies only one key.
  *
- * With digests, one replica sends its state and the others a hash; whoever differs is asked for its state too. A repair is a merge at the replica, never a replacement: a
- * newer write may be there by then. Late answers are repaired as well.
+ * With digests, one replica returns its state and the others return a hash. A replica whose hash differs is asked for
+ * its state too. A repair must be merged at the replica, never overwrite it, because a newer write may have arrived.
+ * Replicas that respond late are repaired as well.
  *
- * Pure. O(nodes²) per step in the worst case, for few nodes.
+ * The class does no I/O. O(nodes²) per step in the worst case, so it is meant for small replica sets.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -23,27 +25,30 @@ import type { Versions } from './versions.ts';
 export interface ReadRepairOptions<Node, S> {
   /** The replicas of the key, nearest first, all distinct. */
   readonly nodes: readonly Node[];
-  /** R: how many answers a result takes. */
+  /** R: the number of responses that a read needs. */
   readonly read: number;
-  /** How many are asked at first, R or more; those beyond R are repaired too. With R = 1 alone nothing is compared, and nothing repaired. Default R. */
+  /**
+   * How many replicas to query initially, at least R. The extra ones are repaired too. If only one is queried, nothing
+   * is compared or repaired. Default R.
+   */
   readonly ask?: number;
   readonly versions: Versions<S>;
   readonly repair: 'blocking' | 'asynchronous' | 'none';
-  /** Of a state, as replicas compute it; of different states different. Absent: all send their state. */
+  /** Hashes a state as the replicas do. Different states must have different digests. Default: no digest reads. */
   readonly digestOf?: (state: S | undefined) => string;
   readonly timeoutMs: number;
-  /** A further node is asked when the last one asked has not answered for so long. Absent: only when one fails. */
+  /** Query another replica if the last one has not responded within this time. Default: only after an error. */
   readonly hedgeMs?: number;
   /**
-   * Whether to write this state where nothing is. A tombstone that may be collected must not go back to a replica that has collected it, or it travels for ever.
-   * Default: always.
+   * Whether to write this state to a replica that has nothing. Return false for a tombstone that is eligible for
+   * collection, or replicas would restore it to each other forever. Default: always true.
    */
   readonly restores?: (state: S) => boolean;
 }
 
 export type ReadRepairInput<Node, S> =
   | { readonly kind: 'start' }
-  /** `state` is undefined: the node has nothing. */
+  /** `state` is undefined if the replica has no value. */
   | { readonly kind: 'state'; readonly from: Node; readonly state: S | undefined }
   | { readonly kind: 'digest'; readonly from: Node; readonly digest: string }
   | { readonly kind: 'error'; readonly from: Node }
@@ -52,11 +57,14 @@ export type ReadRepairInput<Node, S> =
 
 export type ReadRepairEffect<Node, S> =
   | { readonly kind: 'read'; readonly to: Node; readonly want: 'state' | 'digest' }
-  /** Merge this into what is there. Report `repaired`, or `error`. */
+  /** Merge `state` into the replica's own, then report `repaired` or `error`. */
   | { readonly kind: 'repair'; readonly to: Node; readonly state: S }
-  /** `state` is undefined: nobody asked has anything. `stale`: who of those that answered was behind. */
+  /** The result. `state` is undefined if no queried replica has a value. `stale` lists those that were behind. */
   | { readonly kind: 'done'; readonly state: S | undefined; readonly stale: readonly Node[] }
-  /** Equal by version, different by digest: a lost disk, a backup, a dot given twice. Merging cannot mend it; compare the nodes. */
+  /**
+   * These replicas have equal versions but different digests, for example after a lost disk, a restored backup or a
+   * reused dot. Merging cannot repair this; compare their data.
+   */
   | { readonly kind: 'corrupt'; readonly nodes: readonly Node[] }
   | { readonly kind: 'failed'; readonly why: 'too-few' | 'timed-out'; readonly answers: number };
 
@@ -71,7 +79,7 @@ export class ReadRepair<Node, S> {
   readonly #digests = new Map<Node, string>();
   readonly #asked = new Map<Node, 'state' | 'digest'>();
   readonly #failed = new Set<Node>();
-  /** Who has the merged state, or was sent it. */
+  /** The replicas known to have the merged state. */
   readonly #has = new Set<Node>();
   readonly #repairing = new Set<Node>();
   #stale: readonly Node[] = [];
@@ -79,7 +87,7 @@ export class ReadRepair<Node, S> {
   #since: Instant = Instant.of(0);
   #askedAt: Instant = Instant.of(0);
 
-  /** `RangeError` unless 1 ≤ read ≤ ask ≤ nodes. */
+  /** Throws `RangeError` unless 1 ≤ read ≤ ask ≤ nodes. */
   constructor(options: ReadRepairOptions<Node, S>) {
     const { nodes, read, ask = read, timeoutMs } = options;
     if (new Set(nodes).size !== nodes.length) throw new RangeError('nodes must be distinct');
@@ -117,7 +125,7 @@ export class ReadRepair<Node, S> {
     }
   }
 
-  /** Nodes that can be turned to: not asked yet, or, when repairing, not written yet. */
+  /** The replicas not yet queried or, in the repair phase, not yet written to. */
   get #spare(): Node[] {
     const isUsed = (node: Node): boolean =>
       this.#phase.kind === 'repairing' ? this.#has.has(node) || this.#repairing.has(node) : this.#asked.has(node);
@@ -140,7 +148,7 @@ export class ReadRepair<Node, S> {
   }
 
   #answer(from: Node, now: Instant, out: ReadRepairEffect<Node, S>[], note: () => void): void {
-    // Second answers say nothing new; a state after a digest does.
+    // Ignore duplicate responses, but accept a full state that follows a digest.
     if (!this.#asked.has(from) || this.#states.has(from) || this.#failed.has(from)) return;
     note();
     if (this.#phase.kind === 'reading') this.#review(now, out);
@@ -166,7 +174,7 @@ export class ReadRepair<Node, S> {
     if (next !== undefined) this.#ask(next, 'state', now, out);
   }
 
-  /** While reading: what is known, who must be asked more, is it enough. */
+  /** Concludes the read phase if there are enough responses. Otherwise queries more replicas, or fails. */
   #review(now: Instant, out: ReadRepairEffect<Node, S>[]): void {
     const { read } = this.#options;
     this.#matchDigests(now, out);
@@ -178,13 +186,13 @@ export class ReadRepair<Node, S> {
       possible += 1;
     }
     if (possible < read) return this.#fail('too-few', out);
-    // The one that was to send its state has failed: another that has only sent a digest must.
+    // If the replica that was asked for its full state failed, ask one that has only sent a digest.
     const isAwaited = [...this.#asked].some(([node, want]) => want === 'state' && !this.#failed.has(node));
     const [first] = this.#digests.keys();
     if (!isAwaited && first !== undefined) this.#ask(first, 'state', now, out);
   }
 
-  /** A digest of a state that is known stands for that state; one of another is not enough. */
+  /** Treats a digest that matches a known state as that state. For any other digest, requests the full state. */
   #matchDigests(now: Instant, out: ReadRepairEffect<Node, S>[]): void {
     const { digestOf } = this.#options;
     if (digestOf === undefined || this.#states.size === 0) return;
@@ -223,13 +231,13 @@ export class ReadRepair<Node, S> {
   #repair(to: Node, merged: S | undefined, out: ReadRepairEffect<Node, S>[]): void {
     const { repair, restores } = this.#options;
     if (repair === 'none' || merged === undefined) return;
-    // What need not be restored is as good as there.
+    // A state that need not be restored counts as already present.
     if (this.#states.get(to) === undefined && restores?.(merged) === false) return void this.#has.add(to);
     this.#repairing.add(to);
     out.push({ kind: 'repair', to, state: merged });
   }
 
-  /** A repair failed, or takes long: another replica may take the state instead, whatever it has. */
+  /** Writes the state to another replica, whatever it holds, after a repair has failed or is slow. */
   #repairNext(now: Instant, out: ReadRepairEffect<Node, S>[]): void {
     if (this.#phase.kind !== 'repairing') return;
     const [next] = this.#spare;

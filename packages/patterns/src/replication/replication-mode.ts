@@ -1,12 +1,16 @@
 /**
- * When a leader may acknowledge a record, and what that is worth when it fails. Joshi, "Patterns of Distributed Systems", 2023, "Leader and Followers" and
- * "High-Water Mark"; Kleppmann, "Designing Data-Intensive Applications", 2017, chapter 5.
+ * When a leader may acknowledge a record, which determines what survives a failover. Joshi, "Patterns of Distributed
+ * Systems", 2023, "Leader and Followers" and "High-Water Mark"; Kleppmann, "Designing Data-Intensive Applications",
+ * 2017, chapter 5.
  *
- *   asynchronous       one replica has it, as a rule the leader
- *   semi-synchronous   k + 1 of its n + 1 replicas have it, as a rule the leader and k followers (MySQL's semi-synchronous replication, MongoDB's w, Raft with k of 2k)
- *   synchronous        every replica of the in-sync set has it (Kafka's acks=all, PacificA), and the set never shrinks below `copiesMin`
+ * - `asynchronous`: once one replica has it, normally the leader.
+ * - `semi-synchronous`: once k + 1 replicas have it, normally the leader and k followers (MySQL's semi-synchronous
+ *   replication, MongoDB's `w`, Raft with k of 2k followers).
+ * - `synchronous`: once every in-sync replica has it (Kafka's `acks=all`, PacificA). The in-sync set never shrinks
+ *   below `copiesMin`.
  *
- * No mode turns into a weaker one when followers are slow. Waiting ends in an unknown outcome, never in an acknowledgement.
+ * No mode degrades to a weaker one when followers are slow. A timeout results in an unknown outcome, never in an
+ * acknowledgement.
  */
 
 export type ReplicationMode =
@@ -16,21 +20,21 @@ export type ReplicationMode =
 
 export interface ReplicationFacts {
   readonly replicas: number;
-  /** Copies, the leader's included, that an acknowledged record has at least. */
+  /** The minimum number of copies of an acknowledged record, including the leader's. */
   readonly copies: number;
-  /** Replicas that may be lost for good before an acknowledged record can be. */
+  /** How many replicas can be lost permanently without losing an acknowledged record. */
   readonly lossesTolerated: number;
-  /** Replicas that may be away while records are still acknowledged. Synchronous: after they have been taken out of the in-sync set. */
+  /** How many replicas can be down while writes still succeed (if synchronous, once they have left the in-sync set). */
   readonly writesTolerate: number;
-  /** How many must answer at a failover, of all replicas or of the in-sync set, so that one of them has every acknowledged record. */
+  /** How many of `answersFrom` must respond in a failover, so that one of them has every acknowledged record. */
   readonly answers: number;
   readonly answersFrom: 'replicas' | 'in-sync';
 }
 
-/** `RangeError` unless there are replicas and the mode's number fits them. O(1). */
+/** Computes a mode's guarantees. Throws `RangeError` unless it needs from 1 to `replicas` copies. O(1). */
 export function replicationFacts(mode: ReplicationMode, replicas: number): ReplicationFacts {
   if (!Number.isInteger(replicas) || replicas < 1)
-    throw new RangeError(`replicas must be a whole number from 1 on, got ${replicas}`);
+    throw new RangeError(`replicas must be a positive integer, got ${replicas}`);
   const copies = copiesOf(mode);
   if (!Number.isInteger(copies) || copies < 1 || copies > replicas)
     throw new RangeError(`the copies of a record must be a whole number from 1 to ${replicas} replicas, got ${copies}`);
@@ -56,7 +60,7 @@ function copiesOf(mode: ReplicationMode): number {
   }
 }
 
-/** What the mode promises and what it may lose, one sentence each, for people who choose. */
+/** Explains a mode's guarantees and risks in English sentences. */
 export function describeReplication(mode: ReplicationMode, replicas: number): string[] {
   const facts = replicationFacts(mode, replicas);
   const survives = `An acknowledged record is on ${count(facts.copies, 'copy', 'copies')} at least and survives the loss of any ${facts.lossesTolerated}.`;
@@ -86,9 +90,9 @@ export function describeReplication(mode: ReplicationMode, replicas: number): st
 }
 
 /**
- * What as many replicas have reached as an acknowledgement takes, when `valueOf` says what each has: with ends of logs on disk, the index below which records are
- * acknowledged; with instants, since when no other leader can have come into office. `nothing` stands for a replica of which nothing is known.
- * O(replicas · log replicas).
+ * Returns the highest value that a write quorum of this mode has reached. With durable log ends, that is the high-water
+ * mark. With contact times, it is the latest time at which no other leader can have existed. `nothing` is the value for
+ * a replica whose state is unknown. O(replicas · log replicas).
  */
 export function reachedByEnough(
   mode: ReplicationMode,

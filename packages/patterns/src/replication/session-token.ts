@@ -1,25 +1,27 @@
 /**
- * What a client carries from one replica to the next, so that it sees its own writes and never sees time go back: how far it has written and read. Terry, Demers, Petersen,
- * Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994.
+ * A session token records how far a client has written and read. The client passes it to each replica, so that it sees
+ * its own writes and its reads never go back in time. Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session
+ * Guarantees for Weakly Consistent Replicated Data", PDIS 1994.
  *
- *   read-your-writes      a read is served where all the session has written is shown
- *   monotonic-reads       … where all it has read is shown
- *   writes-follow-reads   a write goes where all the session has read is there
- *   monotonic-writes      … where all it has written is there
+ *     read-your-writes      a read goes to a replica that has all the session's writes
+ *     monotonic-reads       a read goes to a replica that has all the session has read
+ *     writes-follow-reads   a write goes to a replica that has all the session has read
+ *     monotonic-writes      a write goes to a replica that has all the session's writes
  *
- * A position says how much of a history is meant: (generation, index) of a replicated log, or a version vector. An index alone is not a position: after a failover
- * it may be that of another record (KAFKA-20507; PostgreSQL's LSN on another timeline).
+ * A position identifies a prefix of a history: the (generation, index) of a replicated log, or a version vector. An
+ * index alone is not enough, because after a failover it may denote a different record (KAFKA-20507; a PostgreSQL LSN
+ * on another timeline).
  *
- * Immutable. Two positions of memory; one token for each log that a session uses.
+ * Tokens are immutable and hold two positions. A session needs one token per log.
  */
 import { compareHybrid, type HybridTimestamp, hybridTimestamp, VectorClock } from '../time/index.ts';
 import type { LogPosition } from './generation-history.ts';
 
-/** The positions of one kind of history. */
+/** The operations on one type of position. */
 export interface Positions<P> {
-  /** Nothing written, nothing read. */
+  /** The position of an empty history. */
   readonly start: P;
-  /** The least position that is at or behind both. */
+  /** Returns the earliest position that includes both. */
   merge(a: P, b: P): P;
 }
 
@@ -37,7 +39,7 @@ export const clockPositions: Positions<VectorClock> = {
   merge: (a, b) => a.merge(b),
 };
 
-/** For stores whose replicas say up to what time they are complete. */
+/** For stores whose replicas report a timestamp up to which they are complete. */
 export const timePositions: Positions<HybridTimestamp> = {
   start: hybridTimestamp(0),
   merge: (a, b) => (compareHybrid(a, b) >= 0 ? a : b),
@@ -61,27 +63,30 @@ export class SessionToken<P> {
     return new SessionToken(positions, positions.start, positions.start);
   }
 
-  /** As it came from the client; its word is all there is. */
+  /** Restores a token that a client sent. Its content is not verified. */
   static of<P>(positions: Positions<P>, { written, read }: { readonly written: P; readonly read: P }): SessionToken<P> {
     return new SessionToken(positions, written, read);
   }
 
-  /** A write was acknowledged at `position`. */
+  /** Returns the token after a write was acknowledged at `position`. */
   wrote(position: P): SessionToken<P> {
     return new SessionToken(this.#positions, this.#positions.merge(this.written, position), this.read);
   }
 
-  /** A read was answered from a replica that showed `position`. */
+  /** Returns the token after a read from a replica at `position`. */
   saw(position: P): SessionToken<P> {
     return new SessionToken(this.#positions, this.written, this.#positions.merge(this.read, position));
   }
 
-  /** What a replica must show to serve this session's read. */
+  /** The position that a replica must have reached to serve this session's read. */
   needsToRead(...guarantees: readonly ReadGuarantee[]): P {
     return this.#needs(guarantees.includes('read-your-writes'), guarantees.includes('monotonic-reads'));
   }
 
-  /** What must be there before this session's write. A single leader meets it unless records were lost. */
+  /**
+   * The position that a replica must have reached to accept this session's write. A single leader always has, unless
+   * records were lost.
+   */
   needsToWrite(...guarantees: readonly WriteGuarantee[]): P {
     return this.#needs(guarantees.includes('monotonic-writes'), guarantees.includes('writes-follow-reads'));
   }

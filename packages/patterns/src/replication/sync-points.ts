@@ -1,7 +1,10 @@
 import { assert } from '../base/index.ts';
 import type { HintedHandoffEffect } from './handoff-types.ts';
 
-/** Points in time whose hints somebody waits for to be settled (as Scylla's `hinted_handoff/sync_point`). O(points) for each hint settled. */
+/**
+ * Sync points let a caller wait until all hints stored before a given moment are delivered or discarded, like Scylla's
+ * `hinted_handoff/sync_point`. O(points) per settled hint.
+ */
 export class SyncPoints {
   readonly #max: number;
   readonly #points = new Map<number, { readonly serial: number; left: number; missed: number }>();
@@ -10,9 +13,9 @@ export class SyncPoints {
     this.#max = max;
   }
 
-  /** Waits for the `count` hints that are kept now, whose serials are up to `serial`. */
+  /** Adds a sync point for the `count` currently stored hints, whose serial numbers are at most `serial`. */
   add(id: number, serial: number, count: number, out: HintedHandoffEffect[]): void {
-    assert(!this.#points.has(id), `sync point ${id} waits already; ids are used once`);
+    assert(!this.#points.has(id), `sync point ${id} is already pending; ids are used once`);
     assert(this.#points.size < this.#max, `at most ${this.#max} sync points may wait`);
     if (count > 0) this.#points.set(id, { serial, left: count, missed: 0 });
     else out.push({ kind: 'sync-point-reached', id, missed: 0 });

@@ -1,9 +1,10 @@
 /**
- * Who is linked with whom among several leaders. Kleppmann, "Designing Data-Intensive Applications", 2017, chapter 5.
+ * The links between leaders in multi-leader replication. Kleppmann, "Designing Data-Intensive Applications", 2017,
+ * chapter 5.
  *
- *   all-to-all   N(N − 1)/2 links; a change takes one step; no member is needed by the others
- *   ring         N links; up to N/2 steps; whoever fails is gone round the other way, two failures cut it apart
- *   star         N − 1 links; two steps; without its hub nothing travels
+ *     all-to-all   N(N − 1)/2 links; one hop; no member depends on another
+ *     ring         N links; up to N/2 hops; one failure is routed around, two can partition it
+ *     star         N − 1 links; two hops; nothing propagates while the hub is down
  */
 import { assert } from '../base/index.ts';
 
@@ -12,7 +13,10 @@ export type LeaderTopology =
   | { readonly kind: 'ring' }
   | { readonly kind: 'star'; readonly hub: string };
 
-/** What `MultiLeader` wants to know: the neighbours, and whether to pass on what others wrote. Members in an order on which all agree. O(members). */
+/**
+ * Returns the `links` and `relay` options of `MultiLeader` for one member. All members must list `members` in the same
+ * order. O(members).
+ */
 export function linksOf(
   topology: LeaderTopology,
   members: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * How the states that replicas hold of one key lie to each other, and what they make together. `ReadRepair` takes it from the caller, so that it works for
- * siblings and for last-writer-wins alike.
+ * How to compare and merge the states that replicas hold for one key. `ReadRepair` takes this as an option, so that it
+ * works with both siblings and last-writer-wins.
  */
 import {
   type CausalOrder,
@@ -13,7 +13,7 @@ import type { ReplicatedRecord } from './conflict.ts';
 export interface Versions<S> {
   /** How `a` compares with `b`. */
   compare(a: S, b: S): CausalOrder;
-  /** The least state that is at or after both. */
+  /** Returns the least upper bound of two states. */
   merge(a: S, b: S): S;
 }
 
@@ -26,7 +26,7 @@ export function recordVersions<V>(): Versions<ReplicatedRecord<V>> {
   return { compare: (a, b) => a.versions.compare(b.versions), merge: (a, b) => a.merge(b) };
 }
 
-/** The latest by hybrid timestamp. Of two concurrent writes one is dropped, though both were acknowledged. */
+/** Last-writer-wins by hybrid timestamp. One of two concurrent writes is lost, even if both were acknowledged. */
 export function lastWriterVersions<S extends { readonly stamp: NodeTimestamp }>(): Versions<S> {
   return {
     compare: (a, b) => {
@@ -37,7 +37,10 @@ export function lastWriterVersions<S extends { readonly stamp: NodeTimestamp }>(
   };
 }
 
-/** What merges by itself, like every CRDT. `merge` must return its first argument when the second adds nothing. */
+/**
+ * For states with their own merge function, such as CRDTs. It must return its first argument if the second adds
+ * nothing.
+ */
 export function mergingVersions<S>(merge: (a: S, b: S) => S): Versions<S> {
   return {
     compare: (a, b) => {

@@ -1,5 +1,6 @@
 /**
- * The coordinator of two-phase commit with presumed abort. Protocol, messages and records: `commit-protocol.ts`. Mohan, Lindsay, Obermarck 1986, section 3.
+ * The coordinator of two-phase commit with presumed abort. Mohan, Lindsay, Obermarck 1986, section 3.
+ * `commit-protocol.ts` defines the messages and log records.
  *
  *               commit             all have voted, one yes           recorded
  *     (unknown) ------> collecting ----------------------> recording --------> committed --all acks--> (unknown)
@@ -7,14 +8,17 @@
  *         +-----------------+                                            retryMs +-+
  *         +-----------------+  all read-only, and no updates of its own
  *
- * What is not known here has aborted, or has committed everywhere: so the answer to whoever still asks is `abort`. That answer is only true when
- * everything that was decided is known here. Hence:
- * 1. After a start nothing is answered before `recover`, with all records of the log.
- * 2. While a commit is being recorded it may be decided already: it is not aborted any more, and nobody is answered.
- * 3. Where the log is replicated (`decision-register.ts`), a coordinator recovers only after the log has taken it for the newest, confirms that it still is
- *    before it presumes, and is told `superseded` when a record was refused because there is a newer one. From then on it says nothing until it recovers again.
+ * A transaction that the coordinator does not know has either aborted or committed everywhere, so an inquiry about it
+ * gets `abort`. That is correct only if the coordinator knows every decision. Hence three rules:
  *
- * Pure: no clock, no timers. A message O(log transactions).
+ * 1. After a start, it responds to nothing until `recover` has delivered the whole log.
+ * 2. While a commit record is being written, the decision may already be durable. The coordinator neither aborts the
+ *    transaction nor responds to inquiries about it.
+ * 3. With a replicated log (`decision-register.ts`), a coordinator recovers only after the log has accepted it as the
+ *    newest, and confirms that it still is before it presumes an abort. If the log refuses a record because a newer
+ *    coordinator exists, the driver reports `superseded`, and this one stays silent until it recovers again.
+ *
+ * The class has no clock or timers. O(log transactions) per message.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -29,34 +33,34 @@ import type {
 import { TransactionTimers } from './transaction-timers.ts';
 
 export interface CommitCoordinatorOptions {
-  /** From `commit` on: how long votes are waited for. Then the transaction is aborted. */
+  /** How long after `commit` to wait for all votes before aborting the transaction. */
   readonly votesMs: number;
-  /** How often `prepare` and `commit` are sent again to those that are silent. */
+  /** The interval for resending `prepare` and `commit` to participants that have not responded. */
   readonly retryMs: number;
-  /** Transactions known at once; beyond, `commit` is refused. Default 10,000. */
+  /** Maximum number of open transactions. Further `commit` inputs are refused. Default 10,000. */
   readonly transactionsMax?: number;
 }
 
 export type CommitCoordinatorInput =
-  /** All that the log holds, oldest first; the first input after a start, and after `superseded`. */
+  /** The whole log, oldest record first. Must be the first input after a start, and after `superseded`. */
   | { readonly kind: 'recover'; readonly records: Iterable<CoordinatorRecord> }
-  /** Try to commit. `hasUpdates`: the coordinator's own node has changes that depend on the outcome. */
+  /** Starts two-phase commit. Set `hasUpdates` if the coordinator's own node has changes that depend on the outcome. */
   | {
       readonly kind: 'commit';
       readonly transaction: TransactionId;
       readonly participants: readonly string[];
       readonly hasUpdates: boolean;
     }
-  /** Give up, if it is not too late: while it collects votes, or before `commit` was asked for; otherwise nothing happens. */
+  /** Aborts the transaction if it has not started committing or is still collecting votes. Otherwise has no effect. */
   | { readonly kind: 'abort'; readonly transaction: TransactionId; readonly participants: readonly string[] }
-  /** The record with this ticket is durable, and all before it. */
+  /** The record with this ticket, and all earlier ones, are durable. */
   | { readonly kind: 'recorded'; readonly ticket: number }
   | { readonly kind: 'superseded' }
   | { readonly kind: 'message'; readonly from: string; readonly message: ParticipantMessage }
   | { readonly kind: 'tick' };
 
 export type CommitCoordinatorEffect =
-  /** Append to the log. Forced: say `recorded` once it is durable. Not forced: whenever the log is written next. */
+  /** Append to the log. If `forced`, sync it and report `recorded`. Otherwise it can wait for the next write. */
   | {
       readonly kind: 'record';
       readonly ticket: number;
@@ -65,13 +69,16 @@ export type CommitCoordinatorEffect =
     }
   | { readonly kind: 'send'; readonly to: string; readonly message: CoordinatorMessage }
   /**
-   * Nothing is known of it: send `abort`. Where another coordinator can take over this one's log, confirm first that none has, after
-   * the message came that led to this (a barrier through the log): a newer one may know more.
+   * The transaction is unknown, so send `abort` to `to`. If another coordinator can take over this log, first confirm
+   * with a barrier through the log that none has, since a newer one may know of a commit.
    */
   | { readonly kind: 'presume'; readonly to: string; readonly transaction: TransactionId }
-  /** For good. Said once for each `commit`, unless there is a crash or `superseded` before: then the log knows. */
+  /** The final outcome. Emitted once per `commit`, unless a crash or `superseded` intervenes; the log then has it. */
   | { readonly kind: 'outcome'; readonly transaction: TransactionId; readonly outcome: Outcome }
-  /** Nothing was done. `full`: too many at once, try again. `away`: this coordinator has not recovered, or is superseded. */
+  /**
+   * The input was not processed. `full`: too many open transactions, so retry later. `away`: this coordinator has not
+   * recovered, or is superseded.
+   */
   | { readonly kind: 'refused'; readonly transaction: TransactionId; readonly why: 'full' | 'away' };
 
 interface Collecting {
@@ -88,10 +95,10 @@ interface Recording {
 }
 interface Committed {
   readonly phase: 'committed';
-  /** Never empty. */
+  /** The participants that have not acknowledged the commit. Never empty. */
   readonly waitsFor: ReadonlySet<string>;
 }
-/** One transaction as its coordinator sees it. */
+/** The coordinator's state for one transaction. */
 export type CoordinatedTransaction = Collecting | Recording | Committed;
 
 export class CommitCoordinator {
@@ -112,22 +119,22 @@ export class CommitCoordinator {
     assert(this.#transactionsMax >= 1, `transactionsMax must be >= 1, not ${this.#transactionsMax}`);
   }
 
-  /** Not recovered yet, or superseded. */
+  /** Whether the coordinator is inactive, because it has not recovered yet or is superseded. */
   get isAway(): boolean {
     return this.#isAway;
   }
 
-  /** Those that are known: what has ended is not. For operators and tests. */
+  /** The open transactions, for operators and tests. */
   get transactions(): ReadonlyMap<TransactionId, CoordinatedTransaction> {
     return this.#transactions;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     return this.#timers.deadline;
   }
 
-  /** What the log may be shortened to: recovering from these is recovering from all that was recorded and is durable. */
+  /** Returns records that can replace the durable log: recovery from them gives the same state. */
   checkpoint(): CoordinatorRecord[] {
     const records: CoordinatorRecord[] = [];
     for (const [transaction, state] of this.#transactions)
@@ -181,8 +188,8 @@ export class CommitCoordinator {
     now: Instant,
     out: CommitCoordinatorEffect[],
   ): void {
-    assert(!this.#transactions.has(transaction), `transaction ${transaction} is under way; ids are used once`);
-    assert(new Set(participants).size === participants.length, 'a participant takes part once');
+    assert(!this.#transactions.has(transaction), `transaction ${transaction} is already in progress; ids are used once`);
+    assert(new Set(participants).size === participants.length, 'each participant must be listed only once');
     if (this.#isAway || this.#transactions.size >= this.#transactionsMax) {
       out.push({ kind: 'refused', transaction, why: this.#isAway ? 'away' : 'full' });
       return;
@@ -207,7 +214,7 @@ export class CommitCoordinator {
     switch (message.kind) {
       case 'vote':
         if (state?.phase === 'collecting') this.#vote(transaction, state, from, message.vote, out);
-        // It waits for an outcome, and we know of none.
+        // This participant is in doubt about a transaction that the coordinator does not know: presume abort.
         else if (state === undefined && message.vote === 'yes') out.push({ kind: 'presume', to: from, transaction });
         return;
       case 'inquiry':
@@ -223,7 +230,7 @@ export class CommitCoordinator {
   }
 
   #vote(transaction: TransactionId, state: Collecting, from: string, vote: Vote, out: CommitCoordinatorEffect[]): void {
-    // The first counts: who has voted and forgotten answers a repeated question with no.
+    // Keep the first vote. A participant that has voted and forgotten the transaction votes no on a resent `prepare`.
     if (state.votes.has(from) || !state.participants.includes(from)) return;
     const voted: Collecting = { ...state, votes: new Map(state.votes).set(from, vote) };
     this.#transactions.set(transaction, voted);
@@ -242,7 +249,7 @@ export class CommitCoordinator {
     const ticket = this.#record({ kind: 'commit', transaction, participants }, true, out);
     this.#recording.set(ticket, transaction);
     this.#transactions.set(transaction, { phase: 'recording', ticket, participants });
-    // Nothing can be done until it is recorded, or until this coordinator is another run of it.
+    // No timeout applies now. Only the completed write, or recovery, can advance the transaction.
     this.#timers.cancel(transaction);
   }
 
@@ -251,7 +258,7 @@ export class CommitCoordinator {
       if (!(recording <= ticket)) return;
       this.#recording.delete(recording);
       const state = this.#transactions.get(transaction);
-      assert(state?.phase === 'recording', 'a transaction stays as it is while its commit is recorded');
+      assert(state?.phase === 'recording', 'a transaction must not change while its commit record is being written');
       out.push({ kind: 'outcome', transaction, outcome: 'commit' });
       this.#announce(transaction, state.participants, now, out);
     }
@@ -263,7 +270,7 @@ export class CommitCoordinator {
     now: Instant,
     out: CommitCoordinatorEffect[],
   ): void {
-    // The changes were all our own: the commit record is enough, it needs no end.
+    // Only the coordinator had updates, so no acknowledgements or end record are needed.
     if (participants.length === 0) return this.#forget(transaction);
     for (const to of participants) out.push(send(to, 'commit', transaction));
     this.#await(transaction, { phase: 'committed', waitsFor: new Set(participants) }, now);
@@ -278,7 +285,7 @@ export class CommitCoordinator {
     this.#forget(transaction);
   }
 
-  /** Those that voted no, or read-only, have ended by themselves. */
+  /** Aborts a transaction. Participants that voted no or read-only have already finished, and are not notified. */
   #abort(transaction: TransactionId, state: Collecting, out: CommitCoordinatorEffect[]): void {
     this.#record({ kind: 'abort', transaction }, false, out);
     for (const to of state.participants)

@@ -1,4 +1,4 @@
-/** What goes into and comes out of `CommitParticipant`, and what it holds of a transaction. */
+/** The options, inputs, effects and per-transaction state of `CommitParticipant`. */
 import type {
   CoordinatorMessage,
   Outcome,
@@ -9,29 +9,34 @@ import type {
 
 export interface CommitParticipantOptions {
   readonly self: string;
-  /** How long a transaction may be active without being asked to prepare; then it is aborted. */
+  /** How long an active transaction may wait for `prepare` before it is aborted. */
   readonly activeMs: number;
-  /** In doubt: how often to ask. */
+  /** The interval between inquiries about an in-doubt transaction. */
   readonly inquiryMs: number;
-  /** Transactions that have not ended; beyond, `enlist` is refused. Default 10,000. */
+  /** Maximum number of open transactions. Further `enlist` inputs are refused. Default 10,000. */
   readonly transactionsMax?: number;
-  /** Outcomes kept for others that ask; the oldest is forgotten, and they wait for the coordinator. Default 10,000. */
+  /**
+   * How many outcomes to remember for other participants' inquiries. For older ones, they must wait for the
+   * coordinator. Default 10,000.
+   */
   readonly endedMax?: number;
 }
 
 export type CommitParticipantInput<W> =
-  /** All that the log holds, oldest first; the first input after a start. */
+  /** The whole log, oldest record first. Must be the first input after a start. */
   | { readonly kind: 'recover'; readonly records: Iterable<ParticipantRecord<W>> }
-  /** The resource has begun to work for this transaction. */
+  /** The resource manager has started work for this transaction. */
   | { readonly kind: 'enlist'; readonly transaction: TransactionId; readonly coordinator: string }
-  /** The resource gives up, before it has voted. */
+  /** The resource manager aborts unilaterally. This is possible only before it has voted. */
   | { readonly kind: 'abort'; readonly transaction: TransactionId }
-  /** The resource's answer to `prepare`. After yes it can commit and undo, whatever happens to it, given `work`. */
+  /**
+   * The resource manager's vote. After `yes`, it must be able to commit or roll back from `work`, even after a crash.
+   */
   | { readonly kind: 'voted'; readonly transaction: TransactionId; readonly vote: 'yes'; readonly work: W }
   | { readonly kind: 'voted'; readonly transaction: TransactionId; readonly vote: 'no' | 'read-only' }
-  /** The record with this ticket is durable, and all before it. */
+  /** The record with this ticket, and all earlier ones, are durable. */
   | { readonly kind: 'recorded'; readonly ticket: number }
-  /** An operator ends a transaction that is in doubt: a guess. */
+  /** An operator's heuristic decision, which ends an in-doubt transaction. */
   | { readonly kind: 'decide'; readonly transaction: TransactionId; readonly outcome: Outcome }
   | {
       readonly kind: 'message';
@@ -41,7 +46,7 @@ export type CommitParticipantInput<W> =
   | { readonly kind: 'tick' };
 
 export type CommitParticipantEffect<W> =
-  /** Append to the log. Forced: say `recorded` once it is durable. Not forced: whenever the log is written next. */
+  /** Append to the log. If `forced`, sync it and report `recorded`. Otherwise it can wait for the next write. */
   | {
       readonly kind: 'record';
       readonly ticket: number;
@@ -49,15 +54,18 @@ export type CommitParticipantEffect<W> =
       readonly record: ParticipantRecord<W>;
     }
   | { readonly kind: 'send'; readonly to: string; readonly message: ParticipantMessage }
-  /** To the resource: be ready for either outcome and say `voted`. */
+  /** Tell the resource manager to prepare, then report `voted`. */
   | { readonly kind: 'prepare'; readonly transaction: TransactionId }
-  /** To the resource, after a restart: hold the locks of this again. Its outcome comes later. */
+  /** After a restart, tell the resource manager to reacquire this prepared transaction's locks. The outcome follows. */
   | { readonly kind: 'hold'; readonly transaction: TransactionId; readonly work: W }
-  /** To the resource. After a restart it may come again: the resource carries it out once. `work`: of what was prepared; undefined when nothing was. */
+  /**
+   * Tell the resource manager to commit or roll back. This may be repeated after a restart, so it must be idempotent.
+   * `work` is undefined if the transaction was never prepared.
+   */
   | { readonly kind: Outcome; readonly transaction: TransactionId; readonly work: W | undefined }
-  /** Nothing was done: too many at once, or the participant has not recovered. */
+  /** The `enlist` was refused: there are too many open transactions, or the participant has not recovered. */
   | { readonly kind: 'refused'; readonly transaction: TransactionId }
-  /** An operator decided otherwise than all others. People have to repair it. */
+  /** A heuristic decision contradicts the real outcome. The data needs manual repair. */
   | { readonly kind: 'conflict'; readonly transaction: TransactionId; readonly here: Outcome; readonly there: Outcome };
 
 interface Active {
@@ -69,18 +77,21 @@ interface Preparing {
   readonly coordinator: string;
   readonly participants: readonly string[];
 }
-/** `recording`: the prepared record is not durable yet, so the vote has not been sent. `committing`: nor is the commit record. */
+/**
+ * A prepared transaction. In `recording`, the prepared record is not durable yet, so the vote has not been sent. In
+ * `committing`, the commit record is not durable yet.
+ */
 export interface Prepared<W> {
   readonly phase: 'recording' | 'in-doubt' | 'committing';
   readonly coordinator: string;
   readonly participants: readonly string[];
   readonly work: W;
-  /** The coordinator was asked, and has not answered. */
+  /** Whether an inquiry was already sent to the coordinator. Later inquiries also go to the other participants. */
   readonly hasAsked: boolean;
 }
 /**
- * An operator has decided; the true outcome is still asked for. `guessing`: the record of the guess is not durable yet. `settling`: the true outcome is
- * commit, and the record of that is not durable yet.
+ * A heuristically decided transaction, whose real outcome is still being requested. In `guessing`, the record of the
+ * decision is not durable yet. In `settling`, the real outcome is commit and its record is not durable yet.
  */
 export interface Guessed<W> {
   readonly phase: 'guessing' | 'guessed' | 'settling';
@@ -90,8 +101,8 @@ export interface Guessed<W> {
   readonly work: W;
   readonly hasAsked: boolean;
 }
-/** One transaction that has not ended, as a participant sees it. */
+/** A participant's state for one open transaction. */
 export type ParticipatedTransaction<W> = Active | Preparing | Prepared<W> | Guessed<W>;
 
-/** `read-only`: it voted so, and does not know the outcome. */
+/** How a transaction ended. `read-only` means that this participant voted so, and does not know the outcome. */
 export type EndedTransaction = Outcome | 'read-only';

@@ -1,25 +1,28 @@
 /**
- * A participant of two-phase commit with presumed abort: what stands in front of a resource that can prepare, commit and undo.
- * Protocol, messages and records: `commit-protocol.ts`.
+ * A participant of two-phase commit with presumed abort. It runs the protocol for a resource manager that can prepare,
+ * commit and roll back. `commit-protocol.ts` defines the messages and log records.
  *
- *              enlist            prepare              voted yes              recorded: the vote goes out
+ *              enlist            prepare              voted yes              recorded: the vote is sent
  *     (unknown) ----> active ------------> preparing -----------> recording ----------------> in doubt <--+
  *                       | abort, activeMs      | no, read-only        | abort                  |  |  |    | inquiryMs:
- *                       v                      v                      v                  abort |  |  +----+ ask
+ *                       v                      v                      v                  abort |  |  +----+ inquire
  *                     ended <------------------------------------------------------------------+  | commit
  *                       ^                                                                         v
  *                       +------------------------------ recorded: ack -------------------- committing
  *
- * Until its vote is on its way a participant may abort alone. From then on it is in doubt: only the coordinator knows, or another participant.
- * It asks the coordinator first, and when that is silent all others too (cooperative termination, Bernstein, Hadzilacos, Goodman
- * 1987, section 7.4): one that has ended tells how; one that has not voted yet aborts, and says so. If all that can be reached are in doubt it
- * stays so, with its locks: no protocol can do better (ibid., section 7.3, on blocking). An operator may end it with
- * `decide`; it goes on asking, and says `conflict` when that was wrong.
+ * A participant may abort unilaterally until it votes yes. After that it is in doubt, and must learn the outcome from
+ * another node. It asks the coordinator first, and then the other participants too (cooperative termination; Bernstein,
+ * Hadzilacos, Goodman 1987, section 7.4). A participant that knows the outcome reports it, and one that has not voted
+ * yet aborts and reports that.
  *
- * A crash forgets what is not prepared, so that a later `prepare` finds nothing, and is answered with no. What was begun must therefore not be begun
- * again under the same id.
+ * If all reachable participants are in doubt, the transaction blocks and keeps its locks. No protocol avoids this
+ * (ibid., section 7.3). An operator can make a heuristic decision with `decide`. The participant then keeps inquiring,
+ * and emits `conflict` if the decision was wrong.
  *
- * Pure: no clock, no timers. A message O(log transactions).
+ * A crash loses unprepared transactions, so a later `prepare` gets a no vote. A transaction must therefore never be
+ * restarted under the same id.
+ *
+ * The class has no clock or timers. O(log transactions) per message.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -51,7 +54,7 @@ export class CommitParticipant<W> {
   readonly #transactions = new Map<TransactionId, ParticipatedTransaction<W>>();
   readonly #ended: EndedTransactions;
   readonly #timers = new TransactionTimers();
-  /** What waits for its record, by ascending ticket. */
+  /** Transactions that are waiting for a forced log write, by ascending ticket. */
   readonly #awaited = new Map<number, TransactionId>();
   #hasRecovered = false;
   #ticket = 0;
@@ -65,24 +68,24 @@ export class CommitParticipant<W> {
     this.#ended = new EndedTransactions(options.endedMax ?? 10_000);
   }
 
-  /** Those that have not ended. For operators and tests. */
+  /** The open transactions, for operators and tests. */
   get transactions(): ReadonlyMap<TransactionId, ParticipatedTransaction<W>> {
     return this.#transactions;
   }
 
-  /** How a transaction ended, as long as it is remembered. */
+  /** Returns how a transaction ended, if it is among the last `endedMax`. */
   ended(transaction: TransactionId): EndedTransaction | undefined {
     return this.#ended.get(transaction);
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     return this.#timers.deadline;
   }
 
   /**
-   * What the log may be shortened to once it is durable up to its end, and the resource has made durable what it was told: recovering from
-   * these is recovering from the whole log, but that the resource is not told again what it has carried out.
+   * Returns records that can replace the log, once the whole log is durable and the resource manager has made all
+   * outcomes durable. Recovery from them gives the same state, except that completed outcomes are not redelivered.
    */
   checkpoint(): ParticipantRecord<W>[] {
     const records: ParticipantRecord<W>[] = this.#ended.records();
@@ -142,7 +145,8 @@ export class CommitParticipant<W> {
       } else {
         open.delete(transaction);
         this.#ended.add(transaction, record.kind);
-        // Without what was prepared there is nothing left to do: a checkpoint came between, or nothing was. And after a guess the resource has heard that.
+        // Redeliver the outcome, unless there is no prepared record (it was checkpointed away, or never written) or the
+        // resource manager has already applied a heuristic decision.
         if (state !== undefined && !('guess' in state)) out.push({ kind: record.kind, transaction, work: state.work });
       }
     }
@@ -154,7 +158,7 @@ export class CommitParticipant<W> {
 
   #enlist(transaction: TransactionId, coordinator: string, now: Instant, out: Out<W>): void {
     const isNew = !this.#transactions.has(transaction) && this.#ended.get(transaction) === undefined;
-    assert(isNew, `transaction ${transaction} is known here; ids are used once`);
+    assert(isNew, `transaction ${transaction} is already known to this participant; ids are used once`);
     if (this.#transactions.size >= this.#transactionsMax) {
       out.push({ kind: 'refused', transaction });
       return;
@@ -186,7 +190,7 @@ export class CommitParticipant<W> {
   #prepare(transaction: TransactionId, from: string, participants: readonly string[], out: Out<W>): void {
     const state = this.#transactions.get(transaction);
     if (state === undefined) {
-      // Nothing was begun here, or a crash has lost it, or it was aborted.
+      // The transaction was never enlisted here, was lost in a crash, or has already ended.
       out.push(vote(from, transaction, this.#ended.get(transaction) === 'read-only' ? 'read-only' : 'no'));
     } else if (state.phase === 'active') {
       this.#transactions.set(transaction, { phase: 'preparing', coordinator: state.coordinator, participants });
@@ -211,18 +215,18 @@ export class CommitParticipant<W> {
     out.push(vote(coordinator, transaction, input.vote));
   }
 
-  /** `coordinator` is undefined when another participant told. */
+  /** Applies an outcome. `coordinator` is undefined if it came from another participant. */
   #outcome(transaction: TransactionId, outcome: Outcome, coordinator: string | undefined, out: Out<W>): void {
     const state = this.#transactions.get(transaction);
     switch (state?.phase) {
       case undefined:
-        // Committed here before: the acknowledgement was lost.
+        // The transaction already committed here, and the acknowledgement was lost.
         if (outcome === 'commit' && coordinator !== undefined) out.push(ack(coordinator, transaction));
         return;
       case 'active':
       case 'preparing':
       case 'recording':
-        // Without this vote nobody commits.
+        // A commit is impossible without this participant's yes vote, so only an abort can arrive here.
         if (outcome === 'abort') this.#abort(transaction, out);
         return;
       case 'in-doubt':
@@ -251,7 +255,7 @@ export class CommitParticipant<W> {
     } else if (phase === 'active' || phase === 'preparing') {
       this.#abort(transaction, out);
       outcome = 'abort';
-      // `recording` too: a prepared record on its way to the disk may outlive a crash, and then the vote is yes.
+      // `recording` counts as in doubt: the prepared record may survive a crash, and then the vote is yes.
     } else outcome = phase === 'committing' ? 'commit' : 'in-doubt';
     out.push({ kind: 'send', to: from, message: { kind: 'answer', transaction, outcome } });
   }
@@ -293,7 +297,7 @@ export class CommitParticipant<W> {
   #abort(transaction: TransactionId, out: Out<W>): void {
     const state = this.#transactions.get(transaction);
     const work = state !== undefined && 'work' in state ? state.work : undefined;
-    // Nothing waits for it: who finds the prepared record and not this one asks, and is told the same.
+    // Not forced. If a crash loses this record, the participant inquires and gets the same outcome.
     this.#record({ kind: 'abort', transaction }, false, out);
     this.#end(transaction, 'abort');
     out.push({ kind: 'abort', transaction, work });
@@ -322,7 +326,7 @@ export class CommitParticipant<W> {
     this.#timers.set(transaction, Instant.add(now, inquiryMs));
   }
 
-  /** To a phase that lasts until its record is durable. */
+  /** Writes a forced record, and enters a phase that lasts until it is durable. */
   #move(transaction: TransactionId, state: Prepared<W> | Guessed<W>, record: ParticipantRecord<W>, out: Out<W>): void {
     this.#transactions.set(transaction, state);
     this.#timers.cancel(transaction);

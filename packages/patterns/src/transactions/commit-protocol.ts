@@ -1,12 +1,13 @@
 /**
- * What the two sides of two-phase commit say and write down: presumed abort, with the read-only vote.
+ * The messages and log records of two-phase commit with presumed abort and the read-only optimisation.
  *
- * Gray, "Notes on Data Base Operating Systems", 1978 (two-phase commit). Mohan, Lindsay, Obermarck, "Transaction Management in the R*
- * Distributed Database Management System", ACM TODS 11(4), 1986, section 3 (presumed abort). Bernstein, Hadzilacos, Goodman,
- * "Concurrency Control and Recovery in Database Systems", 1987, section 7.4 (the cooperative termination protocol).
+ * Gray, "Notes on Data Base Operating Systems", 1978 (two-phase commit). Mohan, Lindsay, Obermarck, "Transaction
+ * Management in the R* Distributed Database Management System", ACM TODS 11(4), 1986, section 3 (presumed abort).
+ * Bernstein, Hadzilacos, Goodman, "Concurrency Control and Recovery in Database Systems", 1987, section 7.4 (the
+ * cooperative termination protocol).
  *
  *     coordinator                     participant
- *         | ------- prepare -----------> |   asks its resource
+ *         | ------- prepare -----------> |   asks its resource manager
  *         |                              #   prepared, forced
  *         | <------ vote yes ----------- |   in doubt from here on
  *         #   commit, forced             |
@@ -15,46 +16,55 @@
  *         | <------ ack ---------------- |
  *         -   end, not forced
  *
- * An abort forces nothing and is not acknowledged: a coordinator that knows nothing of a transaction answers `abort`.
+ * An abort needs no forced write and no acknowledgement, because a coordinator responds with `abort` for any
+ * transaction that it does not know.
  */
 
-/** Used once, for all time. */
+/** A globally unique transaction id. It must never be reused. */
 export type TransactionId = string;
 
 export type Outcome = 'commit' | 'abort';
 
-/** `read-only`: nothing was changed here, so this participant does not need to know the outcome. */
+/** A participant's vote. `read-only` means that it changed nothing, and does not need the outcome. */
 export type Vote = 'yes' | 'no' | 'read-only';
 
 /** From the coordinator to a participant. */
 export type CoordinatorMessage =
-  /** `participants`: all of them, so that they can ask each other when the coordinator is silent. */
+  /** `participants` lists all of them, so that they can ask each other if the coordinator is unreachable. */
   | { readonly kind: 'prepare'; readonly transaction: TransactionId; readonly participants: readonly string[] }
   | { readonly kind: Outcome; readonly transaction: TransactionId };
 
-/** From a participant to the coordinator, or, `inquiry` and `answer`, to another participant. */
+/** From a participant to the coordinator. `inquiry` and `answer` are also exchanged between participants. */
 export type ParticipantMessage =
   | { readonly kind: 'vote'; readonly transaction: TransactionId; readonly vote: Vote }
   | { readonly kind: 'ack'; readonly transaction: TransactionId }
-  /** In doubt: what has become of it? The coordinator answers `commit` or `abort`, or, undecided, not at all. */
+  /**
+   * Requests the outcome of an in-doubt transaction. The coordinator sends `commit` or `abort`, or nothing if
+   * undecided.
+   */
   | { readonly kind: 'inquiry'; readonly transaction: TransactionId }
-  /** To a participant that inquired. `in-doubt`: so am I. `unknown`: I have voted read-only, or have forgotten. */
+  /**
+   * The response to another participant's inquiry. `in-doubt`: the sender is also in doubt. `unknown`: it voted
+   * read-only, or has forgotten the transaction.
+   */
   | {
       readonly kind: 'answer';
       readonly transaction: TransactionId;
       readonly outcome: Outcome | 'in-doubt' | 'unknown';
     };
 
-/** What a coordinator writes to its log. There is none of an aborted transaction that needs to be found again. */
+/** A record in the coordinator's log. Recovery needs no record of an aborted transaction. */
 export type CoordinatorRecord =
-  /** Forced. `participants`: those that voted yes, and have to acknowledge. */
+  /** Forced. `participants` are those that voted yes, and must acknowledge. */
   | { readonly kind: 'commit'; readonly transaction: TransactionId; readonly participants: readonly string[] }
-  /** Not forced, and read by nobody but people. */
+  /** Not forced. Written only for diagnostics. */
   | { readonly kind: 'abort'; readonly transaction: TransactionId }
-  /** Not forced. What precedes it of its transaction may go from the log. */
+  /** Not forced. The transaction's earlier records may now be removed from the log. */
   | { readonly kind: 'end'; readonly transaction: TransactionId };
 
-/** What a participant writes to its log. `W`: what its resource needs to commit after a crash (redo, locks). */
+/**
+ * A record in a participant's log. `W` is what its resource manager needs to commit after a crash (redo data, locks).
+ */
 export type ParticipantRecord<W> =
   /** Forced before the vote is sent. */
   | {
@@ -64,10 +74,11 @@ export type ParticipantRecord<W> =
       readonly participants: readonly string[];
       readonly work: W;
     }
-  /** An operator has decided, alone. Forced. */
+  /** An operator's heuristic decision. Forced. */
   | { readonly kind: 'guessed'; readonly transaction: TransactionId; readonly guess: Outcome }
   /**
-   * The end. `commit` is forced before it is acknowledged, `abort` is not forced. What precedes it of its transaction may go from the log once the resource has
-   * made the outcome durable: it is told again only what is found prepared.
+   * The outcome. `commit` is forced before it is acknowledged; `abort` is not forced. The transaction's earlier records
+   * may be removed once the resource manager has made the outcome durable, because recovery redelivers an outcome only
+   * if it finds the prepared record.
    */
   | { readonly kind: Outcome; readonly transaction: TransactionId };

@@ -3,7 +3,9 @@ import { assert } from '../base/index.ts';
 import type { EndedTransaction } from './commit-participant-types.ts';
 import type { Outcome, TransactionId } from './commit-protocol.ts';
 
-/** The last transactions that ended, for others that ask. When full the oldest is forgotten. O(1). */
+/**
+ * The outcomes of the most recent transactions, for other participants' inquiries. Evicts the oldest when full. O(1).
+ */
 export class EndedTransactions {
   readonly #endedMax: number;
   readonly #ended = new Map<TransactionId, EndedTransaction>();
@@ -23,7 +25,7 @@ export class EndedTransactions {
     if (this.#ended.size > this.#endedMax) this.#first.take();
   }
 
-  /** Without those that voted read-only: these were never written down. */
+  /** Returns the outcomes as log records. Read-only transactions are omitted, since they are never logged. */
   records(): { kind: Outcome; transaction: TransactionId }[] {
     const records: { kind: Outcome; transaction: TransactionId }[] = [];
     for (const [transaction, kind] of this.#ended) if (kind !== 'read-only') records.push({ kind, transaction });

@@ -1,50 +1,52 @@
 /**
- * An idempotent receiver by key: each request carries a key that its sender chose at random, and the same key again gets the same answer, an error
- * included, without the request being carried out again. For senders that do not keep a session or number their requests; where they do,
- * `IdempotentReceiver` needs less memory and forgets at the right time.
+ * An idempotent receiver based on idempotency keys. The sender chooses a random key for each request. A retry with the
+ * same key gets the stored response, even an error, and is not executed again. If senders keep a session and number
+ * their requests, `IdempotentReceiver` uses less memory and knows when it may forget.
  *
- * IETF draft-ietf-httpapi-idempotency-key-header-07, 2025, sections 2.5 to 2.7; the verdicts are, in HTTP: `new` process it, `replay` the stored response,
- * `in-progress` 409, `mismatch` 422, `full` 503.
+ * IETF draft-ietf-httpapi-idempotency-key-header-07, 2025, sections 2.5 to 2.7. In HTTP terms, the results are: `new`,
+ * process the request; `replay`, return the stored response; `in-progress`, 409; `mismatch`, 422; `full`, 503.
  *
  *     (unknown) --receive: new--> in progress --record--> done --keepMs--> (unknown)
  *         ^                           |
  *         +----- release, abandonMs --+
  *
- * It holds for as long as the key is remembered: record in the same transaction as the effect, and keep it longer than anybody retries. Keys
- * of different senders must differ: put the sender's identity in front.
+ * The guarantee lasts only while the key is stored. Record the response in the same transaction as the effect, and keep
+ * it for longer than any client retries. Prefix keys with the sender's identity, so that those of different senders
+ * cannot collide.
  *
- * A function of its calls, time included, so that replicas that make the same calls hold the same. Each call O(1), amortised.
+ * The state depends only on the calls and the times passed to them, so it can be replicated. Each call is amortised
+ * O(1).
  */
 import { FirstIn } from '../base/first-in.ts';
 import { assert, Instant, textKey } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface IdempotencyKeysOptions {
-  /** Default 100,000. */
+  /** Maximum number of stored keys. Default 100,000. */
   readonly keysMax?: number;
-  /** How long an answer is kept, from when it was recorded. Default 24 hours. */
+  /** How long a response is kept after it is recorded. Default 24 hours. */
   readonly keepMs?: number;
   /**
-   * How long a request may be in progress. Then its worker is taken for dead, the next request with its key is new, and what the dead one
-   * still records is refused. Default 24 hours: a request that may have had an effect is not carried out again in a hurry.
+   * How long a request may stay in progress. Its worker is then presumed dead: the next request with its key is `new`,
+   * and the old worker's `record` is refused. Default 24 hours, because the request may already have had an effect.
    */
   readonly abandonMs?: number;
   /**
-   * When there are as many keys as may be: `refuse` new ones, which is safe; or `forget-oldest`, the oldest answer, whose request would be carried
-   * out again if it came again. Requests in progress are never forgotten. Default `refuse`.
+   * What to do at `keysMax`. `refuse` (the default) rejects new keys, which is safe. `forget-oldest` evicts the oldest
+   * response, so a retry of that request would be executed again. Requests in progress are never evicted.
    */
   readonly whenFull?: 'refuse' | 'forget-oldest';
 }
 
 export type KeyVerdict<R> =
-  /** Carry it out, then `record` or `release` with this ticket. */
+  /** Execute the request, then call `record` or `release` with this ticket. */
   | { readonly kind: 'new'; readonly ticket: number }
-  /** It came before, and is not done. */
+  /** An earlier request with this key is still being executed. */
   | { readonly kind: 'in-progress'; readonly since: Instant }
   | { readonly kind: 'replay'; readonly reply: R }
-  /** Another request came with this key: the sender's mistake. */
+  /** The key was already used for a different request. This is a client error. */
   | { readonly kind: 'mismatch' }
-  /** Not carried out; try again later. */
+  /** The table is full. Do not execute the request; the client should retry later. */
   | { readonly kind: 'full' };
 
 interface Working {
@@ -63,9 +65,9 @@ export type KeyEntry<R> =
   | ({ readonly kind: 'done'; readonly key: string } & Done<R>);
 
 export interface FrozenKeys<R> {
-  /** The last ticket that was given out: none is given out twice. */
+  /** The last ticket issued. Tickets are never reused. */
   readonly tickets: number;
-  /** Oldest first; those in progress before those that are done. */
+  /** The keys in progress, then the completed ones, each oldest first. */
   readonly entries: readonly KeyEntry<R>[];
 }
 
@@ -76,13 +78,13 @@ export class IdempotencyKeys<R> {
   readonly #keepMs: number;
   readonly #abandonMs: number;
   readonly #forgetsOldest: boolean;
-  /** Oldest first, both. */
+  /** Both maps are in insertion order, oldest first. */
   readonly #working = new Map<string, Working>();
   readonly #done = new Map<string, Done<R>>();
   readonly #firstWorking: FirstIn<string, Working> = new FirstIn(this.#working);
   readonly #firstDone: FirstIn<string, Done<R>> = new FirstIn(this.#done);
   #tickets = 0;
-  /** The latest time that was loaded, until the first call after that. */
+  /** The latest timestamp in the loaded snapshot. Cleared by the first call that passes a time. */
   #loadedAt: Instant | undefined;
 
   constructor(options: IdempotencyKeysOptions = {}) {
@@ -95,12 +97,12 @@ export class IdempotencyKeys<R> {
     assert(this.#abandonMs > 0, `abandonMs must be > 0, not ${this.#abandonMs}`);
   }
 
-  /** Keys remembered, those that are due to be forgotten included. */
+  /** The number of stored keys, including expired ones that have not been removed yet. */
   get size(): number {
     return this.#working.size + this.#done.size;
   }
 
-  /** When `expire` has next something to do. Every call expires too, so that this matters to memory alone. */
+  /** When the next key expires. `receive` and `record` also expire keys, so calling `expire` only frees memory. */
   get deadline(): Instant | undefined {
     const working = this.#firstWorking.entry?.[1];
     const done = this.#firstDone.entry?.[1];
@@ -110,9 +112,12 @@ export class IdempotencyKeys<R> {
     return ends.length === 0 ? undefined : Instant.of(Math.min(...ends));
   }
 
-  /** `fingerprint` is of all that makes the request this request, such as a digest of it. `now` never falls. */
+  /**
+   * Looks up or registers a request. `fingerprint` identifies its content, for example as a digest. `now` must not
+   * decrease.
+   */
   receive(key: string, fingerprint: string, now: Instant): KeyVerdict<R> {
-    // Requests without a key would all be one, and get the answer to the first.
+    // Validate the key. Requests without one would otherwise all share the first request's response.
     return this.#receive(textKey(key, 'an idempotency key'), fingerprint, now);
   }
 
@@ -129,7 +134,10 @@ export class IdempotencyKeys<R> {
     return { kind: 'new', ticket: this.#tickets };
   }
 
-  /** The answer to a request that was `new`. False when it has been abandoned since: then its effect must not be either. */
+  /**
+   * Stores the response to a `new` request. Returns false if it was abandoned; the caller must then roll back its
+   * effect.
+   */
   record(key: string, ticket: number, reply: R, now: Instant): boolean {
     this.expire(now);
     const name = textKey(key, 'an idempotency key');
@@ -140,13 +148,13 @@ export class IdempotencyKeys<R> {
     return true;
   }
 
-  /** A request that was `new` has certainly had no effect: the next one with its key is new. False when it has been abandoned. */
+  /** Frees the key of a `new` request that definitely had no effect. Returns false if the request was abandoned. */
   release(key: string, ticket: number): boolean {
     const name = textKey(key, 'an idempotency key');
     return this.#working.get(name)?.ticket === ticket && this.#working.delete(name);
   }
 
-  /** Forgets what is due. */
+  /** Removes the expired keys and abandons overdue requests. */
   expire(now: Instant): void {
     expectTime(now);
     if (this.#loadedAt !== undefined) this.#goOn(now, this.#loadedAt);
@@ -160,7 +168,7 @@ export class IdempotencyKeys<R> {
     }
   }
 
-  /** Everything, as it is now: for a snapshot. O(keys). */
+  /** Returns a snapshot of the table. O(keys). */
   freeze(): FrozenKeys<R> {
     const working = [...this.#working].map(([key, entry]) => ({ kind: 'in-progress' as const, key, ...entry }));
     const done = [...this.#done].map(([key, entry]) => ({ kind: 'done' as const, key, ...entry }));
@@ -168,11 +176,11 @@ export class IdempotencyKeys<R> {
   }
 
   /**
-   * Fills an empty table with what `freeze` gave of one with the same options. Where the clock has begun anew since, as a monotonic one does when a machine starts,
-   * the time at which it was frozen is that of the first call here.
+   * Loads a snapshot from `freeze` into an empty table with the same options. If the clock has been reset since, as a
+   * monotonic clock is by a reboot, the timestamps are shifted so that the newest equals the next call's `now`.
    */
   load({ tickets, entries }: FrozenKeys<R>): void {
-    assert(this.#tickets === 0, 'only an empty table is loaded');
+    assert(this.#tickets === 0, 'only an empty table can be loaded');
     assert(tickets >= 0, `tickets must be >= 0, not ${tickets}`);
     this.#tickets = tickets;
     for (const entry of entries) {
@@ -185,7 +193,9 @@ export class IdempotencyKeys<R> {
     }
   }
 
-  /** After loading. On a clock that began anew, times of the old one would be to come for as long as that had run. */
+  /**
+   * Shifts the loaded timestamps if they lie in the future, which means that the clock was reset after the snapshot.
+   */
   #goOn(now: Instant, loadedAt: Instant): void {
     this.#loadedAt = undefined;
     const back = now - loadedAt;

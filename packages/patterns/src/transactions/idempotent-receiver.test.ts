@@ -187,5 +187,5 @@ test('an answer that nobody waits for any more is not kept, and one that is none
   receiver.receive(1, 2, 2);
   receiver.record(1, 1, {});
   expect([receiver.weight, receiver.receive(1, 1, 1)]).toEqual([0, 'acknowledged']);
-  expect(() => receiver.record(1, 2, undefined as unknown as object)).toThrow(/undefined says that there is none yet/);
+  expect(() => receiver.record(1, 2, undefined as unknown as object)).toThrow(/undefined means that there is none yet/);
 });

@@ -1,43 +1,50 @@
 /**
- * Remembers what was answered, so that a repeated request is answered again and not carried out again (Joshi, "Patterns of
- * Distributed Systems", Idempotent Receiver; Ongaro's thesis, section 6.3).
+ * An idempotent receiver with client sessions. It stores responses, so that a retried request gets the same response
+ * and is not executed again. Joshi, "Patterns of Distributed Systems", Idempotent Receiver; Ongaro's thesis, section
+ * 6.3.
  *
- * A sender opens a session and numbers its requests from 1. With each request it says below which number all answers have arrived; those are
- * forgotten. Requests may arrive in any order, within a window of numbers that starts there. Carry out what is `new` and `record` its answer before anything else
- * is received; who cannot, because carrying out takes time, needs `IdempotencyKeys`, which knows what is in progress.
+ * A client opens a session and numbers its requests from 1. Each request acknowledges all responses below some number,
+ * which are then discarded. Requests may arrive in any order within a window that starts at that number. Execute a
+ * `new` request and `record` its response before receiving the next. If execution is asynchronous, use
+ * `IdempotencyKeys`, which tracks requests in progress.
  *
- * The receiver is a function of the order of its calls and of nothing else, so that replicas that make the same calls hold the same answers. When there
- * are too many sessions, or too much is remembered, the session that was not heard of for the longest is forgotten whole; its sender's next
- * request is refused, never carried out twice. A session's id must not be used again, not even after that: give it out from something that
- * only grows, such as a place in a log.
+ * The state depends only on the order of the calls, so it can be replicated. When a limit is exceeded, the least
+ * recently used session is evicted. Its client's next request is then refused, never executed twice. A session id must
+ * never be reused, even after eviction, so derive it from a monotonic source such as a log index.
  *
- * Each call O(1), amortised, but `freeze`, which is O(sessions).
+ * Each call is amortised O(1), except `freeze`, which is O(sessions).
  */
 import { assert, InvariantError } from '../base/index.ts';
 
 export interface IdempotentReceiverOptions<R> {
-  /** Sessions remembered. Default 8,192. */
+  /** Maximum number of sessions. Default 8,192. */
   readonly sessionsMax?: number;
-  /** How many numbers beyond the first unacknowledged one are taken; a power of two. Default 4,096. */
+  /**
+   * How many sequence numbers are accepted, starting at the first unacknowledged one. A power of two. Default 4,096.
+   */
   readonly windowMax?: number;
-  /** Sum of the weights of all answers; one session may take half of it. Default 64 Mi. */
+  /** Maximum total weight of the stored responses. One session may use half of it. Default 64 Mi. */
   readonly weightMax?: number;
-  /** What an answer counts; a function of its content alone. Default 1. */
+  /** Returns a response's weight, which must depend only on its content. Default: 1. */
   readonly weigh?: (reply: R) => number;
 }
 
 /**
- * `new`: carry it out, then `record` the answer. `unknown-session`: never opened, closed, or forgotten. `acknowledged`: answered long ago, and the
- * sender said so. `window-full`: not carried out; try again when earlier answers have been acknowledged.
+ * What to do with a request that has no stored response.
+ *
+ * - `new`: execute it, then `record` the response.
+ * - `unknown-session`: refuse it. The session was never opened, or was closed or evicted.
+ * - `acknowledged`: the client has already acknowledged its response.
+ * - `window-full`: refuse it. The client should retry after acknowledging earlier responses.
  */
 export type Reception = 'new' | 'unknown-session' | 'acknowledged' | 'window-full';
 
-/** A session's content. Never changed once a freeze has seen it. */
+/** A session's stored responses. Copied on write once a snapshot refers to it. */
 interface Window<R> {
   readonly epoch: number;
-  /** Below, everything has been answered and forgotten. */
+  /** The responses below this number have been acknowledged and discarded. */
   acknowledgedBelow: number;
-  /** Answers by the low bits of their number; the length is a power of two. */
+  /** A ring buffer of responses, indexed by sequence number modulo its length, which is a power of two. */
   ring: (R | undefined)[];
   weight: number;
 }
@@ -46,7 +53,7 @@ interface Session<R> {
   readonly id: number;
   owner: string | undefined;
   window: Window<R>;
-  /** Towards less recently used. */
+  /** The next less recently used session in the LRU list. */
   older: Session<R> | undefined;
   newer: Session<R> | undefined;
 }
@@ -54,14 +61,16 @@ interface Session<R> {
 export interface FrozenSession<R> {
   readonly id: number;
   readonly acknowledgedBelow: number;
-  /** Whose it is, where that was said. */
+  /** The session's owner, if one was assigned. */
   readonly owner?: string | undefined;
-  /** Ascending by number. */
+  /** In ascending order of sequence number. */
   readonly replies: readonly { readonly sequence: number; readonly reply: R }[];
 }
 
 const RING_MIN = 8;
-/** So that no sum of a number and a window is beyond what counts exactly. Whoever sends one a microsecond gets here in 142 years. */
+/**
+ * Keeps a sequence number plus the window within the safe integers. At one request per microsecond, it lasts 142 years.
+ */
 const SEQUENCE_MAX = 2 ** 52;
 
 export class IdempotentReceiver<R extends object> {
@@ -85,7 +94,7 @@ export class IdempotentReceiver<R extends object> {
     assert(this.#windowMax >= 1 && (this.#windowMax & (this.#windowMax - 1)) === 0, 'windowMax must be a power of two');
   }
 
-  /** Sessions that are remembered. */
+  /** The number of open sessions. */
   get size(): number {
     return this.#sessions.size;
   }
@@ -98,37 +107,37 @@ export class IdempotentReceiver<R extends object> {
     return this.#sessions.has(session);
   }
 
-  /** `session` must never have been open before. */
+  /** Opens a session. Its id must never have been used before. */
   open(session: number): void {
     assert(!this.#sessions.has(session), 'a session is opened once');
     if (this.#sessions.size >= this.#sessionsMax) this.#forget(this.#oldest!);
     this.#enter(session, 1);
   }
 
-  /** Returns whether there was such a session. */
+  /** Closes a session, and returns whether it existed. */
   close(session: number): boolean {
     const found = this.#sessions.get(session);
     if (found !== undefined) this.#forget(found);
     return found !== undefined;
   }
 
-  /** Whose the session is: undefined while nobody has been named, and for one that is not remembered. */
+  /** Returns the session's owner, or undefined if it has none or does not exist. */
   ownerOf(session: number): string | undefined {
     return this.#sessions.get(session)?.owner;
   }
 
-  /** The session is `owner`'s from now on. What that means is for the caller to see to, before `receive`. */
+  /** Sets the session's owner. The receiver only stores it; the caller must enforce ownership before `receive`. */
   assign(session: number, owner: string): void {
     const found = this.#sessions.get(session);
     if (found !== undefined) found.owner = owner;
   }
 
-  /** Forgets all sessions of an owner who is gone: O(sessions). */
+  /** Closes all sessions of an owner. O(sessions). */
   closeAllOf(owner: string): void {
     for (const session of this.#sessions.values()) if (session.owner === owner) this.#forget(session);
   }
 
-  /** The remembered answer when this request was carried out before; otherwise what to do with it. */
+  /** Returns the stored response if this request was already executed, or else what to do with it. */
   receive(session: number, sequence: number, acknowledgedBelow: number): R | Reception {
     if (!Number.isInteger(sequence) || sequence < 1) refuseNumber(sequence);
     const found = this.#sessions.get(session);
@@ -148,16 +157,20 @@ export class IdempotentReceiver<R extends object> {
     return 'new';
   }
 
-  /** The answer to a request that was `new`; the session may have been closed by it, and its sender may have given up waiting meanwhile. */
+  /**
+   * Stores the response to a `new` request. Does nothing if the session has been closed or the request acknowledged.
+   */
   record(session: number, sequence: number, reply: R): void {
-    assert(reply !== undefined, 'an answer must be an object: undefined says that there is none yet');
+    assert(reply !== undefined, 'a response must be an object, because undefined means that there is none yet');
     const found = this.#sessions.get(session);
     if (found === undefined || sequence < found.window.acknowledgedBelow) return;
     this.#keep(this.#writable(found), sequence, reply);
     while (this.#weight > this.#weightMax && this.#oldest !== found) this.#forget(this.#oldest!);
   }
 
-  /** Everything, least recently used first, as it is now whatever happens later. To be read lazily. */
+  /**
+   * Returns a snapshot of all sessions, least recently used first. It can be read lazily while the receiver changes.
+   */
   freeze(): Iterable<FrozenSession<R>> {
     this.#epoch += 1;
     const sessions: Omit<Session<R>, 'older' | 'newer'>[] = [];
@@ -169,7 +182,10 @@ export class IdempotentReceiver<R extends object> {
     })();
   }
 
-  /** Adds a session of a frozen receiver with the same options; in the order that `freeze` gave. */
+  /**
+   * Adds one session from a snapshot of a receiver with the same options. Load them in the order that `freeze`
+   * returned.
+   */
   load(frozen: FrozenSession<R>): void {
     const session = this.#enter(frozen.id, frozen.acknowledgedBelow);
     session.owner = frozen.owner;
@@ -246,9 +262,9 @@ export class IdempotentReceiver<R extends object> {
 
   #keep(window: Window<R>, sequence: number, reply: R): void {
     const offset = sequence - window.acknowledgedBelow;
-    assert(offset >= 0 && offset < this.#windowMax, 'an answer is recorded within the window');
+    assert(offset >= 0 && offset < this.#windowMax, 'a response must be recorded within the window');
     if (offset >= window.ring.length) grow(window, offset + 1);
-    assert(window.ring[sequence % window.ring.length] === undefined, 'an answer is recorded once');
+    assert(window.ring[sequence % window.ring.length] === undefined, 'a response must be recorded only once');
     window.ring[sequence % window.ring.length] = reply;
     const weight = this.#weigh(reply);
     window.weight += weight;
@@ -256,7 +272,7 @@ export class IdempotentReceiver<R extends object> {
   }
 }
 
-/** 0 is not taken for a number that was answered long ago: its sender would wait for an effect that never comes. */
+/** Throws for an invalid sequence number. Treating 0 as acknowledged would silently drop the request. */
 function refuseNumber(sequence: number): never {
   if (!Number.isInteger(sequence))
     throw new InvariantError(`the number of a request must be an integer, not ${sequence}`);

@@ -1,18 +1,24 @@
 import { assert } from '../base/index.ts';
 
-/** A map whose keys have an order: what a versioned store keeps its keys in. Bring a tree; `SortedArrayMap` does for a few thousand keys. */
+/**
+ * A map with ordered keys, in which a versioned store keeps its cells. `SortedArrayMap` is adequate for a few thousand
+ * keys; supply a tree for more.
+ */
 export interface OrderedMap<K, T> {
   readonly size: number;
   get(key: K): T | undefined;
   set(key: K, value: T): void;
   delete(key: K): void;
-  /** Visits values in key order, from `low` to before `high` (undefined: to the end), until `visit` returns false. `visit` must not change the map. */
+  /**
+   * Visits the values in [low, high) in key order until `visit` returns false. An undefined `high` means no upper
+   * bound. `visit` must not change the map.
+   */
   scan(low: K, high: K | undefined, visit: (value: T) => boolean): void;
-  /** The values as they are now, in key order, whatever happens to the map while they are read. Should cost little before the first is read. */
+  /** Returns a snapshot of the values in key order, unaffected by later changes. It should be cheap to create. */
   frozen(): Iterable<T>;
 }
 
-/** A sorted array: O(log n) to find, O(n) to insert or delete. Keys are compared with `<`, so all are text, or all are numbers. */
+/** A sorted array: O(log n) to find, O(n) to insert or delete. Keys must be all strings or all numbers. */
 export class SortedArrayMap<K extends string | number, T> implements OrderedMap<K, T> {
   readonly #keys: K[] = [];
   readonly #values: T[] = [];
@@ -30,7 +36,7 @@ export class SortedArrayMap<K extends string | number, T> implements OrderedMap<
     const at = this.#lowerBound(key);
     if (this.#keys[at] === key) this.#values[at] = value;
     else {
-      // Neither `NaN` nor a number among texts has a place in the order: they would make others impossible to find.
+      // NaN and mixed types have no consistent order, and would break the binary search for other keys.
       assert(!Number.isNaN(key), 'a key must not be NaN');
       assert(typeof key === typeof (this.#keys[0] ?? key), `all keys must be of one type, not ${typeof key} too`);
       this.#keys.splice(at, 0, key);

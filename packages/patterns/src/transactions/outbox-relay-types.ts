@@ -1,67 +1,89 @@
-/** What an `OutboxRelay` is given, and what it asks for. */
+/** The options, inputs and effects of `OutboxRelay`. */
 import type { OutboxEntry } from './outbox.ts';
 
 export interface OutboxRelayOptions<M = never> {
-  /** Messages that are being sent at once. Default 64. */
+  /** Maximum number of concurrent sends. Default 64. */
   readonly sendingMax?: number;
-  /** Messages that are read beyond what is acknowledged; with `each`, that are read and not settled. Default 1,024. */
+  /** Maximum number of messages read ahead: unacknowledged ones, or with `each`, unsettled ones. Default 1,024. */
   readonly aheadMax?: number;
-  /** The same for their size together. How many fit is judged by the largest of those that were read last, so one read may bring more. Default: no bound. */
+  /**
+   * Maximum total size of the messages read ahead. The number that fit is estimated from the largest message of the
+   * last read, so one read may exceed it. Default: no limit.
+   */
   readonly aheadSize?: { readonly max: number; of(message: M): number };
-  /** An answer is waited for so long; then the message is sent again. So are those to `read` and `park`, which are asked for again. */
+  /** The timeout after which a `send` is retried. Also applies to `park`, and by default to `read`. */
   readonly sendMs: number;
-  /** After which a read is asked anew. Default: `sendMs`. */
+  /** The timeout after which a `read` is retried. Default: `sendMs`. */
   readonly readMs?: number;
-  /** False: a `send` is waited for until it is answered. For a driver that begins it later, and says `failed` when its time is up. Default true. */
+  /** Set to false if the driver queues sends and reports their timeouts itself, as `failed`. Default true. */
   readonly timesSends?: boolean;
-  /** How often a message is sent before it is parked. Default 10. */
+  /** Maximum number of attempts before a message is parked (dead-lettered). Default 10. */
   readonly attemptsMax?: number;
-  /** How long to wait after attempt `attempt`, from 1; at least 0. Default: 100 ms, doubled each time, to 30 s. */
+  /** The delay after a failed attempt, numbered from 1. Must not be negative. Default: 100 ms, doubling up to 30 s. */
   readonly delayMs?: (attempt: number) => number;
-  /** A poison message is set aside: with all later ones of its key (`hold-key`, order is kept), or alone. Default `hold-key`. */
+  /**
+   * Whether a poison message is parked with all later messages of its key (`hold-key`, which preserves their order) or
+   * alone (`skip`). Default `hold-key`.
+   */
   readonly whenPoisoned?: 'hold-key' | 'skip';
   /**
-   * What an `acknowledge` speaks of. `up-to`: everything up to that position, which suits a log. `each`: that message alone, which suits a table: what one receiver does
-   * not take keeps nothing else, neither there nor from being read. Of a key that fails only the first message is kept here, and the rest is read again, by its key, when
-   * that has been taken; likewise the first few of a key that fills `aheadMax`. What was parked is not acknowledged. Default `up-to`.
+   * What an `acknowledge` effect covers. `up-to` (the default) covers all positions up to the given one, which suits a
+   * log.
+   *
+   * `each` covers one message, which suits a table: a failing receiver then blocks neither the deletion nor the reading
+   * of other messages. The relay keeps only the first message of a failing key in memory, and re-reads the rest by key
+   * once that is delivered. It does the same, keeping a few, for a key that fills `aheadMax`. Parked messages are not
+   * acknowledged.
    */
   readonly acknowledges?: 'up-to' | 'each';
-  /** With `each`: how many keys are read again in one `read`, which names them as `keys`. For outboxes in which that is a search through all that waits. Default 1. */
+  /**
+   * With `each`: the maximum number of keys in one `read`. Raise it if reading by key scans the whole outbox. Default
+   * 1.
+   */
   readonly keysMax?: number;
 }
 
 export type OutboxRelayInput<M> =
-  /** First. `acknowledgedTo`: what the outbox says. */
+  /** Must be the first input. `acknowledgedTo` is the position stored in the outbox. */
   | { readonly kind: 'start'; readonly acknowledgedTo: number }
-  /** There may be more in the outbox. */
+  /** The outbox may have new messages. */
   | { readonly kind: 'stored' }
-  /** That read has failed: it is asked anew at once. */
+  /** The read with this `id` failed. It is retried immediately. */
   | { readonly kind: 'unread'; readonly id: number }
-  /** What `Outbox.after` gave for the `read` with this `id`; without one, for the last. `isCut`: there may be more, though these are fewer than `limit`. */
+  /**
+   * The result of `Outbox.after` for the `read` with this `id` (by default, the latest). Set `isCut` if there may be
+   * more entries although fewer than `limit` were returned.
+   */
   | {
       readonly kind: 'entries';
       readonly entries: readonly OutboxEntry<M>[];
       readonly id?: number;
       readonly isCut?: boolean;
     }
-  /** The receiver has it, now or from before. */
+  /** The receiver has the message, from this attempt or an earlier one. */
   | { readonly kind: 'delivered'; readonly position: number }
-  /** `isPoison`: it will never be taken. `attempt`: which one has failed, so that what comes late does not count for the one under way; without it, that one. */
+  /**
+   * A send failed. Set `isPoison` if the message can never succeed. Pass `attempt`, so that a late failure is not
+   * attributed to the current attempt, which is the default.
+   */
   | {
       readonly kind: 'failed';
       readonly position: number;
       readonly isPoison: boolean;
       readonly why: string;
       readonly attempt?: number;
-      /** The receiver does not want it again before that. */
+      /** The minimum delay before a retry, as requested by the receiver. */
       readonly retryAfterMs?: number;
     }
-  /** What `Outbox.park` gave for a `park`. */
+  /** The result of `Outbox.park` for a `park` effect. */
   | { readonly kind: 'parked'; readonly position: number; readonly isDone: boolean }
   | { readonly kind: 'tick' };
 
 export type OutboxRelayEffect<M> =
-  /** Call `Outbox.after`. One at a time. `key`, with `each` only: messages of that key alone. `keys`, with `keysMax` only: of these. */
+  /**
+   * Call `Outbox.after`. Only one read is in flight at a time. With `each`, `key` restricts it to one key, and `keys`
+   * (only if `keysMax` is above 1) to several.
+   */
   | {
       readonly kind: 'read';
       readonly after: number;
@@ -71,7 +93,10 @@ export type OutboxRelayEffect<M> =
       readonly keys?: readonly string[];
     }
   | { readonly kind: 'send'; readonly entry: OutboxEntry<M>; readonly attempt: number }
-  /** Call `Outbox.acknowledge`; with `each`, `Outbox.remove`. Of several `up-to` the last is enough. None need be durable soon. */
+  /**
+   * Call `Outbox.acknowledge`, or `Outbox.remove` with `each`. Of several `up-to` acknowledgements only the last is
+   * needed. None has to be made durable promptly.
+   */
   | { readonly kind: 'acknowledge'; readonly position: number }
   /** Call `Outbox.park`. */
   | { readonly kind: 'park'; readonly position: number; readonly holdsKey: boolean; readonly why: string };

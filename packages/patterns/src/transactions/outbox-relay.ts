@@ -1,17 +1,18 @@
 /**
- * Sends what an `Outbox` holds: at least once, the messages of one key in order, those of different keys beside each other.
+ * Delivers the messages of an `Outbox` at least once: in order within a key, and concurrently across keys.
  *
- *     read --> waiting (behind earlier ones of its key) --> sending --delivered--> settled --all before it too--> acknowledged
+ *     read --> waiting (behind earlier ones of its key) --> sending --delivered--> settled --in order--> acknowledged
  *                               ^                            |   | attemptsMax, or poison
  *                               +---- failed, sendMs --------+   v
- *                                     (delayMs)               parking --parked--> settled, with all of its key if that is held
+ *                                     (delayMs)               parking --parked--> settled, with its whole key if held
  *                                                                | refused: no room; keep trying
  *
- * What is acknowledged is a position up to which everything is settled. After a crash the relay starts there again, so what lies behind it may be sent
- * twice: the receiver tells by the entry's id (`IdempotencyKeys`, `IdempotentReceiver`). Run one relay per outbox; two only repeat
- * more, but they break the order.
+ * The relay acknowledges the position up to which all messages are settled (delivered or parked). It resumes from there
+ * after a crash, so later messages may be sent twice. Receivers deduplicate by the entry's id (`IdempotencyKeys`,
+ * `IdempotentReceiver`). Run one relay per outbox: a second one loses nothing, but adds duplicates and breaks the
+ * ordering.
  *
- * Pure: no clock, no timers. Each input O(log what is under way), amortised; a park O(what is under way).
+ * The class has no clock or timers. With n messages in memory, each input is amortised O(log n), and parking is O(n).
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -25,7 +26,7 @@ interface Item<M> {
   readonly entry: OutboxEntry<M>;
   phase: 'waiting' | 'ready' | 'delayed' | 'sending' | 'parking' | 'settled';
   attempt: number;
-  /** Why it is parked. */
+  /** The reason for parking the message. */
   why: string;
   timer: Timer<M> | undefined;
 }
@@ -36,20 +37,20 @@ interface Reading {
   readonly id: number;
   readonly until: number;
   readonly limit: number;
-  /** None: of all. */
+  /** The keys being read, or empty for all keys. */
   readonly keys: readonly string[];
-  /** Keys that have been parked since: what it brings of them may be out of date. */
+  /** Keys parked since this read started. Its results for them may be stale. */
   readonly held: Set<string>;
 }
 
 const isStale = ({ keys, held }: Reading, entries: readonly OutboxEntry<unknown>[]): boolean =>
   keys.some((key) => held.has(key)) || entries.some(({ key }) => held.has(key));
 
-/** Of one key at a time, and of several. */
+/** The maximum number of messages in a read by key: per key, and (below) in total. */
 const KEY_READ_MAX = 100;
 const KEYS_READ_MAX = 1000;
 
-/** While nothing is known of their size. */
+/** The size of a first read under `aheadSize`, while message sizes are still unknown. */
 const FIRST_READ_MAX = 16;
 
 const NEARLY = 0.875;
@@ -63,30 +64,30 @@ export class OutboxRelay<M> {
   readonly #sendingMax: number;
   readonly #aheadMax: number;
   readonly #aheadSize: OutboxRelayOptions<M>['aheadSize'];
-  /** Of all items. */
+  /** The total size of all items. */
   #size = 0;
-  /** Of the last read that brought something. */
+  /** The size of the largest message in the last non-empty read. */
   #largest = 1;
-  /** Grows step by step, for the next may be larger. */
+  /** The limit for the next read under `aheadSize`. It grows gradually, because later messages may be larger. */
   readonly #readMax = { all: FIRST_READ_MAX, keys: FIRST_READ_MAX };
   readonly #attemptsMax: number;
   readonly #holdsKey: boolean;
   readonly #isEach: boolean;
   readonly #keysMax: number;
   readonly #delayMs: (attempt: number) => number;
-  /** What was read and is not acknowledged, by position, ascending. At most `aheadMax`. */
+  /** The messages read but not yet acknowledged, by ascending position. At most `aheadMax`. */
   readonly #items = new Map<number, Item<M>>();
-  /** By key: what is not settled, in order. */
+  /** The unsettled messages of each key, in order. */
   readonly #queues = new Map<string, Item<M>[]>();
-  /** May be sent as soon as there is room. */
+  /** Messages that can be sent as soon as `sendingMax` allows. */
   #ready: Item<M>[] = [];
   readonly #timers = new DeadlineHeap<Timer<M>>();
   #sending = 0;
   #readTo = 0;
   #acknowledgedTo = 0;
-  /** Keys of which only messages up to a position are here. */
+  /** Keys whose messages are in memory only up to the given position. The rest must be re-read by key. */
   readonly #cut = new Map<string, number>();
-  /** Of these, those whose next messages are to be read. */
+  /** The truncated keys whose next messages are due to be read. */
   readonly #wanted = new Set<string>();
   #reading: Reading | undefined;
   #reads = 0;
@@ -114,12 +115,12 @@ export class OutboxRelay<M> {
     assert(this.#attemptsMax >= 1, `attemptsMax must be >= 1, not ${this.#attemptsMax}`);
   }
 
-  /** Everything up to here is settled. With `each`: where it was started. */
+  /** All messages up to this position are settled. With `each`, it stays at the starting position. */
   get acknowledgedTo(): number {
     return this.#acknowledgedTo;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     const { earliest } = this.#timers;
     const until = this.#reading?.until;
@@ -127,13 +128,16 @@ export class OutboxRelay<M> {
     return Instant.of(Math.min(earliest?.dueAt ?? Number.POSITIVE_INFINITY, until ?? Number.POSITIVE_INFINITY));
   }
 
-  /** Whether it is done with that entry, or has read past its place: should the outbox have it all the same, only a new relay sends it. O(1). */
+  /**
+   * Whether the relay has finished with this entry or read past its position. If the outbox still holds it, only a new
+   * relay will send it. O(1).
+   */
   hasPassed({ position, key }: Pick<OutboxEntry<M>, 'position' | 'key'>): boolean {
     return position <= (this.#cut.get(key) ?? this.#readTo) && !this.#items.has(position);
   }
 
   step(input: OutboxRelayInput<M>, now: Instant, out: OutboxRelayEffect<M>[]): void {
-    assert(this.#hasStarted !== (input.kind === 'start'), 'a relay is started once, first of all');
+    assert(this.#hasStarted !== (input.kind === 'start'), 'start must be the first input of a relay, and be sent only once');
     expectTime(now);
     switch (input.kind) {
       case 'start':
@@ -174,7 +178,7 @@ export class OutboxRelay<M> {
     if (this.#isEach && (this.#room <= 0 || (this.#hasMore && this.#isNearlyFull))) this.#makeRoom();
     const room = this.#room;
     if (room <= 0) return;
-    // In turn: many keys that catch up must not keep new ones waiting.
+    // Alternate between reads by key and reads of new messages, so that neither starves the other.
     const keys = this.#hasMore && this.#hasReadKey ? [] : this.#takeWanted();
     if (keys.length === 0 && !this.#hasMore) return;
     this.#hasReadKey = keys.length > 0;
@@ -192,7 +196,7 @@ export class OutboxRelay<M> {
     }
   }
 
-  /** Those that have waited longest. */
+  /** Removes and returns up to `keysMax` keys to re-read, longest waiting first. */
   #takeWanted(): string[] {
     const keys: string[] = [];
     for (const key of this.#wanted) {
@@ -203,14 +207,14 @@ export class OutboxRelay<M> {
     return keys;
   }
 
-  /** How many more may be read. */
+  /** How many more messages may be read ahead. */
   get #room(): number {
     const room = this.#aheadMax - this.#items.size;
     if (this.#aheadSize === undefined) return room;
     return Math.min(room, Math.ceil((this.#aheadSize.max - this.#size) / this.#largest));
   }
 
-  /** A key that is delivered faster than it is read leaves a little room all the time, and takes that again. */
+  /** Whether the read-ahead buffer is almost full. A busy key can hog it without ever filling it completely. */
   get #isNearlyFull(): boolean {
     return this.#items.size > NEARLY * this.#aheadMax || this.#isNearlyFullBySize;
   }
@@ -228,7 +232,10 @@ export class OutboxRelay<M> {
     this.#size -= this.#sizeOf(entry);
   }
 
-  /** The messages of a few slow keys must not fill the room while more could be sent. Those that wait behind others get at most half of what the first of each key leave. */
+  /**
+   * Evicts queued messages, so that a few slow keys cannot fill the buffer while other keys could be sent. Messages
+   * behind the head of their key get at most half of the space that the heads leave.
+   */
   #makeRoom(): void {
     const behind = this.#items.size - this.#queues.size;
     if (this.#sending >= this.#sendingMax || behind === 0) return;
@@ -241,7 +248,7 @@ export class OutboxRelay<M> {
 
   #take(entries: readonly OutboxEntry<M>[], id: number | undefined, isCut: boolean): void {
     const reading = this.#reading;
-    // To a question that was asked again meanwhile.
+    // Ignore the result of a read that has since been retried.
     if (id !== undefined && id !== reading?.id) return;
     this.#reading = undefined;
     if (entries.length > 0) this.#largest = entries.reduce((most, entry) => Math.max(most, this.#sizeOf(entry)), 1);
@@ -249,23 +256,23 @@ export class OutboxRelay<M> {
     this.#readMax[isOfKeys ? 'keys' : 'all'] = Math.max(FIRST_READ_MAX, 4 * entries.length);
     if (reading !== undefined && isStale(reading, entries)) return this.#readAgain(reading);
     if (isOfKeys) return this.#takeRest(entries, reading.keys, isCut ? Math.max(1, entries.length) : reading.limit);
-    // There may be more behind; an empty answer is the end, until something is stored.
+    // Keep reading until a read is empty. After that, wait for `stored`.
     if (entries.length > 0) this.#hasMore = true;
     let before = 0;
     for (const entry of entries) {
-      assert(entry.position > before, 'entries come in the order of their positions');
+      assert(entry.position > before, 'entries must be in the order of their positions');
       before = entry.position;
-      // It came before: an answer was repeated, or was late.
+      // Skip entries already seen, from a duplicated or late response.
       if (entry.position <= this.#readTo) continue;
       this.#readTo = entry.position;
       if (!this.#cut.has(entry.key)) this.#add(entry);
     }
   }
 
-  /** What comes after the present end of the others is left to their next read. */
+  /** Handles the result of a read by key. Entries beyond `#readTo` are left for the next read of all keys. */
   #takeRest(entries: readonly OutboxEntry<M>[], keys: readonly string[], limit: number): void {
     const rest = entries.filter(({ position }) => position <= this.#readTo);
-    // What a key had before may still be stored.
+    // Skip a key's earlier messages, which may still be in the outbox.
     for (const entry of rest) if (entry.position > this.#cut.get(entry.key)!) this.#add(entry);
     for (const key of keys) {
       if (rest.length < limit) this.#cut.delete(key);
@@ -301,7 +308,7 @@ export class OutboxRelay<M> {
     while (looked < this.#ready.length && this.#sending < this.#sendingMax) {
       const item = this.#ready[looked]!;
       looked += 1;
-      // Delivered meanwhile, as a late answer said, or parked with all of its key: it needs none of the room.
+      // Skip an item that a late response marked as delivered, or that was parked with its key.
       if (item.phase !== 'ready') continue;
       item.phase = 'sending';
       item.attempt += 1;
@@ -312,7 +319,7 @@ export class OutboxRelay<M> {
     if (looked > 0) this.#ready.splice(0, looked);
   }
 
-  /** Counts also when it comes after another attempt has begun: it was delivered. */
+  /** Handles a delivery. It counts even if a later attempt has already started. */
   #delivered(position: number, out: OutboxRelayEffect<M>[]): void {
     const item = this.#items.get(position);
     if (item === undefined || item.attempt === 0 || item.phase === 'parking' || item.phase === 'settled') return;
@@ -330,7 +337,7 @@ export class OutboxRelay<M> {
     const { position, isPoison, why, attempt, retryAfterMs } = failure;
     const item = this.#items.get(position);
     if (item?.phase !== 'sending') return;
-    // What will never be taken is so whichever attempt says it.
+    // Ignore the failure of an earlier attempt, unless it reports a poison message.
     if (!isPoison && attempt !== undefined && attempt !== item.attempt) return;
     this.#stop(item);
     if (!isPoison && item.attempt < this.#attemptsMax) return this.#delay(item, now, retryAfterMs);
@@ -348,7 +355,7 @@ export class OutboxRelay<M> {
     const item = this.#items.get(position);
     if (item?.phase !== 'parking') return;
     this.#stop(item);
-    // There is no room for it: it stays in the way of its key, and is tried again, for ever, rather than lost.
+    // There is no room to park the message. Keep retrying rather than lose it, although it blocks its key.
     if (!isDone) return this.#delay(item, now);
     if (this.#holdsKey) {
       for (const each of this.#queues.get(item.entry.key)!) {
@@ -371,7 +378,7 @@ export class OutboxRelay<M> {
     this.#setTimer(item, Instant.add(now, Math.max(delayMs, atLeastMs)));
   }
 
-  /** What waits behind a message that fails, or is slow, must not take the room of others. */
+  /** Keeps only the first `keep` messages of a failing or slow key in memory, to free space for other keys. */
   #cutOff(key: string, keep: number): void {
     const queue = this.#queues.get(key)!;
     for (const each of queue.splice(keep)) this.#drop(each);
@@ -396,7 +403,7 @@ export class OutboxRelay<M> {
     this.#readAgain(reading);
   }
 
-  /** The item is first of its key. */
+  /** Settles the first message of a key, and makes the next one ready. */
   #settle(item: Item<M>): void {
     const { key } = item.entry;
     item.phase = 'settled';

@@ -328,8 +328,8 @@ describe('a relay', () => {
   });
   test('is started once, and its options are checked', () => {
     const bench = new Bench();
-    expect(() => bench.at(0, { kind: 'tick' })).toThrow(/started/);
-    expect(() => bench.start().start()).toThrow(/started/);
+    expect(() => bench.at(0, { kind: 'tick' })).toThrow(/start must be the first input/);
+    expect(() => bench.start().start()).toThrow(/start must be the first input/);
     for (const option of ['sendMs', 'sendingMax', 'aheadMax', 'attemptsMax'])
       expect(() => new Bench({ [option]: 0 })).toThrow(new RegExp(option));
   });

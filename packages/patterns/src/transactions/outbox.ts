@@ -1,47 +1,48 @@
 /**
- * Messages that are stored in the same transaction as the state that they speak of, and sent afterwards: so that there is never one without the
- * other. This is the part that belongs to the state; `outbox-relay.ts` sends. Richardson, "Microservices Patterns", 2018, section 3.3.7 (transactional outbox).
+ * A transactional outbox. Messages are stored in the same transaction as the state change that they describe, and sent
+ * afterwards, so that neither exists without the other. This class is the stored state, and `outbox-relay.ts` does the
+ * sending. Richardson, "Microservices Patterns", 2018, section 3.3.7.
  *
  *     append --> stored --(delivered, and all before it: acknowledge; alone: remove)--> (gone)
  *                  | park                 ^
  *                  v                      | unpark: at the end, in order
  *                parked ------------------+
  *
- * A message has a key, whose messages are sent in order, and an id for its receiver to tell a repetition by. Its position is its place in the order of
- * sending; it changes when the message was parked and comes again.
+ * Messages with the same key are sent in order. Receivers deduplicate by a message's id. Its position is its place in
+ * the send order, and changes if it is parked (dead-lettered) and later requeued.
  *
- * A function of the order of its calls and of nothing else. Appending O(1); parking a key O(what is stored).
+ * The state depends only on the order of the calls. Appending is O(1), and parking a key is O(stored messages).
  */
 import { assert } from '../base/index.ts';
 
 export interface OutboxEntry<M> {
-  /** From 1, ascending; in the order in which transactions committed. */
+  /** The place in the send order. Starts at 1, and increases in commit order. */
   readonly position: number;
-  /** Of this message for all time. */
+  /** The message's permanent id, for deduplication. */
   readonly id: number;
   readonly key: string;
   readonly message: M;
 }
 
 export interface OutboxOptions {
-  /** Messages that wait to be sent, parked ones aside; beyond, `append` refuses. Default 100,000. */
+  /** Maximum number of unsent messages, excluding parked ones. Beyond it, `append` refuses. Default 100,000. */
   readonly entriesMax?: number;
   /**
-   * Default 10,000; beyond, `park` refuses. New messages of a key that is held take none of this room, nor of that of messages which wait to be sent: they alone are
-   * refused when there are `entriesMax + parkedMax` in all.
+   * Maximum number of parked messages. Beyond it, `park` refuses. Default 10,000. New messages for a held key count
+   * towards neither limit, and are refused only when the outbox holds `entriesMax + parkedMax` in total.
    */
   readonly parkedMax?: number;
 }
 
-/** What was set aside of one key. */
+/** The parked (dead-lettered) messages of one key. */
 export interface ParkedKey<M> {
   readonly key: string;
-  /** Later messages of the key are set aside too, so that their order is kept. */
+  /** Whether later messages of the key are parked too, to preserve their order. */
   readonly isHeld: boolean;
   readonly why: string;
   /** Grows while the key is held. */
   readonly entries: readonly OutboxEntry<M>[];
-  /** How many of the entries came when the key was held already. Default 0. */
+  /** How many of the entries were appended while the key was already held. Default 0. */
   readonly later?: number;
 }
 
@@ -64,7 +65,7 @@ export class Outbox<M> {
   readonly #entries = new Map<number, OutboxEntry<M>>();
   readonly #parked = new Map<string, Aside<M>>();
   #parkedSize = 0;
-  /** Of these, messages that came when their key was held already. */
+  /** The number of parked messages that were appended while their key was already held. */
   #laterSize = 0;
   #acknowledgedTo = 0;
   #lastPosition = 0;
@@ -76,12 +77,12 @@ export class Outbox<M> {
     assert(this.#parkedMax >= 0, `parkedMax must be >= 0, not ${this.#parkedMax}`);
   }
 
-  /** Messages that wait to be sent. */
+  /** The number of messages waiting to be sent. */
   get size(): number {
     return this.#entries.size;
   }
 
-  /** Messages set aside. */
+  /** The number of parked messages. */
   get parkedSize(): number {
     return this.#parkedSize;
   }
@@ -95,7 +96,10 @@ export class Outbox<M> {
     return this.#acknowledgedTo;
   }
 
-  /** Undefined when full: then the transaction must not commit; try again when something has been sent. */
+  /**
+   * Adds a message. Returns undefined if the outbox is full; the caller must then abort its transaction and retry
+   * later.
+   */
   append(key: string, message: M): OutboxEntry<M> | undefined {
     const parked = this.#parked.get(key);
     const held = parked?.isHeld === true ? parked : undefined;
@@ -116,7 +120,10 @@ export class Outbox<M> {
     return entry;
   }
 
-  /** The next messages to send after `position`, of `key`, of several, or of all, at most `limit`, in order. O(limit + what is stored and passed over). */
+  /**
+   * Returns up to `limit` messages after `position`, in order, optionally only those of the given keys. O(limit +
+   * messages skipped).
+   */
   after(position: number, limit: number, key?: string | readonly string[]): OutboxEntry<M>[] {
     const keys = key === undefined ? undefined : new Set([key].flat());
     const found: OutboxEntry<M>[] = [];
@@ -127,7 +134,7 @@ export class Outbox<M> {
     return found;
   }
 
-  /** Everything up to and including `position` has been delivered, or parked. Never falls. */
+  /** Removes the messages up to and including `position`, which have been delivered or parked. */
   acknowledge(position: number): void {
     assert(position <= this.#lastPosition, 'only what was stored can be acknowledged');
     for (const each of this.#entries.keys()) {
@@ -137,14 +144,14 @@ export class Outbox<M> {
     this.#acknowledgedTo = Math.max(this.#acknowledgedTo, position);
   }
 
-  /** This one has been delivered, whatever is before it. False when it is not stored any more. */
+  /** Removes one delivered message, regardless of earlier ones. Returns false if it is no longer stored. */
   remove(position: number): boolean {
     return this.#entries.delete(position);
   }
 
   /**
-   * Sets a message aside; `holdsKey`: and all later ones of its key, those to come included. False when no more can be parked, or it is not
-   * stored any more. True also when it has been set aside before: whoever did not hear of that may ask again.
+   * Parks a message and, with `holdsKey`, all later and future messages of its key. Returns false if `parkedMax` is
+   * reached or the message is no longer stored. Returns true if it is already parked, so that the call can be retried.
    */
   park(position: number, holdsKey: boolean, why: string): boolean {
     const entry = this.#entries.get(position);
@@ -159,7 +166,7 @@ export class Outbox<M> {
     return true;
   }
 
-  /** Stores what was parked of a key again, at the end, in order. Returns how many that were. */
+  /** Requeues a key's parked messages at the end of the outbox, in order, and returns their number. */
   unpark(key: string): number {
     const parked = this.#parked.get(key);
     if (parked === undefined) return 0;
@@ -171,7 +178,7 @@ export class Outbox<M> {
     return parked.entries.length;
   }
 
-  /** Gives up what was parked of a key. Returns how many that were. */
+  /** Deletes a key's parked messages, and returns their number. */
   discardParked(key: string): number {
     const parked = this.#parked.get(key);
     if (parked === undefined) return 0;
@@ -179,16 +186,16 @@ export class Outbox<M> {
     return parked.entries.length;
   }
 
-  /** Everything, as it is now: for a snapshot. O(messages). */
+  /** Returns a snapshot of the outbox. O(messages). */
   freeze(): FrozenOutbox<M> {
     const [acknowledgedTo, lastPosition] = [this.#acknowledgedTo, this.#lastPosition];
     const parked = Array.from(this.#parked.values(), (each) => ({ ...each, entries: each.entries.slice() }));
     return { acknowledgedTo, lastPosition, entries: [...this.#entries.values()], parked };
   }
 
-  /** Fills an empty outbox with what `freeze` gave of one with the same options. */
+  /** Loads a snapshot from `freeze` into an empty outbox with the same options. */
   load(frozen: FrozenOutbox<M>): void {
-    assert(this.#lastPosition === 0, 'only an empty outbox is loaded');
+    assert(this.#lastPosition === 0, 'only an empty outbox can be loaded');
     assert(frozen.acknowledgedTo <= frozen.lastPosition, 'acknowledgedTo must be a position up to lastPosition');
     this.#acknowledgedTo = frozen.acknowledgedTo;
     this.#lastPosition = frozen.lastPosition;
@@ -200,7 +207,7 @@ export class Outbox<M> {
     }
   }
 
-  /** O(what is set aside). */
+  /** O(parked messages). */
   #isParked(position: number): boolean {
     for (const { entries } of this.#parked.values())
       if (entries.some((entry) => entry.position === position)) return true;

@@ -1,47 +1,57 @@
 /**
- * A saga's steps, and what may be said about each: Garcia-Molina, Salem, "Sagas", SIGMOD 1987 (compensation); Mehrotra, Rastogi, Korth,
+ * The steps of a saga. Garcia-Molina, Salem, "Sagas", SIGMOD 1987 (compensation); Mehrotra, Rastogi, Korth,
  * Silberschatz, "A Transaction Model for Multidatabase Systems", ICDCS 1992 (compensatable, pivot and retriable steps).
  *
  *     compensatable, compensatable, …   then at most one pivot   then retriable, retriable, …
  *
- * A compensatable step can be undone. The pivot is the point of no return: once it is done nothing is undone. What comes after it must
- * succeed in the end, however often it has to be tried; where there is no pivot, the first retriable step is the point of no return.
+ * A compensatable step can be undone. The pivot is the point of no return: once it succeeds, nothing is compensated.
+ * The steps after it must eventually succeed if retried. Without a pivot, the first retriable step is the point of no
+ * return.
  */
 import { assert } from '../base/index.ts';
 
-/** What a step is told. */
+/** The data available to a step. */
 export interface SagaScope<I, R> {
   readonly input: I;
-  /** What earlier steps returned, by name. */
+  /** The results of earlier steps, by step name. */
   readonly results: ReadonlyMap<string, R>;
 }
 
 export interface SagaCall {
   /**
-   * Pass it on to whoever carries the step out, as its idempotency key. It is the same when an attempt is repeated because its outcome is
-   * unknown, also after a crash, and another one when the attempt before has certainly had no effect.
+   * The idempotency key to pass to the service that executes the step. It stays the same when an attempt with an
+   * unknown outcome is retried, even after a crash. It changes when the previous attempt definitely had no effect.
    */
   readonly key: string;
-  /** That of the key, from 1: a repetition under the same key has the same. */
+  /** The attempt number in the key, from 1. Retries with the same key have the same number. */
   readonly attempt: number;
 }
 
-/** `undoes`: the key of the attempt that is to be without effect, whether it has arrived or will. */
+/**
+ * A call of a compensation. `undoes` is the key of the attempt to cancel, which may not have reached the service yet.
+ */
 export type SagaUndo = SagaCall & { readonly undoes: string };
 
 type Work<I, R, Call, T> = (scope: SagaScope<I, R>, call: Call) => Promise<T>;
 
 /**
- * Work that fails throws. An error whose `outcome` is `not-applied` says that this request has had no effect; any other leaves it unknown. An
- * error whose `retryable` is false is not worth another attempt. One that is both, such as `SagaRefusal`, must come from who heeds the key: nothing was done
- * under it, nor will be.
+ * A step of a saga. Its functions report failure by throwing:
+ *
+ * - An error whose `outcome` is `not-applied` means that this request had no effect. Any other leaves the outcome
+ *   unknown.
+ * - An error whose `retryable` is false is not retried.
+ * - An error with both, such as `SagaRefusal`, asserts that nothing was or will be done under the idempotency key. It
+ *   must come from a service that honours the key.
  */
 export type SagaStep<I, R> =
   | {
       readonly kind: 'compensatable';
       readonly name: string;
       readonly run: Work<I, R, SagaCall, R>;
-      /** Comes also when `run` may never have arrived, or may arrive later: then it keeps `run` from having an effect. */
+      /**
+       * Undoes `run`. It may be called when `run` never reached the service or is still in flight, and must then
+       * prevent `run` from taking effect.
+       */
       readonly compensate: Work<I, R, SagaUndo, void>;
       readonly attemptsMax?: number;
     }
@@ -52,7 +62,7 @@ export type SagaStep<I, R> =
       readonly attemptsMax?: number;
     };
 
-/** The step was refused: nothing was done, and trying again would not help. */
+/** Throw this from a step that was rejected: it had no effect, and a retry would not help. */
 export class SagaRefusal extends Error {
   override readonly name = 'SagaRefusal';
   readonly outcome = 'not-applied';
@@ -60,9 +70,12 @@ export class SagaRefusal extends Error {
 }
 
 export interface SagaPlanOptions {
-  /** How often a compensatable step or the pivot is started before the saga turns back. Default 3. */
+  /** Maximum number of tries for a compensatable step or the pivot, before the saga compensates. Default 3. */
   readonly attemptsMax?: number;
-  /** How often a retriable step, a compensation, or a pivot of which nobody knows whether it was done, is started before the saga is stuck. Default 10. */
+  /**
+   * Maximum number of tries for a retriable step, a compensation, or a pivot whose outcome is unknown, before the saga
+   * is stuck. Default 10.
+   */
   readonly insistMax?: number;
 }
 
@@ -81,25 +94,28 @@ export class SagaPlan<I, R> {
     assert(/^c*p?r*$/.test(order), 'steps come in this order: compensatable ones, at most one pivot, retriable ones');
     const names = new Set<string>();
     for (const { name, attemptsMax = 1 } of steps) {
-      assert(!names.has(name), `a step has a name of its own, but "${name}" is that of two`);
+      assert(!names.has(name), `step names must be unique, but "${name}" is used twice`);
       names.add(name);
-      // Else a step of one saga could have the idempotency key of a step of another.
+      // "/" separates the parts of an idempotency key, so the keys of different sagas could otherwise collide.
       assert(!name.includes('/'), `the name of a step must not contain "/", as "${name}" does`);
       assert(attemptsMax >= 1, `attemptsMax of step "${name}" must be >= 1, not ${attemptsMax}`);
     }
   }
 
-  /** A step that the log speaks of must be in the plan. */
+  /** Returns the step with this name. Throws if the plan no longer has a step that a saga's log refers to. */
   step(name: string): SagaStep<I, R> {
     const step = this.steps.find((each) => each.name === name);
     assert(
       step !== undefined,
-      `the plan has no step "${name}", which its log speaks of; keep steps until their sagas have ended`,
+      `the plan has no step "${name}", which the saga's log refers to; keep steps until their sagas have ended`,
     );
     return step;
   }
 
-  /** `isOpen`: nobody knows whether it was done. After a pivot there is no way back then, and to give up soon would leave it to a person. */
+  /**
+   * Returns the maximum number of tries for a step. `isOpen` means that its outcome is unknown. A pivot in that state
+   * cannot be compensated, so it gets more tries before it needs manual intervention.
+   */
   attemptsMax(step: SagaStep<I, R>, direction: 'forward' | 'back', isOpen = false): number {
     if (direction === 'back') return this.#insistMax;
     const insists = step.kind === 'retriable' || (step.kind === 'pivot' && isOpen);

@@ -1,6 +1,6 @@
 /**
- * Where a saga stands: a fold over its log, and what comes next, a function of that. There is no other state, so going on after a crash is the same as
- * going on.
+ * The state machine of a saga. The state is a fold over the saga's log, and the next action is a function of the state.
+ * There is no other state, so recovery after a crash is the same as normal execution.
  *
  *      begun --> forward: started, then done | failed | unknown, step after step ----------------> ended: completed
  *                   |        ^____________________|_________| attempts left
@@ -8,20 +8,21 @@
  *                   v
  *                back: the same for the compensation of each step that was done, last first -----> ended: compensated
  *
- *      stuck: out of attempts where the saga can neither turn back nor leave it out. resumed: somebody has seen to it.
+ * A saga is `stuck` when a step that can be neither compensated nor skipped runs out of attempts. It is `resumed` after
+ * an operator has intervened.
  */
 import type { SagaPlan, SagaScope, SagaStep } from './saga-plan.ts';
 
 export type SagaDirection = 'forward' | 'back';
 
-/** What is written down, each before the next thing is done. */
+/** A record in a saga's log. Each is durable before the saga takes its next action. */
 export type SagaRecord<I, R> =
   | { readonly kind: 'begun'; readonly input: I }
-  /** `attempt` is that of the idempotency key: the same again when the outcome of the last is unknown. */
+  /** `attempt` is the number in the idempotency key. It is reused if the previous try's outcome is unknown. */
   | { readonly kind: 'started'; readonly step: string; readonly direction: SagaDirection; readonly attempt: number }
   | { readonly kind: 'done'; readonly step: string; readonly direction: 'forward'; readonly result: R }
   | { readonly kind: 'done'; readonly step: string; readonly direction: 'back' }
-  /** Certainly without effect. `isFinal`: no further attempt. */
+  /** The step definitely had no effect. `isFinal` means that it is not retried. */
   | {
       readonly kind: 'failed';
       readonly step: string;
@@ -35,40 +36,40 @@ export type SagaRecord<I, R> =
       readonly direction: SagaDirection;
       readonly isFinal: boolean;
       readonly why: string;
-      /** Its runner had to stop, which is no fault of the step: that start does not count. */
+      /** The runner was shutting down. That is not the step's fault, so this try does not count. */
       readonly isInterrupted?: true;
     }
-  /** `undoes`: what is compensated, in this order; with the step whose outcome is unknown first, if there is one. */
+  /** The saga starts compensating the steps in `undoes`, in that order. A step with an unknown outcome comes first. */
   | { readonly kind: 'turned'; readonly undoes: readonly string[]; readonly why: string }
   | { readonly kind: 'stuck'; readonly step: string; readonly direction: SagaDirection; readonly why: string }
-  /** `verdict`: the next record, should its writer be cut off before it. */
+  /** `verdict` is the next record to write. It is stored here in case the writer crashes before writing it. */
   | { readonly kind: 'resumed'; readonly verdict?: SagaRecord<I, R> }
   | { readonly kind: 'ended'; readonly outcome: SagaOutcome };
 
 export type SagaOutcome = 'completed' | 'compensated';
 
-/** What has become of the current step since it was last started. */
+/** The status of the current step's latest try. */
 type Last = 'none' | 'started' | 'failed' | 'unknown';
 
 export interface SagaState<I, R> extends SagaScope<I, R> {
   readonly phase: SagaDirection | SagaOutcome;
-  /** Steps that were done, in order. */
+  /** The completed steps, in order. */
   readonly done: readonly string[];
   /** Steps to be compensated, the next one first. */
   readonly undoes: readonly string[];
-  /** The attempt at which each step was last started forward. */
+  /** The latest forward attempt number of each step. */
   readonly attempts: ReadonlyMap<string, number>;
   readonly last: Last;
   readonly isFinal: boolean;
   readonly attempt: number;
-  /** How often the current step was started, since the saga came to it or was resumed. */
+  /** The number of tries of the current step, since the saga reached it or was resumed. */
   readonly starts: number;
   readonly stuck: { readonly step: string; readonly direction: SagaDirection; readonly why: string } | undefined;
-  /** That the last record has announced. */
+  /** The record that the preceding `resumed` record announced, if it has not been written yet. */
   readonly verdict?: SagaRecord<I, R>;
-  /** The last failure of a step. */
+  /** The error message of the current step's latest failure. */
   readonly why: string;
-  /** Why it turned back. */
+  /** Why the saga started compensating. */
   readonly reason: string;
 }
 
@@ -118,22 +119,22 @@ export function advanceSaga<I, R>(before: SagaState<I, R>, record: SagaRecord<I,
 }
 
 export type SagaAction<I, R> =
-  /** Write this down. */
+  /** Append this record to the log. */
   | { readonly kind: 'record'; readonly record: SagaRecord<I, R> }
-  /** Write down that it is started, then do it. */
+  /** Log a `started` record, then run the step. */
   | {
       readonly kind: 'start';
       readonly step: SagaStep<I, R>;
       readonly direction: SagaDirection;
       readonly attempt: number;
-      /** Earlier starts of the same: wait first. */
+      /** The number of earlier tries. If there were any, back off first. */
       readonly startsBefore: number;
-      /** The attempt has been started before, and nobody knows what came of it. */
+      /** Whether this attempt was tried before with an unknown outcome. */
       readonly isRepeat: boolean;
     }
   | { readonly kind: 'rest' };
 
-/** What to do next. `isCancelled`: turn back if that is still possible. O(steps). */
+/** Returns the saga's next action. If `isCancelled`, it starts compensating where that is still possible. O(steps). */
 export function nextSagaAction<I, R>(
   plan: SagaPlan<I, R>,
   state: SagaState<I, R>,
@@ -150,7 +151,7 @@ export function nextSagaAction<I, R>(
     direction === 'forward' && (step.kind === 'compensatable' || (step.kind === 'pivot' && !isOpen(state)));
   if (mayTurn && isCancelled) return turned(state, step, 'cancelled');
   if (!state.isFinal && state.starts < plan.attemptsMax(step, direction, isOpen(state))) {
-    // Only a failure that certainly had no effect gives a new key.
+    // Use a new idempotency key only after a failure that definitely had no effect.
     const isRepeat = isOpen(state);
     const attempt = state.attempt + (isRepeat ? 0 : 1);
     return { kind: 'start', step, direction, attempt, startsBefore: state.starts, isRepeat };
@@ -160,7 +161,7 @@ export function nextSagaAction<I, R>(
   return { kind: 'record', record: { kind: 'stuck', step: name, direction, why } };
 }
 
-/** Was the current step started, and nobody knows what came of it? */
+/** Whether the current step was started and its outcome is unknown. */
 function isOpen({ last }: { readonly last: Last }): boolean {
   return last === 'started' || last === 'unknown';
 }

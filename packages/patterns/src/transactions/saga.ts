@@ -1,12 +1,13 @@
 /**
- * Runs sagas: long transactions made of short ones, each with its own effect, that are undone in reverse when the whole cannot be completed. Kinds of
- * steps: `saga-plan.ts`; states: `saga-state.ts`.
+ * Runs sagas: long-lived transactions made of short steps, which are compensated in reverse order if the whole cannot
+ * complete. `saga-plan.ts` defines the kinds of steps, and `saga-state.ts` the states.
  *
- * Everything is written to the log before the next thing is done: that a step starts, and what came of it. So a saga that was cut off, wherever it was,
- * goes on when it is run again, here or elsewhere. What was started and has no outcome in the log is started again under the same
- * idempotency key: the effect is there once if the receiver heeds the key (`IdempotencyKeys`, `IdempotentReceiver`).
+ * The start and the outcome of each step are logged before the saga continues. An interrupted saga therefore resumes
+ * when it is run again, on any node. A step with no logged outcome is retried with the same idempotency key, so it
+ * takes effect once if the receiver honours the key (`IdempotencyKeys`, `IdempotentReceiver`).
  *
- * No isolation: others see what the steps did before the saga has ended. Two runs of one saga at a time do no harm: the log takes one of them.
+ * Sagas have no isolation: the effects of steps are visible before the saga ends. Concurrent runs of one saga are safe,
+ * because the log accepts only one of them.
  */
 import { assert, fieldOf, reasonOf } from '../base/index.ts';
 import type { SagaPlan, SagaScope } from './saga-plan.ts';
@@ -24,41 +25,46 @@ export interface SagaLog<I, R> {
   /** All records of this saga, in order. */
   read(saga: string): Promise<readonly SagaRecord<I, R>[]>;
   /**
-   * Appends a saga's record number `position`, from 0, and resolves once it is durable. False when there is one with this number already: somebody
-   * else runs this saga. When it rejects the record may be there or not.
+   * Appends a record at `position` (from 0), and resolves once it is durable. Resolves with false if the position is
+   * taken, which means that another runner has the saga. If it rejects, the record may or may not have been written.
    */
   append(saga: string, position: number, record: SagaRecord<I, R>): Promise<boolean>;
 }
 
 export interface SagaWorld<I, R> {
   readonly log: SagaLog<I, R>;
-  /** Waits before the next start of something that was started `starts` times before, 1 or more. A `Backoff` of `resilience` says how long. */
+  /**
+   * Waits before retrying a step that has been tried `starts` times (at least 1). Use a `Backoff` from `resilience`.
+   */
   readonly pause: (starts: number) => Promise<void>;
-  /** This runner has told its steps to stop. One that fails now has used up no attempt; the log must refuse its next start. */
+  /**
+   * Whether this runner is shutting down and has cancelled its steps. A failure then does not count as a try, and the
+   * log must refuse the runner's next `started` record.
+   */
   readonly isStopping?: () => boolean;
 }
 
 export interface SagaRequest<I> {
-  /** Used once, for all time. */
+  /** The saga's unique id. It must never be reused for another saga. */
   readonly id: string;
-  /** Of a saga that has begun, the input in its log counts. */
+  /** Ignored if the saga has already started, in favour of the input in its log. */
   readonly input: I;
-  /** Asked between steps: turn back, unless it is too late. */
+  /** Polled between steps. Return true to start compensating, unless the saga is past its point of no return. */
   readonly isCancelled?: () => boolean;
 }
 
 export type SagaEnd<R> =
   | { readonly kind: 'completed'; readonly results: ReadonlyMap<string, R> }
-  /** Everything that was done has been undone. */
+  /** All completed steps have been compensated. */
   | { readonly kind: 'compensated'; readonly why: string }
-  /** Needs somebody to look at it; then `resumeSaga` or `settleSaga`, and run it again. */
+  /** The saga needs manual intervention. Call `resumeSaga` or `settleSaga`, then run it again. */
   | { readonly kind: 'stuck'; readonly step: string; readonly direction: SagaDirection; readonly why: string }
-  /** Somebody else has gone on with it. */
+  /** Another runner has taken over the saga. */
   | { readonly kind: 'superseded' };
 
 /**
- * Begins a saga, or goes on with it, to its end or until it is stuck. Rejects only with what the log or `pause` reject with; then run it
- * again. Work that does not end keeps the saga from ending: give it a timeout.
+ * Starts or resumes a saga, and runs it until it ends or is stuck. Rejects only if the log or `pause` rejects; run it
+ * again in that case. A step that hangs blocks the saga, so give each step a timeout.
  */
 export async function runSaga<I, R>(
   plan: SagaPlan<I, R>,
@@ -76,7 +82,7 @@ export async function runSaga<I, R>(
   }
 }
 
-/** Gives a stuck saga its attempts again. False when it is not stuck. */
+/** Resets the attempts of a stuck saga, so that it can be run again. Resolves with false if it is not stuck. */
 export async function resumeSaga<I, R>(world: SagaWorld<I, R>, id: string): Promise<boolean> {
   const run = await SagaRun.open(world, id);
   if (run.state.stuck === undefined) return false;
@@ -85,8 +91,9 @@ export async function resumeSaga<I, R>(world: SagaWorld<I, R>, id: string): Prom
 }
 
 /**
- * Says what has become of the step that a saga is stuck at, when somebody has found out or has done it by hand. `not-applied` of a step forward
- * means that there will be another attempt; or, of the pivot, that the saga turns back. False when it is not stuck.
+ * Records the outcome of the step at which a saga is stuck, after an operator has determined it or performed the step
+ * manually. With `not-applied`, a pivot makes the saga compensate, and any other step is tried again. Resolves with
+ * false if the saga is not stuck.
  */
 export async function settleSaga<I, R>(
   plan: SagaPlan<I, R>,
@@ -124,8 +131,8 @@ class SagaRun<I, R> {
     this.#id = id;
     this.position = records.length;
     const [first] = records;
-    assert(first === undefined || first.kind === 'begun', `the log of saga ${id} does not begin with its beginning`);
-    // Before it has begun there is no input, and nothing looks at it.
+    assert(first === undefined || first.kind === 'begun', `the log of saga ${id} does not start with a "begun" record`);
+    // The placeholder input is never read: the first record, `begun`, replaces it.
     this.state = records.reduce<SagaState<I, R>>(advanceSaga, begunSaga(undefined as I));
   }
 
@@ -162,7 +169,7 @@ class SagaRun<I, R> {
       if (this.#world.isStopping?.() === true)
         return { kind: 'unknown', step: step.name, direction, isFinal: false, why, isInterrupted: true };
       const isFinal = fieldOf(error, 'retryable') === false;
-      // That a repetition was refused says nothing of the request that it repeats.
+      // A transient refusal of a retry does not prove that the earlier try had no effect.
       const isCertain = fieldOf(error, 'outcome') === 'not-applied' && (isFinal || !action.isRepeat);
       return { kind: isCertain ? 'failed' : 'unknown', step: step.name, direction, isFinal, why };
     }

@@ -30,7 +30,7 @@ export class TransactionTimers {
     this.#heap.remove(timer);
   }
 
-  /** Takes out one that is due. */
+  /** Removes and returns one transaction whose timer is due, if there is one. */
   takeDue(now: Instant): TransactionId | undefined {
     const { earliest } = this.#heap;
     if (earliest === undefined || earliest.dueAt > now) return undefined;

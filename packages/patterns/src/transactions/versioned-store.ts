@@ -1,34 +1,38 @@
 /**
- * An ordered store of versioned values: reads at any revision that has not been compacted, transactions that
- * become one revision, and the log of changes that watches resume from.
+ * An ordered multi-version (MVCC) store. It supports reads at any revision that has not been compacted, transactions
+ * that commit as one revision, and a change log from which watches resume.
  *
- * A transaction is: any number of `write`s, then `commit`. What is written carries the coming revision and is visible to
- * reads at it; there is no undo, so whoever writes has checked first.
+ * A transaction is any number of `write` calls followed by `commit`. Its writes carry the next revision, and are
+ * visible to reads at that revision. There is no rollback, so validate before writing.
  *
- * Compaction is two things. `compact` moves the limit of what can be asked for, at once: that is the part which all replicas must do at
- * the same point. `prune` frees the memory behind it, in slices, whenever there is time. Nothing that can be observed through this
- * class depends on how far pruning has come, `weight` included.
+ * Compaction has two parts. `compact` immediately raises the oldest readable revision, and all replicas must call it at
+ * the same point. `prune` frees the memory incrementally, whenever there is time. Nothing observable through this
+ * class, including `weight`, depends on the progress of pruning.
  *
- * The versions of the compact revision itself stay in the log, tombstones too: a watch may start there.
+ * The versions of the compact revision itself, including tombstones, stay in the log so that a watch can start there.
  */
 import { assert } from '../base/index.ts';
 import { RevisionLog } from '../leases/revision-log.ts';
 import type { OrderedMap } from './ordered-map.ts';
 import { Cell, type Version, versionAt } from './versioned-value.ts';
 
-/** Versions looked at between two pauses: about a millisecond's worth, most of them far apart in memory. */
+/** The number of versions to visit between yields. That takes about a millisecond, as most are cache misses. */
 const LOOK_SLICE = 4096;
 
-/** The store as it was at the moment of freezing. Pruning stops until it is released. */
+/** A snapshot of the whole store. Pruning is suspended until it is released. */
 export interface FrozenStore<V> {
   readonly revision: number;
   readonly compactRevision: number;
   /**
-   * The versions in force at the compact revision that are older than it, in key order: with `changes` on top, the whole content. Looks at
-   * every version: `undefined` says that it has looked for a while and found none yet, and is a place to give others their turn.
+   * Yields, in key order, the versions that are current at the compact revision and older than it. Together with
+   * `changes`, they are the store's whole content. During a long scan it also yields `undefined`, at which the caller
+   * can yield to the event loop.
    */
   base(): Iterable<V | undefined>;
-  /** The versions in force at `revision`, which is not below the compact one, in key order, with the same pauses. */
+  /**
+   * Yields the versions current at `revision` in key order, with the same `undefined` breaks. `revision` must not be
+   * below the compact revision.
+   */
   inForce(revision: number): Iterable<V | undefined>;
   /** All changes from the compact revision on, in order. */
   changes(): Iterable<V>;
@@ -36,9 +40,15 @@ export interface FrozenStore<V> {
   release(): void;
 }
 
-/** The store as it was at one revision, for readers that give others their turn in between. Pruning stops until it is released. */
+/**
+ * A view of the store at one revision, for long reads that yield to the event loop. Pruning is suspended until it is
+ * released.
+ */
 export interface PinnedStore<K, V> {
-  /** What `scan` would visit. `undefined` says that it has looked for a while, and is a place to give others their turn. */
+  /**
+   * Yields the versions that `scan` would visit. It also yields `undefined` periodically, at which the caller can yield
+   * to the event loop.
+   */
   look(low: K, high: K | undefined): Iterable<V | undefined>;
   /** Idempotent. */
   release(): void;
@@ -54,14 +64,14 @@ export class VersionedStore<K, V extends Version<K, V>> {
   #changes = 0;
   #weight = 0;
   #frozen = 0;
-  /** Log items before this place are pruned. */
+  /** The log entries before this index have been pruned. */
   #pruned = 0;
-  /** Versions replaced within their own revision, and by what: nobody reads them, but the log has them. */
+  /** Maps a version overwritten within its own revision to its replacement. No read sees it, but the log has it. */
   readonly #shadowed = new Map<V, V>();
 
   /**
-   * `weigh` says how much a version counts towards `weight`; it must depend on the version's content alone. `dropped` hears of every version but
-   * tombstones that has become unreachable.
+   * `weigh` returns a version's contribution to `weight`, which must depend only on its content. `dropped` is called
+   * for each version, other than a tombstone, that becomes unreachable.
    */
   constructor(
     cells: OrderedMap<K, Cell<K, V>>,
@@ -78,17 +88,17 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return this.#revision;
   }
 
-  /** What can be read now: the coming revision once something has been written in the open transaction. */
+  /** The latest readable revision. This is the next revision once the open transaction has written something. */
   get readRevision(): number {
     return this.#changes === 0 ? this.#revision : this.#revision + 1;
   }
 
-  /** Revisions below cannot be read; −1 when none was ever compacted. */
+  /** The oldest readable revision, or −1 if the store was never compacted. */
   get compactRevision(): number {
     return this.#compactRevision;
   }
 
-  /** Changes in the open transaction. */
+  /** The number of writes in the open transaction. */
   get changes(): number {
     return this.#changes;
   }
@@ -102,7 +112,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return this.#log;
   }
 
-  /** Keys, with those whose tombstone has not been pruned yet. */
+  /** The number of keys, including deleted ones whose tombstone has not been pruned yet. */
   get cellCount(): number {
     return this.#cells.size;
   }
@@ -111,7 +121,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return this.#cells.get(key);
   }
 
-  /** The cell of `key`, made if need be: to write into. */
+  /** Returns the cell of `key` for writing, creating it if necessary. */
   cellFor(key: K): Cell<K, V> {
     let cell = this.#cells.get(key);
     if (cell === undefined) {
@@ -121,7 +131,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return cell;
   }
 
-  /** The version in force at `revision`, the present by default. `RangeError` for one that was compacted. */
+  /** Returns the version current at `revision` (by default, the latest). Throws `RangeError` if it was compacted. */
   at(key: K, revision: number = this.readRevision): V | undefined {
     this.#expectReadable(revision);
     const cell = this.#cells.get(key);
@@ -129,8 +139,8 @@ export class VersionedStore<K, V extends Version<K, V>> {
   }
 
   /**
-   * Visits the versions in force at `revision` in key order, from `low` to before `high` (undefined: to the end), until `visit` returns false.
-   * `RangeError` for a revision that was compacted.
+   * Visits the versions current at `revision` in [low, high), in key order, until `visit` returns false. An undefined
+   * `high` means no upper bound. Throws `RangeError` if the revision was compacted.
    */
   scan(low: K, high: K | undefined, revision: number, visit: (version: V) => boolean): void {
     this.#expectReadable(revision);
@@ -140,7 +150,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     });
   }
 
-  /** Adds `version` on top of its cell. Its `previous` must be the cell's newest, its revision `revision + 1`. */
+  /** Adds a version to its cell. Its `previous` must be the cell's newest version, and its revision `revision + 1`. */
   write(version: V): void {
     const { cell, previous } = version;
     assert(version.revision === this.#revision + 1, 'a version must carry the coming revision');
@@ -150,7 +160,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     this.#record(version, previous);
   }
 
-  /** Ends the transaction. Returns whether it changed anything, and with it the revision. */
+  /** Ends the transaction. Returns whether it wrote anything, in which case the revision has advanced. */
   commit(): boolean {
     if (this.#changes === 0) return false;
     this.#changes = 0;
@@ -158,7 +168,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return true;
   }
 
-  /** Ends the readability of everything below `revision`. */
+  /** Makes the revisions below `revision` unreadable. */
   compact(revision: number): 'done' | 'compacted' | 'future' {
     assert(this.#changes === 0, 'compaction must not come in the middle of a transaction');
     assert(Number.isInteger(revision), `a revision must be a whole number, not ${revision}`);
@@ -177,7 +187,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return to <= from ? 0 : log.weightBefore(to) - log.weightBefore(from);
   }
 
-  /** Frees what compaction has made unreadable, at most `budget` changes' worth. Returns whether there is more to do now. */
+  /** Frees the memory of up to `budget` compacted changes. Returns whether more can be pruned now. */
   prune(budget: number): boolean {
     assert(budget > 0, `budget must be > 0, not ${budget}`);
     if (this.#frozen > 0) return false;
@@ -193,7 +203,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return stop < target || log.first < keepFrom;
   }
 
-  /** Keeps `revision` readable, whatever is written or compacted meanwhile. `RangeError` for one that was compacted. Costs nothing by itself. */
+  /** Keeps `revision` readable despite later writes and compactions. O(1). Throws `RangeError` if it was compacted. */
   pin(revision: number): PinnedStore<K, V> {
     this.#expectReadable(revision);
     this.#frozen += 1;
@@ -230,14 +240,14 @@ export class VersionedStore<K, V extends Version<K, V>> {
     };
   }
 
-  /** Empties the store and sets it to where a frozen one stood; `load` then fills it. */
+  /** Sets the revisions of an empty store to those of a snapshot, before `load` fills it. */
   reset(revision: number, compactRevision: number): void {
-    assert(this.#revision === 1 && this.#cells.size === 0, 'only an empty store can take over another');
+    assert(this.#revision === 1 && this.#cells.size === 0, 'only an empty store can be reset to a snapshot');
     this.#revision = revision;
     this.#compactRevision = compactRevision;
   }
 
-  /** Adds a version of a frozen store: first all of its base, then all of its changes. */
+  /** Adds a version from a snapshot. Load all of its `base` first, then all of its `changes`. */
   load(version: V): void {
     const { cell, previous } = version;
     cell.newest = version;
@@ -245,7 +255,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     else this.#record(version, previous);
   }
 
-  /** What can be had of earlier ones depends on how far pruning has come. */
+  /** Rejects compacted revisions, whose content would depend on the progress of pruning. */
   #expectReadable(revision: number): void {
     if (!(revision >= this.#compactRevision))
       throw new RangeError(`revision ${revision} cannot be read: the first that can is ${this.#compactRevision}`);
@@ -259,13 +269,13 @@ export class VersionedStore<K, V extends Version<K, V>> {
       this.#weight += weight;
       this.#log.append(version, replaced + (version.deleted ? weight : 0));
     } else {
-      // Loaded from a frozen store, at its compact revision: what compaction set free does not count.
+      // This version is loaded from a snapshot, at its compact revision. Do not count what that compaction freed.
       this.#weight += (version.deleted ? 0 : weight) - replaced;
       this.#log.append(version, 0);
     }
   }
 
-  /** The version behind one that is in force at the compact revision cannot be asked for any more. */
+  /** Unlinks the predecessor of a version at or below the compact revision, since no read can reach it. */
   #pruneBehind(version: V): void {
     const { previous } = version;
     if (previous === undefined) return;
@@ -273,7 +283,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     if (!previous.deleted && previous.revision < version.revision) this.#dropped(previous);
   }
 
-  /** An item leaves the log. */
+  /** Cleans up after a version that is being removed from the log. */
   #forget(version: V): void {
     const { cell } = version;
     if (version.deleted && cell.newest === version) this.#cells.delete(cell.key);
@@ -285,7 +295,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
   }
 }
 
-/** The versions in force at `revision` that are older than `before`. */
+/** Yields the versions that are current at `revision` and older than `before`. */
 function* inForceOf<K, V extends Version<K, V>>(
   cells: Iterable<Cell<K, V>>,
   revision: number,
@@ -315,7 +325,7 @@ function* lookAt<K, V extends Version<K, V>>(
   let from = low;
   let last: K | undefined;
   for (;;) {
-    // The map may change between two slices, but not while it is scanned.
+    // Collect one slice of cells before yielding: the map may change between slices, but not during a scan.
     const cells: Cell<K, V>[] = [];
     all.scan(from, high, (cell) => cell.key === last || cells.push(cell) < LOOK_SLICE);
     for (const cell of cells) {

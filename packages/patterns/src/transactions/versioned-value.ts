@@ -1,14 +1,14 @@
 /**
- * A value that keeps its past (Joshi, "Patterns of Distributed Systems", Versioned Value; multi-version concurrency control): each
- * write adds a version, so that a reader of an older revision is not disturbed and never waits.
+ * A versioned value, for multi-version concurrency control (Joshi, "Patterns of Distributed Systems", Versioned Value).
+ * Each write adds a version, so readers of older revisions are unaffected and never wait.
  *
- * A deletion is a version too (a tombstone). Versions of one key form a chain from the newest to the oldest.
+ * A deletion adds a tombstone version. The versions of a key form a linked list from newest to oldest.
  */
 
-/** One version. All but `previous` never changes; `previous` is cut when what lies behind it is compacted away. */
+/** One version of a key. It is immutable, except that compaction clears `previous`. */
 export interface Version<K, V> {
   readonly cell: Cell<K, V>;
-  /** The revision of the store that this version belongs to. Along a chain it never rises. */
+  /** The store revision that wrote this version. It never increases along the `previous` chain. */
   readonly revision: number;
   /** A tombstone: from this revision on there is no value. */
   readonly deleted: boolean;
@@ -25,17 +25,17 @@ export class Cell<K, V> {
   }
 }
 
-/** The version in force at `revision`, or undefined when there is none or it is a tombstone. O(versions newer than `revision`). */
+/** Returns the version current at `revision`, or undefined if there is none or it is a tombstone. O(newer versions). */
 export function versionAt<K, V extends Version<K, V>>(cell: Cell<K, V>, revision: number): V | undefined {
   let version = cell.newest;
   while (version !== undefined && version.revision > revision) version = version.previous;
   return version === undefined || version.deleted ? undefined : version;
 }
 
-/** What `version` replaced: the version in force just before its revision. */
+/** Returns the version that was current just before the revision of `version`. */
 export function versionBefore<K, V extends Version<K, V>>(version: V): V | undefined {
   let before = version.previous;
-  // Within one revision a key can change twice; what was never visible to anybody is skipped.
+  // A key can change twice within one revision. Skip the intermediate versions, which were never visible.
   while (before !== undefined && before.revision === version.revision) before = before.previous;
   return before === undefined || before.deleted ? undefined : before;
 }
