@@ -78,7 +78,7 @@ export class Failover {
   readonly #answers = new Map<string, Answer>();
   #startedAt: Instant | undefined;
   #askAt: Instant = Instant.of(0);
-  #saidShort = false;
+  #reportedShort = false;
   #over = false;
 
   /** Throws `RangeError` if the mode does not fit the replicas, a replica is listed twice, or `inSync` is missing. */
@@ -102,7 +102,7 @@ export class Failover {
     if (this.#over || this.#startedAt === undefined) return undefined;
     const { gatherMs, lossAfterMs } = this.#options;
     let earliest: number = this.#askAt;
-    if (!this.#saidShort || this.#isEnough) earliest = Math.min(earliest, this.#startedAt + gatherMs);
+    if (!this.#reportedShort || this.#isEnough) earliest = Math.min(earliest, this.#startedAt + gatherMs);
     if (lossAfterMs !== undefined && this.#answers.size > 0)
       earliest = Math.min(earliest, this.#startedAt + lossAfterMs);
     return Instant.of(earliest);
@@ -156,8 +156,8 @@ export class Failover {
     if (this.#isEnough || waitedMs < gatherMs) return;
     if (lossAfterMs !== undefined && waitedMs >= lossAfterMs && this.#answers.size > 0)
       return this.#choose(replicas, true, out);
-    if (!this.#saidShort) out.push({ kind: 'short', answers: this.#answers.size, needed: this.#needed });
-    this.#saidShort = true;
+    if (!this.#reportedShort) out.push({ kind: 'short', answers: this.#answers.size, needed: this.#needed });
+    this.#reportedShort = true;
   }
 
   #choose(from: readonly string[], mayLose: boolean, out: FailoverEffect[]): void {

@@ -104,23 +104,23 @@ export class FollowerReads<P> {
     assert(staleMaxMs >= 0, `staleMaxMs must be >= 0, not ${staleMaxMs}`);
     assert(waitMaxMs >= 0, `waitMaxMs must be >= 0, not ${waitMaxMs}`);
     assert(!this.#waiting.has(read.id), `read ${read.id} is already waiting; ids are used once`);
-    const obstacle = this.#obstacle(read, now);
-    if (obstacle === undefined || obstacle === 'lost' || read.waitMaxMs <= 0) return this.#end(read, obstacle, out);
+    const blocker = this.#blocker(read, now);
+    if (blocker === undefined || blocker === 'lost' || read.waitMaxMs <= 0) return this.#end(read, blocker, out);
     if (this.#waiting.size >= this.#waitingMax) return void out.push({ kind: 'refuse', id: read.id, why: 'full' });
     this.#waiting.set(read.id, { read, dueAt: Instant.add(now, read.waitMaxMs) });
   }
 
   #review(now: Instant, out: FollowerReadsEffect<P>[]): void {
     for (const [id, { read, dueAt }] of this.#waiting) {
-      const obstacle = this.#obstacle(read, now);
-      if (obstacle !== undefined && obstacle !== 'lost' && now < dueAt) continue;
+      const blocker = this.#blocker(read, now);
+      if (blocker !== undefined && blocker !== 'lost' && now < dueAt) continue;
       this.#waiting.delete(id);
-      this.#end(read, obstacle, out);
+      this.#end(read, blocker, out);
     }
   }
 
   /** Returns why the read cannot be served yet, or undefined if it can. */
-  #obstacle({ position, staleMaxMs }: Read<P>, now: Instant): 'behind' | 'stale' | 'lost' | undefined {
+  #blocker({ position, staleMaxMs }: Read<P>, now: Instant): 'behind' | 'stale' | 'lost' | undefined {
     if (position !== undefined) {
       const relation = this.#replica.relationTo(position);
       if (relation !== 'has') return relation;
@@ -129,11 +129,11 @@ export class FollowerReads<P> {
     return staleMaxMs !== undefined && now - freshAsOf > staleMaxMs ? 'stale' : undefined;
   }
 
-  #end({ id, otherwise }: Read<P>, obstacle: ReadRefusal | undefined, out: FollowerReadsEffect<P>[]): void {
-    if (obstacle === undefined) return void out.push({ kind: 'serve', id, position: this.#replica.shown });
+  #end({ id, otherwise }: Read<P>, blocker: ReadRefusal | undefined, out: FollowerReadsEffect<P>[]): void {
+    if (blocker === undefined) return void out.push({ kind: 'serve', id, position: this.#replica.shown });
     const { role, leader } = this.#replica.status;
-    const canForward = otherwise === 'forward' && obstacle !== 'lost' && role !== 'leader' && leader !== undefined;
+    const canForward = otherwise === 'forward' && blocker !== 'lost' && role !== 'leader' && leader !== undefined;
     if (canForward) out.push({ kind: 'forward', id, leader });
-    else out.push({ kind: 'refuse', id, why: obstacle });
+    else out.push({ kind: 'refuse', id, why: blocker });
   }
 }

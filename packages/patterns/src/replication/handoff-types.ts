@@ -1,6 +1,6 @@
 /** The options, inputs and effects of `HintedHandoff`. */
 import type { Instant } from '../base/index.ts';
-import type { HandoffPaceOptions } from './handoff-pace.ts';
+import type { HandoffThrottleOptions } from './handoff-throttle.ts';
 
 export interface HintedHandoffOptions {
   readonly countMax: number;
@@ -27,7 +27,7 @@ export interface HintedHandoffOptions {
   readonly targetsMax?: number;
   /** Maximum number of pending sync points. Default 16. */
   readonly syncPointsMax?: number;
-  readonly pace?: HandoffPaceOptions;
+  readonly pace?: HandoffThrottleOptions;
 }
 
 export type HintRefusal = 'full' | 'target-full' | 'window' | 'too-many-targets' | 'too-old';

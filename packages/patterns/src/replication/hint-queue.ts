@@ -63,7 +63,7 @@ export class HintQueue {
   }
 
   /** Returns a hint whose delivery failed to its original place in the queue. */
-  putBack(hint: Hint): void {
+  requeue(hint: Hint): void {
     if (hint.state !== 'sent') return;
     hint.state = 'waiting';
     this.sent -= 1;
@@ -82,18 +82,18 @@ export class HintQueue {
   }
 
   /** Returns the in-flight hints sent at least `answerMs` ago. O(1) if there cannot be any. */
-  unanswered(answerMs: number, now: Instant): readonly Hint[] {
+  timedOut(answerMs: number, now: Instant): readonly Hint[] {
     if (this.firstSentAt + answerMs > now) return [];
     const late: Hint[] = [];
     this.#firstSentAt = Number.POSITIVE_INFINITY;
-    for (const hint of this.underWay())
+    for (const hint of this.inFlight())
       if (hint.sentAt + answerMs <= now) late.push(hint);
       else this.#firstSentAt = Math.min(this.#firstSentAt, hint.sentAt);
     return late;
   }
 
   /** Yields the in-flight hints, oldest first. O(hints before the last one sent). */
-  *underWay(): Generator<Hint> {
+  *inFlight(): Generator<Hint> {
     for (let at = this.#head, left = this.sent; left > 0 && at < this.#hints.length; at++) {
       const hint = this.#hints[at]!;
       if (hint.state !== 'sent') continue;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Instant, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
 import {
-  HandoffPace,
+  HandoffThrottle,
   HintedHandoff,
   type HintedHandoffEffect,
   type HintedHandoffInput,
@@ -328,7 +328,7 @@ describe('the pace', () => {
     expect(doneAtMs).toBeLessThan(100_000);
   });
   test('doubles until the target is slow, halves, doubles up to half of where that was, then grows by steps', () => {
-    const pace = new HandoffPace({
+    const pace = new HandoffThrottle({
       startBytesPerSecond: 1000,
       minBytesPerSecond: 300,
       maxBytesPerSecond: 5000,
@@ -345,11 +345,11 @@ describe('the pace', () => {
     for (const [second, tookMs] of [10, 10, 10, 10, 60, 60, 60, 60, 10, 10, 10, 10, 10].entries())
       window(second, tookMs);
     expect(rates).toEqual([1000, 2000, 4000, 5000, 2500, 1250, 625, 312.5, 312.5, 625, 1250, 2500, 2600]);
-    expect(() => new HandoffPace({ startBytesPerSecond: 1 })).toThrow(/ascend/);
-    expect(() => new HandoffPace({ slowMs: 0 })).toThrow(/above 0/);
+    expect(() => new HandoffThrottle({ startBytesPerSecond: 1 })).toThrow(/ascend/);
+    expect(() => new HandoffThrottle({ slowMs: 0 })).toThrow(/above 0/);
   });
   test('is slower for large hints and does not save up idle time', () => {
-    const pace = new HandoffPace({ startBytesPerSecond: MIB });
+    const pace = new HandoffThrottle({ startBytesPerSecond: MIB });
     pace.sent(MIB, Instant.of(0));
     expect(pace.nextAt).toBe(1000);
     pace.sent(MIB / 2, Instant.of(60_000));

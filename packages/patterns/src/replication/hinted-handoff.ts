@@ -21,7 +21,7 @@
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
-import { HandoffPace } from './handoff-pace.ts';
+import { HandoffThrottle } from './handoff-throttle.ts';
 import type {
   HintedHandoffEffect,
   HintedHandoffInput,
@@ -35,10 +35,10 @@ import { SyncPoints } from './sync-points.ts';
 interface Target {
   readonly name: string;
   readonly queue: HintQueue;
-  readonly pace: HandoffPace;
+  readonly pace: HandoffThrottle;
   isUp: boolean;
   failures: number;
-  quietUntil: Instant;
+  backoffUntil: Instant;
 }
 
 export class HintedHandoff {
@@ -50,7 +50,7 @@ export class HintedHandoff {
   #serial = 0;
   #sizeBytes = 0;
   /** The number of targets with stored hints. Targets without any do not count towards `targetsMax`. */
-  #owed = 0;
+  #targetsWithHints = 0;
 
   constructor(options: HintedHandoffOptions) {
     const {
@@ -165,7 +165,7 @@ export class HintedHandoff {
     this.#hints.set(id, hint);
     this.#sizeBytes += sizeBytes;
     const { queue } = this.#target(name);
-    if (queue.count === 0) this.#owed += 1;
+    if (queue.count === 0) this.#targetsWithHints += 1;
     queue.add(hint);
     out.push({ kind: 'keep', id, target: name });
   }
@@ -184,7 +184,7 @@ export class HintedHandoff {
     if (this.#hints.size >= countMax || this.#sizeBytes + sizeBytes > sizeBytesMax) return 'full';
     const queue = this.#targets.get(name)?.queue;
     if (queue === undefined || queue.count === 0) {
-      if (this.#owed >= targetsMax) return 'too-many-targets';
+      if (this.#targetsWithHints >= targetsMax) return 'too-many-targets';
       return sizeBytes > targetSizeBytesMax ? 'target-full' : undefined;
     }
     if (queue.count >= targetCountMax || queue.sizeBytes + sizeBytes > targetSizeBytesMax) return 'target-full';
@@ -200,10 +200,10 @@ export class HintedHandoff {
     const target: Target = {
       name,
       queue: new HintQueue(),
-      pace: new HandoffPace(this.#options.pace),
+      pace: new HandoffThrottle(this.#options.pace),
       isUp: false,
       failures: 0,
-      quietUntil: Instant.of(Number.NEGATIVE_INFINITY),
+      backoffUntil: Instant.of(Number.NEGATIVE_INFINITY),
     };
     this.#targets.set(name, target);
     return target;
@@ -215,11 +215,11 @@ export class HintedHandoff {
     if (isUp && !target.isUp) {
       target.pace.restart();
       target.failures = 0;
-      target.quietUntil = now;
+      target.backoffUntil = now;
     }
     target.isUp = isUp;
     // Requeue the hints in flight to a target that went down, rather than wait for their timeouts.
-    if (!isUp) for (const hint of [...target.queue.underWay()]) target.queue.putBack(hint);
+    if (!isUp) for (const hint of [...target.queue.inFlight()]) target.queue.requeue(hint);
   }
 
   #delivered(id: number, now: Instant, out: HintedHandoffEffect[]): void {
@@ -234,11 +234,11 @@ export class HintedHandoff {
   #failed(hint: Hint | undefined, now: Instant): void {
     const target = hint === undefined ? undefined : this.#targets.get(hint.target);
     if (hint?.state !== 'sent' || target === undefined) return;
-    target.queue.putBack(hint);
+    target.queue.requeue(hint);
     target.pace.failed(now);
     // Count only the first of several concurrent failures towards the backoff.
-    if (now < target.quietUntil) return;
-    target.quietUntil = Instant.add(now, this.#options.backoffMs * 2 ** Math.min(6, target.failures));
+    if (now < target.backoffUntil) return;
+    target.backoffUntil = Instant.add(now, this.#options.backoffMs * 2 ** Math.min(6, target.failures));
     target.failures += 1;
   }
 
@@ -252,10 +252,10 @@ export class HintedHandoff {
   #serve(target: Target, now: Instant, out: HintedHandoffEffect[]): void {
     const { ttlMs, answerMs, inFlightMax = 64 } = this.#options;
     const { queue, pace, name } = target;
-    for (const hint of queue.unanswered(answerMs, now)) this.#failed(hint, now);
+    for (const hint of queue.timedOut(answerMs, now)) this.#failed(hint, now);
     for (let old = queue.oldest; old !== undefined && now >= old.writtenAt + ttlMs; old = queue.oldest)
       this.#expire(old, now, out);
-    while (target.isUp && now >= target.quietUntil && queue.sent < inFlightMax && now >= pace.nextAt) {
+    while (target.isUp && now >= target.backoffUntil && queue.sent < inFlightMax && now >= pace.nextAt) {
       const hint = queue.next;
       if (hint === undefined) break;
       const remainingMs = hint.writtenAt + ttlMs - now;
@@ -279,7 +279,7 @@ export class HintedHandoff {
   #settle(hint: Hint, why: 'delivered' | 'expired' | 'removed', out: HintedHandoffEffect[]): void {
     const target = this.#targets.get(hint.target);
     target?.queue.settle(hint);
-    if (target?.queue.count === 0) this.#owed -= 1;
+    if (target?.queue.count === 0) this.#targetsWithHints -= 1;
     this.#hints.delete(hint.id);
     this.#sizeBytes -= hint.sizeBytes;
     out.push({ kind: 'discard', id: hint.id, target: hint.target, why });
@@ -297,12 +297,12 @@ export class HintedHandoff {
     this.#gaps.set(target, { target, count: count + 1, sizeBytes: before + sizeBytes, since, until: now });
   }
 
-  #deadlineOf({ queue, pace, isUp, quietUntil }: Target): number {
+  #deadlineOf({ queue, pace, isUp, backoffUntil }: Target): number {
     const { ttlMs, answerMs, inFlightMax = 64 } = this.#options;
     const expiresAt = (queue.oldest?.writtenAt ?? Number.POSITIVE_INFINITY) + ttlMs;
     let earliest = Math.min(expiresAt, queue.firstSentAt + answerMs);
     if (isUp && queue.next !== undefined && queue.sent < inFlightMax)
-      earliest = Math.min(earliest, Math.max(quietUntil, pace.nextAt));
+      earliest = Math.min(earliest, Math.max(backoffUntil, pace.nextAt));
     return earliest;
   }
 }

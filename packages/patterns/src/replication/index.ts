@@ -5,6 +5,7 @@ export {
   ReplicatedRecord,
   type Resolved,
 } from './conflict.ts';
+export { HandoffPace, type HandoffPaceOptions } from './deprecated.ts';
 export {
   Failover,
   type FailoverEffect,
@@ -25,7 +26,7 @@ export {
   type GenerationStart,
   type LogPosition,
 } from './generation-history.ts';
-export { HandoffPace, type HandoffPaceOptions } from './handoff-pace.ts';
+export { HandoffThrottle, type HandoffThrottleOptions } from './handoff-throttle.ts';
 export type {
   HintedHandoffEffect,
   HintedHandoffInput,

@@ -13,7 +13,7 @@ import type { LogEffect, LogMessage } from './log-types.ts';
 type Of<Kind extends LogMessage['kind']> = Extract<LogMessage, { readonly kind: Kind }>;
 
 /** A leader's response to a fetch. */
-type LogAnswer = Of<'records' | 'diverged' | 'restart'>;
+type FetchResponse = Of<'records' | 'diverged' | 'restart'>;
 
 interface LogFollowerOptions {
   readonly fetchTimeoutMs: number;
@@ -61,7 +61,7 @@ export class LogFollower {
     out.push({ kind: 'send', to: this.leader, message, after: this.#answered === 0 ? state.pending : 0 });
   }
 
-  answer(message: LogAnswer, now: Instant, out: LogEffect[]): void {
+  answer(message: FetchResponse, now: Instant, out: LogEffect[]): void {
     if (this.#asked?.id !== message.id) return;
     const { at } = this.#asked;
     this.#asked = undefined;

@@ -11,7 +11,7 @@ import { type InSyncCandidate, InSyncSet } from './in-sync-set.ts';
 import { LogHolds } from './log-holds.ts';
 import type { LogState } from './log-state.ts';
 import type { InSync, LogEffect, LogInput, LogMessage, LogReplicaOptions } from './log-types.ts';
-import { reachedByEnough } from './replication-mode.ts';
+import { quorumValue } from './replication-mode.ts';
 
 type Fetch = LogMessage & { readonly kind: 'fetch' };
 type Append = LogInput & { readonly kind: 'append' };
@@ -136,7 +136,7 @@ export class LogLeader {
   /** Advances the high-water and low-water marks after a write became durable, locally or on a follower. */
   advance(now: Instant, out: LogEffect[]): void {
     const before = this.#state.highWaterMark;
-    const end = reachedByEnough(this.#options.mode, this.#replicas, this.#counted, (one) => this.#heldBy(one), 0);
+    const end = quorumValue(this.#options.mode, this.#replicas, this.#counted, (one) => this.#heldBy(one), 0);
     this.#state.raiseMark(end, out);
     if (this.#state.highWaterMark > before) {
       this.#acknowledge(out);
@@ -256,7 +256,7 @@ export class LogLeader {
     const { mode, self } = this.#options;
     const since = (replica: string): number | undefined =>
       replica === self ? now : this.#followers.get(replica)?.heardSince;
-    const at = reachedByEnough(mode, this.#replicas, this.#counted, since, Number.NEGATIVE_INFINITY);
+    const at = quorumValue(mode, this.#replicas, this.#counted, since, Number.NEGATIVE_INFINITY);
     return at === Number.NEGATIVE_INFINITY ? undefined : Instant.of(at);
   }
 

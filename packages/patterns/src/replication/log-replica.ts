@@ -157,7 +157,7 @@ export class LogReplica {
     if (message.generation > generation) this.#promise(message.generation, out);
     switch (message.kind) {
       case 'fence':
-        return this.#sayPosition(from, out);
+        return this.#reportPosition(from, out);
       case 'fetch':
         if (this.#role.kind === 'leader') this.#role.part.fetch(from, message, now, out);
         return;
@@ -184,7 +184,7 @@ export class LogReplica {
     this.#state.persist({}, out);
   }
 
-  #sayPosition(to: string, out: LogEffect[]): void {
+  #reportPosition(to: string, out: LogEffect[]): void {
     // If this replica already has a role in the generation, the request is from a failover that has finished.
     if (this.#role.kind !== 'fenced') return;
     const { generation, synced, end, pending } = this.#state;

@@ -4,7 +4,7 @@ import {
   Failover,
   type FailoverEffect,
   type FailoverOptions,
-  HandoffPace,
+  HandoffThrottle,
   LogHolds,
   ReadRepair,
   recordVersions,
@@ -23,7 +23,7 @@ test('times that are none are refused where they are given: nothing would ever b
 });
 
 test('a pace that is told no size and no time goes on as before', () => {
-  const pace = new HandoffPace();
+  const pace = new HandoffThrottle();
   const none = Number.NaN;
   expect(() => pace.sent(none, Instant.of(0))).toThrow('sizeBytes must be >= 0, not NaN');
   expect(() => pace.sent(1, Instant.of(none))).toThrow('now must be a finite number');

@@ -94,7 +94,7 @@ export function describeReplication(mode: ReplicationMode, replicas: number): st
  * mark. With contact times, it is the latest time at which no other leader can have existed. `nothing` is the value for
  * a replica whose state is unknown. O(replicas · log replicas).
  */
-export function reachedByEnough(
+export function quorumValue(
   mode: ReplicationMode,
   replicas: readonly string[],
   inSync: readonly string[],

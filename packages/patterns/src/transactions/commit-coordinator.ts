@@ -188,7 +188,10 @@ export class CommitCoordinator {
     now: Instant,
     out: CommitCoordinatorEffect[],
   ): void {
-    assert(!this.#transactions.has(transaction), `transaction ${transaction} is already in progress; ids are used once`);
+    assert(
+      !this.#transactions.has(transaction),
+      `transaction ${transaction} is already in progress; ids are used once`,
+    );
     assert(new Set(participants).size === participants.length, 'each participant must be listed only once');
     if (this.#isAway || this.#transactions.size >= this.#transactionsMax) {
       out.push({ kind: 'refused', transaction, why: this.#isAway ? 'away' : 'full' });

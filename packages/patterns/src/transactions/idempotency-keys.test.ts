@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
-import { IdempotencyKeys, type KeyVerdict } from './index.ts';
+import { IdempotencyKeys, type KeyResult } from './index.ts';
 
 const at = Instant.of;
 
@@ -128,7 +128,7 @@ test('against a list that is searched each time: the same verdicts, whatever exp
           keys = copy;
         } else if (kind === 'receive') {
           const verdict = keys.receive(key, print, at(now));
-          let expected: KeyVerdict<number>;
+          let expected: KeyResult<number>;
           const done = model.filter(({ reply }) => reply !== undefined);
           if (known !== undefined && known.print !== print) expected = { kind: 'mismatch' };
           else if (known?.reply !== undefined) expected = { kind: 'replay', reply: known.reply };

@@ -38,7 +38,7 @@ export interface IdempotencyKeysOptions {
   readonly whenFull?: 'refuse' | 'forget-oldest';
 }
 
-export type KeyVerdict<R> =
+export type KeyResult<R> =
   /** Execute the request, then call `record` or `release` with this ticket. */
   | { readonly kind: 'new'; readonly ticket: number }
   /** An earlier request with this key is still being executed. */
@@ -49,7 +49,7 @@ export type KeyVerdict<R> =
   /** The table is full. Do not execute the request; the client should retry later. */
   | { readonly kind: 'full' };
 
-interface Working {
+interface InProgress {
   readonly fingerprint: string;
   readonly ticket: number;
   readonly since: Instant;
@@ -61,7 +61,7 @@ interface Done<R> {
 }
 
 export type KeyEntry<R> =
-  | ({ readonly kind: 'in-progress'; readonly key: string } & Working)
+  | ({ readonly kind: 'in-progress'; readonly key: string } & InProgress)
   | ({ readonly kind: 'done'; readonly key: string } & Done<R>);
 
 export interface FrozenKeys<R> {
@@ -79,9 +79,9 @@ export class IdempotencyKeys<R> {
   readonly #abandonMs: number;
   readonly #forgetsOldest: boolean;
   /** Both maps are in insertion order, oldest first. */
-  readonly #working = new Map<string, Working>();
+  readonly #inProgress = new Map<string, InProgress>();
   readonly #done = new Map<string, Done<R>>();
-  readonly #firstWorking: FirstIn<string, Working> = new FirstIn(this.#working);
+  readonly #firstInProgress: FirstIn<string, InProgress> = new FirstIn(this.#inProgress);
   readonly #firstDone: FirstIn<string, Done<R>> = new FirstIn(this.#done);
   #tickets = 0;
   /** The latest timestamp in the loaded snapshot. Cleared by the first call that passes a time. */
@@ -99,15 +99,15 @@ export class IdempotencyKeys<R> {
 
   /** The number of stored keys, including expired ones that have not been removed yet. */
   get size(): number {
-    return this.#working.size + this.#done.size;
+    return this.#inProgress.size + this.#done.size;
   }
 
   /** When the next key expires. `receive` and `record` also expire keys, so calling `expire` only frees memory. */
   get deadline(): Instant | undefined {
-    const working = this.#firstWorking.entry?.[1];
+    const inProgress = this.#firstInProgress.entry?.[1];
     const done = this.#firstDone.entry?.[1];
     const ends: number[] = [];
-    if (working !== undefined) ends.push(working.since + this.#abandonMs);
+    if (inProgress !== undefined) ends.push(inProgress.since + this.#abandonMs);
     if (done !== undefined) ends.push(done.at + this.#keepMs);
     return ends.length === 0 ? undefined : Instant.of(Math.min(...ends));
   }
@@ -116,21 +116,21 @@ export class IdempotencyKeys<R> {
    * Looks up or registers a request. `fingerprint` identifies its content, for example as a digest. `now` must not
    * decrease.
    */
-  receive(key: string, fingerprint: string, now: Instant): KeyVerdict<R> {
+  receive(key: string, fingerprint: string, now: Instant): KeyResult<R> {
     // Validate the key. Requests without one would otherwise all share the first request's response.
     return this.#receive(textKey(key, 'an idempotency key'), fingerprint, now);
   }
 
-  #receive(key: string, fingerprint: string, now: Instant): KeyVerdict<R> {
+  #receive(key: string, fingerprint: string, now: Instant): KeyResult<R> {
     this.expire(now);
-    const known = this.#done.get(key) ?? this.#working.get(key);
+    const known = this.#done.get(key) ?? this.#inProgress.get(key);
     if (known !== undefined) {
       if (known.fingerprint !== fingerprint) return { kind: 'mismatch' };
       return 'reply' in known ? { kind: 'replay', reply: known.reply } : { kind: 'in-progress', since: known.since };
     }
     if (this.size >= this.#keysMax && !this.#makeRoom()) return { kind: 'full' };
     this.#tickets += 1;
-    this.#working.set(key, { fingerprint, ticket: this.#tickets, since: now });
+    this.#inProgress.set(key, { fingerprint, ticket: this.#tickets, since: now });
     return { kind: 'new', ticket: this.#tickets };
   }
 
@@ -141,26 +141,26 @@ export class IdempotencyKeys<R> {
   record(key: string, ticket: number, reply: R, now: Instant): boolean {
     this.expire(now);
     const name = textKey(key, 'an idempotency key');
-    const working = this.#working.get(name);
-    if (working === undefined || working.ticket !== ticket) return false;
-    this.#working.delete(name);
-    this.#done.set(name, { fingerprint: working.fingerprint, reply, at: now });
+    const inProgress = this.#inProgress.get(name);
+    if (inProgress === undefined || inProgress.ticket !== ticket) return false;
+    this.#inProgress.delete(name);
+    this.#done.set(name, { fingerprint: inProgress.fingerprint, reply, at: now });
     return true;
   }
 
   /** Frees the key of a `new` request that definitely had no effect. Returns false if the request was abandoned. */
   release(key: string, ticket: number): boolean {
     const name = textKey(key, 'an idempotency key');
-    return this.#working.get(name)?.ticket === ticket && this.#working.delete(name);
+    return this.#inProgress.get(name)?.ticket === ticket && this.#inProgress.delete(name);
   }
 
   /** Removes the expired keys and abandons overdue requests. */
   expire(now: Instant): void {
     expectTime(now);
-    if (this.#loadedAt !== undefined) this.#goOn(now, this.#loadedAt);
-    for (let first = this.#firstWorking.entry; first !== undefined; first = this.#firstWorking.entry) {
+    if (this.#loadedAt !== undefined) this.#rebaseTimestamps(now, this.#loadedAt);
+    for (let first = this.#firstInProgress.entry; first !== undefined; first = this.#firstInProgress.entry) {
       if (first[1].since + this.#abandonMs > now) break;
-      this.#firstWorking.take();
+      this.#firstInProgress.take();
     }
     for (let first = this.#firstDone.entry; first !== undefined; first = this.#firstDone.entry) {
       if (first[1].at + this.#keepMs > now) break;
@@ -170,9 +170,9 @@ export class IdempotencyKeys<R> {
 
   /** Returns a snapshot of the table. O(keys). */
   freeze(): FrozenKeys<R> {
-    const working = [...this.#working].map(([key, entry]) => ({ kind: 'in-progress' as const, key, ...entry }));
+    const inProgress = [...this.#inProgress].map(([key, entry]) => ({ kind: 'in-progress' as const, key, ...entry }));
     const done = [...this.#done].map(([key, entry]) => ({ kind: 'done' as const, key, ...entry }));
-    return { tickets: this.#tickets, entries: [...working, ...done] };
+    return { tickets: this.#tickets, entries: [...inProgress, ...done] };
   }
 
   /**
@@ -189,21 +189,21 @@ export class IdempotencyKeys<R> {
       expectTime(time, 'the time of an entry');
       this.#loadedAt = Instant.of(Math.max(time, this.#loadedAt ?? time));
       if (entry.kind === 'done') this.#done.set(key, { fingerprint, reply: entry.reply, at: entry.at });
-      else this.#working.set(key, { fingerprint, ticket: entry.ticket, since: entry.since });
+      else this.#inProgress.set(key, { fingerprint, ticket: entry.ticket, since: entry.since });
     }
   }
 
   /**
    * Shifts the loaded timestamps if they lie in the future, which means that the clock was reset after the snapshot.
    */
-  #goOn(now: Instant, loadedAt: Instant): void {
+  #rebaseTimestamps(now: Instant, loadedAt: Instant): void {
     this.#loadedAt = undefined;
     const back = now - loadedAt;
     if (back >= 0) return;
-    for (const [key, entry] of this.#working)
-      this.#working.set(key, { ...entry, since: Instant.add(entry.since, back) });
+    for (const [key, entry] of this.#inProgress)
+      this.#inProgress.set(key, { ...entry, since: Instant.add(entry.since, back) });
     for (const [key, entry] of this.#done) this.#done.set(key, { ...entry, at: Instant.add(entry.at, back) });
-    this.#firstWorking.restart();
+    this.#firstInProgress.restart();
     this.#firstDone.restart();
   }
 

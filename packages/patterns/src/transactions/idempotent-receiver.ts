@@ -139,7 +139,7 @@ export class IdempotentReceiver<R extends object> {
 
   /** Returns the stored response if this request was already executed, or else what to do with it. */
   receive(session: number, sequence: number, acknowledgedBelow: number): R | Reception {
-    if (!Number.isInteger(sequence) || sequence < 1) refuseNumber(sequence);
+    if (!Number.isInteger(sequence) || sequence < 1) throwInvalidSequence(sequence);
     const found = this.#sessions.get(session);
     if (found === undefined) return 'unknown-session';
     if (sequence > SEQUENCE_MAX) return 'window-full';
@@ -178,7 +178,7 @@ export class IdempotentReceiver<R extends object> {
       sessions.push({ id: s.id, owner: s.owner, window: s.window });
     }
     return (function* () {
-      for (const session of sessions) yield thaw(session);
+      for (const session of sessions) yield toFrozenSession(session);
     })();
   }
 
@@ -273,7 +273,7 @@ export class IdempotentReceiver<R extends object> {
 }
 
 /** Throws for an invalid sequence number. Treating 0 as acknowledged would silently drop the request. */
-function refuseNumber(sequence: number): never {
+function throwInvalidSequence(sequence: number): never {
   if (!Number.isInteger(sequence))
     throw new InvariantError(`the number of a request must be an integer, not ${sequence}`);
   throw new InvariantError(`requests are numbered from 1, not from ${sequence}`);
@@ -290,7 +290,7 @@ function grow<R>(window: Window<R>, needed: number): void {
   window.ring = ring;
 }
 
-function thaw<R>({ id, owner, window }: Omit<Session<R>, 'older' | 'newer'>): FrozenSession<R> {
+function toFrozenSession<R>({ id, owner, window }: Omit<Session<R>, 'older' | 'newer'>): FrozenSession<R> {
   const { acknowledgedBelow, ring } = window;
   const replies: { sequence: number; reply: R }[] = [];
   for (let sequence = acknowledgedBelow; sequence < acknowledgedBelow + ring.length; sequence++) {

@@ -23,12 +23,13 @@ export type {
   Vote,
 } from './commit-protocol.ts';
 export { type DecisionCommand, DecisionRegister } from './decision-register.ts';
+export type { KeyVerdict, SagaWorld } from './deprecated.ts';
 export {
   type FrozenKeys,
   IdempotencyKeys,
   type IdempotencyKeysOptions,
   type KeyEntry,
-  type KeyVerdict,
+  type KeyResult,
 } from './idempotency-keys.ts';
 export {
   type FrozenSession,
@@ -47,10 +48,10 @@ export {
 export {
   resumeSaga,
   runSaga,
+  type SagaContext,
   type SagaEnd,
   type SagaLog,
   type SagaRequest,
-  type SagaWorld,
   settleSaga,
 } from './saga.ts';
 export {

@@ -53,7 +53,7 @@ const KEYS_READ_MAX = 1000;
 /** The size of a first read under `aheadSize`, while message sizes are still unknown. */
 const FIRST_READ_MAX = 16;
 
-const NEARLY = 0.875;
+const NEARLY_FULL_RATIO = 0.875;
 
 const defaultDelayMs = (attempt: number): number => Math.min(30_000, 100 * 2 ** (attempt - 1));
 
@@ -86,9 +86,9 @@ export class OutboxRelay<M> {
   #readTo = 0;
   #acknowledgedTo = 0;
   /** Keys whose messages are in memory only up to the given position. The rest must be re-read by key. */
-  readonly #cut = new Map<string, number>();
+  readonly #truncatedAt = new Map<string, number>();
   /** The truncated keys whose next messages are due to be read. */
-  readonly #wanted = new Set<string>();
+  readonly #keysToRead = new Set<string>();
   #reading: Reading | undefined;
   #reads = 0;
   #hasReadKey = false;
@@ -133,11 +133,14 @@ export class OutboxRelay<M> {
    * relay will send it. O(1).
    */
   hasPassed({ position, key }: Pick<OutboxEntry<M>, 'position' | 'key'>): boolean {
-    return position <= (this.#cut.get(key) ?? this.#readTo) && !this.#items.has(position);
+    return position <= (this.#truncatedAt.get(key) ?? this.#readTo) && !this.#items.has(position);
   }
 
   step(input: OutboxRelayInput<M>, now: Instant, out: OutboxRelayEffect<M>[]): void {
-    assert(this.#hasStarted !== (input.kind === 'start'), 'start must be the first input of a relay, and be sent only once');
+    assert(
+      this.#hasStarted !== (input.kind === 'start'),
+      'start must be the first input of a relay, and be sent only once',
+    );
     expectTime(now);
     switch (input.kind) {
       case 'start':
@@ -179,7 +182,7 @@ export class OutboxRelay<M> {
     const room = this.#room;
     if (room <= 0) return;
     // Alternate between reads by key and reads of new messages, so that neither starves the other.
-    const keys = this.#hasMore && this.#hasReadKey ? [] : this.#takeWanted();
+    const keys = this.#hasMore && this.#hasReadKey ? [] : this.#takeKeysToRead();
     if (keys.length === 0 && !this.#hasMore) return;
     this.#hasReadKey = keys.length > 0;
     this.#reads += 1;
@@ -191,17 +194,17 @@ export class OutboxRelay<M> {
       this.#hasMore = false;
       out.push({ kind: 'read', after: this.#readTo, limit, id });
     } else {
-      const after = keys.reduce((least, key) => Math.min(least, this.#cut.get(key)!), this.#readTo);
+      const after = keys.reduce((least, key) => Math.min(least, this.#truncatedAt.get(key)!), this.#readTo);
       out.push({ kind: 'read', after, limit, id, ...(keys.length === 1 ? { key: keys[0]! } : { keys }) });
     }
   }
 
   /** Removes and returns up to `keysMax` keys to re-read, longest waiting first. */
-  #takeWanted(): string[] {
+  #takeKeysToRead(): string[] {
     const keys: string[] = [];
-    for (const key of this.#wanted) {
+    for (const key of this.#keysToRead) {
       if (keys.length + 1 > this.#keysMax) break;
-      this.#wanted.delete(key);
+      this.#keysToRead.delete(key);
       keys.push(key);
     }
     return keys;
@@ -216,11 +219,11 @@ export class OutboxRelay<M> {
 
   /** Whether the read-ahead buffer is almost full. A busy key can hog it without ever filling it completely. */
   get #isNearlyFull(): boolean {
-    return this.#items.size > NEARLY * this.#aheadMax || this.#isNearlyFullBySize;
+    return this.#items.size > NEARLY_FULL_RATIO * this.#aheadMax || this.#isNearlyFullBySize;
   }
 
   get #isNearlyFullBySize(): boolean {
-    return this.#size > NEARLY * (this.#aheadSize?.max ?? Number.POSITIVE_INFINITY);
+    return this.#size > NEARLY_FULL_RATIO * (this.#aheadSize?.max ?? Number.POSITIVE_INFINITY);
   }
 
   #sizeOf({ message }: OutboxEntry<M>): number {
@@ -243,7 +246,7 @@ export class OutboxRelay<M> {
     const left = this.#aheadMax - this.#queues.size;
     if (!isFullBySize && 2 * behind <= left) return;
     const keep = isFullBySize ? 1 : Math.max(1, Math.floor(left / (2 * this.#sendingMax)));
-    for (const [key, queue] of this.#queues) if (queue.length > keep) this.#cutOff(key, keep);
+    for (const [key, queue] of this.#queues) if (queue.length > keep) this.#truncateKey(key, keep);
   }
 
   #take(entries: readonly OutboxEntry<M>[], id: number | undefined, isCut: boolean): void {
@@ -265,7 +268,7 @@ export class OutboxRelay<M> {
       // Skip entries already seen, from a duplicated or late response.
       if (entry.position <= this.#readTo) continue;
       this.#readTo = entry.position;
-      if (!this.#cut.has(entry.key)) this.#add(entry);
+      if (!this.#truncatedAt.has(entry.key)) this.#add(entry);
     }
   }
 
@@ -273,17 +276,17 @@ export class OutboxRelay<M> {
   #takeRest(entries: readonly OutboxEntry<M>[], keys: readonly string[], limit: number): void {
     const rest = entries.filter(({ position }) => position <= this.#readTo);
     // Skip a key's earlier messages, which may still be in the outbox.
-    for (const entry of rest) if (entry.position > this.#cut.get(entry.key)!) this.#add(entry);
+    for (const entry of rest) if (entry.position > this.#truncatedAt.get(entry.key)!) this.#add(entry);
     for (const key of keys) {
-      if (rest.length < limit) this.#cut.delete(key);
-      else this.#cut.set(key, Math.max(this.#cut.get(key)!, rest.at(-1)!.position));
-      if (this.#cut.has(key) && !this.#queues.has(key)) this.#wanted.add(key);
+      if (rest.length < limit) this.#truncatedAt.delete(key);
+      else this.#truncatedAt.set(key, Math.max(this.#truncatedAt.get(key)!, rest.at(-1)!.position));
+      if (this.#truncatedAt.has(key) && !this.#queues.has(key)) this.#keysToRead.add(key);
     }
   }
 
   #readAgain({ keys }: Reading): void {
     if (keys.length === 0) this.#hasMore = true;
-    for (const key of keys) if (this.#cut.has(key)) this.#wanted.add(key);
+    for (const key of keys) if (this.#truncatedAt.has(key)) this.#keysToRead.add(key);
   }
 
   #add(entry: OutboxEntry<M>): void {
@@ -363,7 +366,7 @@ export class OutboxRelay<M> {
         if (this.#isEach) this.#drop(each);
       }
       this.#queues.delete(item.entry.key);
-      this.#cut.delete(item.entry.key);
+      this.#truncatedAt.delete(item.entry.key);
       this.#reading?.held.add(item.entry.key);
     } else this.#settle(item);
     if (!this.#isEach) this.#advance(out);
@@ -374,15 +377,15 @@ export class OutboxRelay<M> {
     assert(Number.isFinite(delayMs) && delayMs >= 0, `delayMs must give a number >= 0, not ${delayMs}`);
     assert(Number.isFinite(atLeastMs), `retryAfterMs must be a finite number, not ${atLeastMs}`);
     item.phase = 'delayed';
-    if (this.#isEach) this.#cutOff(item.entry.key, 1);
+    if (this.#isEach) this.#truncateKey(item.entry.key, 1);
     this.#setTimer(item, Instant.add(now, Math.max(delayMs, atLeastMs)));
   }
 
   /** Keeps only the first `keep` messages of a failing or slow key in memory, to free space for other keys. */
-  #cutOff(key: string, keep: number): void {
+  #truncateKey(key: string, keep: number): void {
     const queue = this.#queues.get(key)!;
     for (const each of queue.splice(keep)) this.#drop(each);
-    this.#cut.set(key, queue.at(-1)!.entry.position);
+    this.#truncatedAt.set(key, queue.at(-1)!.entry.position);
   }
 
   #tick(now: Instant, out: OutboxRelayEffect<M>[]): void {
@@ -413,7 +416,7 @@ export class OutboxRelay<M> {
     queue.shift();
     if (queue.length > 0) return this.#makeReady(queue[0]!);
     this.#queues.delete(key);
-    if (this.#cut.has(key)) this.#wanted.add(key);
+    if (this.#truncatedAt.has(key)) this.#keysToRead.add(key);
   }
 
   #advance(out: OutboxRelayEffect<M>[]): void {

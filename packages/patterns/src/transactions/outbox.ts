@@ -46,7 +46,7 @@ export interface ParkedKey<M> {
   readonly later?: number;
 }
 
-interface Aside<M> extends ParkedKey<M> {
+interface MutableParkedKey<M> extends ParkedKey<M> {
   readonly entries: OutboxEntry<M>[];
   later: number;
 }
@@ -63,7 +63,7 @@ export class Outbox<M> {
   readonly #parkedMax: number;
   /** By position, ascending. */
   readonly #entries = new Map<number, OutboxEntry<M>>();
-  readonly #parked = new Map<string, Aside<M>>();
+  readonly #parked = new Map<string, MutableParkedKey<M>>();
   #parkedSize = 0;
   /** The number of parked messages that were appended while their key was already held. */
   #laterSize = 0;
@@ -158,11 +158,11 @@ export class Outbox<M> {
     if (entry === undefined) return this.#isParked(position);
     if (this.#parkedSize - this.#laterSize >= this.#parkedMax) return false;
     const { key } = entry;
-    const aside = holdsKey ? this.after(position - 1, this.size).filter((each) => each.key === key) : [entry];
-    for (const each of aside) this.#entries.delete(each.position);
+    const moved = holdsKey ? this.after(position - 1, this.size).filter((each) => each.key === key) : [entry];
+    for (const each of moved) this.#entries.delete(each.position);
     const { isHeld = false, entries = [], later = 0 } = this.#parked.get(key) ?? {};
-    this.#parked.set(key, { key, why, isHeld: holdsKey || isHeld, entries: [...entries, ...aside], later });
-    this.#parkedSize += aside.length;
+    this.#parked.set(key, { key, why, isHeld: holdsKey || isHeld, entries: [...entries, ...moved], later });
+    this.#parkedSize += moved.length;
     return true;
   }
 
@@ -214,7 +214,7 @@ export class Outbox<M> {
     return false;
   }
 
-  #discard(parked: Aside<M>): void {
+  #discard(parked: MutableParkedKey<M>): void {
     this.#parked.delete(parked.key);
     this.#parkedSize -= parked.entries.length;
     this.#laterSize -= parked.later;

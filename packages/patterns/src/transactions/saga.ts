@@ -31,7 +31,7 @@ export interface SagaLog<I, R> {
   append(saga: string, position: number, record: SagaRecord<I, R>): Promise<boolean>;
 }
 
-export interface SagaWorld<I, R> {
+export interface SagaContext<I, R> {
   readonly log: SagaLog<I, R>;
   /**
    * Waits before retrying a step that has been tried `starts` times (at least 1). Use a `Backoff` from `resilience`.
@@ -68,10 +68,10 @@ export type SagaEnd<R> =
  */
 export async function runSaga<I, R>(
   plan: SagaPlan<I, R>,
-  world: SagaWorld<I, R>,
+  context: SagaContext<I, R>,
   request: SagaRequest<I>,
 ): Promise<SagaEnd<R>> {
-  const run = await SagaRun.open(world, request.id);
+  const run = await SagaRun.open(context, request.id);
   if (run.position === 0) await run.record({ kind: 'begun', input: request.input });
   for (;;) {
     if (run.isSuperseded) return { kind: 'superseded' };
@@ -83,8 +83,8 @@ export async function runSaga<I, R>(
 }
 
 /** Resets the attempts of a stuck saga, so that it can be run again. Resolves with false if it is not stuck. */
-export async function resumeSaga<I, R>(world: SagaWorld<I, R>, id: string): Promise<boolean> {
-  const run = await SagaRun.open(world, id);
+export async function resumeSaga<I, R>(context: SagaContext<I, R>, id: string): Promise<boolean> {
+  const run = await SagaRun.open(context, id);
   if (run.state.stuck === undefined) return false;
   await run.record({ kind: 'resumed' });
   return !run.isSuperseded;
@@ -97,37 +97,38 @@ export async function resumeSaga<I, R>(world: SagaWorld<I, R>, id: string): Prom
  */
 export async function settleSaga<I, R>(
   plan: SagaPlan<I, R>,
-  world: SagaWorld<I, R>,
+  context: SagaContext<I, R>,
   id: string,
   verdict: { readonly kind: 'applied'; readonly result: R } | { readonly kind: 'not-applied'; readonly why: string },
 ): Promise<boolean> {
-  const run = await SagaRun.open(world, id);
+  const run = await SagaRun.open(context, id);
   const { stuck } = run.state;
   if (stuck === undefined) return false;
   const { step, direction } = stuck;
   const isPivot = direction === 'forward' && plan.step(step).kind === 'pivot';
-  let said: SagaRecord<I, R>;
-  if (verdict.kind === 'not-applied') said = { kind: 'failed', step, direction, isFinal: isPivot, why: verdict.why };
-  else if (direction === 'back') said = { kind: 'done', step, direction };
-  else said = { kind: 'done', step, direction, result: verdict.result };
-  await run.record({ kind: 'resumed', verdict: said });
-  await run.record(said);
+  let settlement: SagaRecord<I, R>;
+  if (verdict.kind === 'not-applied')
+    settlement = { kind: 'failed', step, direction, isFinal: isPivot, why: verdict.why };
+  else if (direction === 'back') settlement = { kind: 'done', step, direction };
+  else settlement = { kind: 'done', step, direction, result: verdict.result };
+  await run.record({ kind: 'resumed', verdict: settlement });
+  await run.record(settlement);
   return !run.isSuperseded;
 }
 
 class SagaRun<I, R> {
-  readonly #world: SagaWorld<I, R>;
+  readonly #context: SagaContext<I, R>;
   readonly #id: string;
   state: SagaState<I, R>;
   position: number;
   isSuperseded = false;
 
-  static async open<I, R>(world: SagaWorld<I, R>, id: string): Promise<SagaRun<I, R>> {
-    return new SagaRun(world, id, await world.log.read(id));
+  static async open<I, R>(context: SagaContext<I, R>, id: string): Promise<SagaRun<I, R>> {
+    return new SagaRun(context, id, await context.log.read(id));
   }
 
-  constructor(world: SagaWorld<I, R>, id: string, records: readonly SagaRecord<I, R>[]) {
-    this.#world = world;
+  constructor(context: SagaContext<I, R>, id: string, records: readonly SagaRecord<I, R>[]) {
+    this.#context = context;
     this.#id = id;
     this.position = records.length;
     const [first] = records;
@@ -138,7 +139,7 @@ class SagaRun<I, R> {
 
   async record(record: SagaRecord<I, R>): Promise<void> {
     if (this.isSuperseded) return;
-    if (!(await this.#world.log.append(this.#id, this.position, record))) {
+    if (!(await this.#context.log.append(this.#id, this.position, record))) {
       this.isSuperseded = true;
       return;
     }
@@ -148,7 +149,7 @@ class SagaRun<I, R> {
 
   async start(action: SagaAction<I, R> & { readonly kind: 'start' }): Promise<void> {
     const { step, direction, attempt, startsBefore } = action;
-    if (startsBefore > 0) await this.#world.pause(startsBefore);
+    if (startsBefore > 0) await this.#context.pause(startsBefore);
     await this.record({ kind: 'started', step: step.name, direction, attempt });
     if (!this.isSuperseded) await this.record(await this.#outcome(action));
   }
@@ -166,7 +167,7 @@ class SagaRun<I, R> {
       return { kind: 'done', step: step.name, direction };
     } catch (error) {
       const why = reasonOf(error);
-      if (this.#world.isStopping?.() === true)
+      if (this.#context.isStopping?.() === true)
         return { kind: 'unknown', step: step.name, direction, isFinal: false, why, isInterrupted: true };
       const isFinal = fieldOf(error, 'retryable') === false;
       // A transient refusal of a retry does not prove that the earlier try had no effect.

@@ -17,7 +17,7 @@ import type { OrderedMap } from './ordered-map.ts';
 import { Cell, type Version, versionAt } from './versioned-value.ts';
 
 /** The number of versions to visit between yields. That takes about a millisecond, as most are cache misses. */
-const LOOK_SLICE = 4096;
+const SCAN_SLICE = 4096;
 
 /** A snapshot of the whole store. Pruning is suspended until it is released. */
 export interface FrozenStore<V> {
@@ -194,7 +194,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     const log = this.#log;
     const target = log.seek(this.#compactRevision + 1);
     const stop = Math.min(target, Math.max(this.#pruned, log.first) + budget);
-    for (let place = Math.max(this.#pruned, log.first); place < stop; place++) this.#pruneBehind(log.at(place));
+    for (let place = Math.max(this.#pruned, log.first); place < stop; place++) this.#unlinkPrevious(log.at(place));
     this.#pruned = Math.max(this.#pruned, stop);
     const keepFrom = Math.min(log.seek(this.#compactRevision), stop);
     const forgetTo = Math.min(keepFrom, log.first + budget);
@@ -209,7 +209,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
     this.#frozen += 1;
     let released = false;
     return {
-      look: (low, high) => lookAt<K, V>(this.#cells, low, high, revision),
+      look: (low, high) => scanInSlices<K, V>(this.#cells, low, high, revision),
       release: () => {
         if (!released) this.#frozen -= 1;
         released = true;
@@ -228,8 +228,8 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return {
       revision: this.#revision,
       compactRevision,
-      base: () => (compactRevision < 0 ? [] : inForceOf<K, V>(cells, compactRevision, compactRevision)),
-      inForce: (revision) => inForceOf<K, V>(cells, revision, Number.POSITIVE_INFINITY),
+      base: () => (compactRevision < 0 ? [] : currentVersions<K, V>(cells, compactRevision, compactRevision)),
+      inForce: (revision) => currentVersions<K, V>(cells, revision, Number.POSITIVE_INFINITY),
       *changes() {
         for (let place = from; place < to; place++) yield log.at(place);
       },
@@ -276,7 +276,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
   }
 
   /** Unlinks the predecessor of a version at or below the compact revision, since no read can reach it. */
-  #pruneBehind(version: V): void {
+  #unlinkPrevious(version: V): void {
     const { previous } = version;
     if (previous === undefined) return;
     version.previous = undefined;
@@ -296,50 +296,50 @@ export class VersionedStore<K, V extends Version<K, V>> {
 }
 
 /** Yields the versions that are current at `revision` and older than `before`. */
-function* inForceOf<K, V extends Version<K, V>>(
+function* currentVersions<K, V extends Version<K, V>>(
   cells: Iterable<Cell<K, V>>,
   revision: number,
   before: number,
 ): Generator<V | undefined, void> {
-  let looked = 0;
+  let visited = 0;
   for (const cell of cells) {
     let version = cell.newest;
     while (version !== undefined && version.revision > revision) {
       version = version.previous;
-      looked += 1;
-      if (looked % LOOK_SLICE === 0) yield undefined;
+      visited += 1;
+      if (visited % SCAN_SLICE === 0) yield undefined;
     }
-    looked += 1;
+    visited += 1;
     if (version !== undefined && !version.deleted && version.revision < before) yield version;
-    else if (looked % LOOK_SLICE === 0) yield undefined;
+    else if (visited % SCAN_SLICE === 0) yield undefined;
   }
 }
 
-function* lookAt<K, V extends Version<K, V>>(
+function* scanInSlices<K, V extends Version<K, V>>(
   all: OrderedMap<K, Cell<K, V>>,
   low: K,
   high: K | undefined,
   revision: number,
 ): Generator<V | undefined, void> {
-  let looked = 0;
+  let visited = 0;
   let from = low;
   let last: K | undefined;
   for (;;) {
     // Collect one slice of cells before yielding: the map may change between slices, but not during a scan.
     const cells: Cell<K, V>[] = [];
-    all.scan(from, high, (cell) => cell.key === last || cells.push(cell) < LOOK_SLICE);
+    all.scan(from, high, (cell) => cell.key === last || cells.push(cell) < SCAN_SLICE);
     for (const cell of cells) {
       let version = cell.newest;
       while (version !== undefined && version.revision > revision) {
         version = version.previous;
-        looked += 1;
-        if (looked % LOOK_SLICE === 0) yield undefined;
+        visited += 1;
+        if (visited % SCAN_SLICE === 0) yield undefined;
       }
-      looked += 1;
-      if (looked % LOOK_SLICE === 0) yield undefined;
+      visited += 1;
+      if (visited % SCAN_SLICE === 0) yield undefined;
       if (version !== undefined && !version.deleted) yield version;
     }
-    if (cells.length < LOOK_SLICE) return;
+    if (cells.length < SCAN_SLICE) return;
     from = cells[cells.length - 1]!.key;
     last = from;
   }

@@ -27,13 +27,13 @@ export {
   shrinkSteps,
 } from './caspaxos/membership-change.ts';
 export type {
-  CollectorResponse,
   CollectorRequest,
-  ConfigureResponse,
+  CollectorResponse,
   ConfigureRequest,
-  RegisterResponse,
+  ConfigureResponse,
   RegisterRefusal,
   RegisterRequest,
+  RegisterResponse,
   Tombstone,
 } from './caspaxos/messages.ts';
 export {
@@ -65,6 +65,7 @@ export type {
   RegisterProposerRecord,
 } from './caspaxos/register-types.ts';
 export { Registers, type RegistersOptions } from './caspaxos/registers.ts';
+export type { AcceptorAnswer, CollectorAnswer, ConfigureAnswer, RegisterAnswer } from './deprecated.ts';
 export type { Entry, MultiPaxosMessage, SlotEntry } from './multi-paxos/messages.ts';
 export { MultiPaxos, NEW_REPLICA, restartedReplica } from './multi-paxos/multi-paxos.ts';
 export { MultiPaxosRules } from './multi-paxos/multi-paxos-rules.ts';
@@ -89,7 +90,7 @@ export {
   NEW_ACCEPTOR,
 } from './single-decree/acceptor.ts';
 export { Learner, type LearnerEffect, type LearnerInput } from './single-decree/learner.ts';
-export type { AcceptorResponse, AcceptorRequest, SynodMessage } from './single-decree/messages.ts';
+export type { AcceptorRequest, AcceptorResponse, SynodMessage } from './single-decree/messages.ts';
 export {
   Proposer,
   type ProposerEffect,
@@ -98,4 +99,3 @@ export {
   type ProposerState,
   restartedProposer,
 } from './single-decree/proposer.ts';
-export type { AcceptorAnswer, CollectorAnswer, ConfigureAnswer, RegisterAnswer } from './deprecated.ts';

@@ -15,12 +15,12 @@
  */
 import { Instant } from '../../../base/index.ts';
 import { type NodeId, sameBallot } from '../ballot.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
 import { type Held, heldAfter } from './held.ts';
-import type { RegisterResponse, RegisterRefusal, RegisterRequest } from './messages.ts';
+import type { RegisterRefusal, RegisterRequest, RegisterResponse } from './messages.ts';
 import type { ProposerCore } from './proposer-core.ts';
 import type { ReadyRegisters } from './ready-registers.ts';
-import type { Attempt, Change, ChangePhase, Proposed, RegisterFailure, ChangeRequest } from './register-types.ts';
-import { DeadlineQueue } from './deadline-queue.ts';
+import type { Attempt, Change, ChangePhase, ChangeRequest, Proposed, RegisterFailure } from './register-types.ts';
 
 type Answer<Value, Kind> = Extract<RegisterResponse<Value>, { readonly kind: Kind }>;
 type Phase<Value, Kind> = Extract<ChangePhase<Value>, { readonly kind: Kind }>;

@@ -130,6 +130,8 @@ describe('while acceptors come and go', () => {
         { acceptors: some, quorum: 3 },
       ],
     ] as const)
-      expect(() => shrinkSteps({ version: 1, prepare, accept }, acceptors[1]!)).toThrow(/must start from a majority configuration/);
+      expect(() => shrinkSteps({ version: 1, prepare, accept }, acceptors[1]!)).toThrow(
+        /must start from a majority configuration/,
+      );
   });
 });

@@ -23,7 +23,7 @@
 import { assert, Instant } from '../../../base/index.ts';
 import { expectTime } from '../../../base/numbers.ts';
 import { compareBallots, type NodeId, showBallot } from '../ballot.ts';
-import type { CollectorResponse, CollectorRequest, Tombstone } from './messages.ts';
+import type { CollectorRequest, CollectorResponse, Tombstone } from './messages.ts';
 
 export type CollectionStep = 'sweep' | 'outdate' | 'require-ages' | 'erase';
 

@@ -21,7 +21,7 @@ import { expectTime } from '../../../base/numbers.ts';
 import { majoritySize } from '../../../quorum/index.ts';
 import type { NodeId } from '../ballot.ts';
 import type { PhaseMembers, RegisterConfiguration } from './configuration.ts';
-import type { ConfigureResponse, ConfigureRequest } from './messages.ts';
+import type { ConfigureRequest, ConfigureResponse } from './messages.ts';
 
 export type MembershipStep =
   | { readonly kind: 'configure'; readonly configuration: RegisterConfiguration }

@@ -1,12 +1,12 @@
 /** What the parts of small systems say to each other, what clients are told included. */
 import { type Ballot, showBallot } from '../ballot.ts';
 import type {
-  CollectorResponse,
   CollectorRequest,
-  ConfigureResponse,
+  CollectorResponse,
   ConfigureRequest,
-  RegisterResponse,
+  ConfigureResponse,
   RegisterRequest,
+  RegisterResponse,
 } from './messages.ts';
 
 export interface Ack {

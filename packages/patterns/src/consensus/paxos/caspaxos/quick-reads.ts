@@ -7,11 +7,11 @@
 import { Instant } from '../../../base/index.ts';
 import { type Accepted, type NodeId, sameBallot } from '../ballot.ts';
 import type { Changes } from './changes.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
 import type { Held } from './held.ts';
 import type { RegisterResponse } from './messages.ts';
 import type { ProposerCore } from './proposer-core.ts';
 import type { Promised, Query } from './register-types.ts';
-import { DeadlineQueue } from './deadline-queue.ts';
 
 export class QuickReads<Value> {
   readonly #core: ProposerCore<Value>;

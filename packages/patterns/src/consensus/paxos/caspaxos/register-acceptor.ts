@@ -11,11 +11,11 @@ import type { SendEffect } from '../send-effect.ts';
 import { type AcceptorState, NEW_ACCEPTOR } from '../single-decree/acceptor.ts';
 import type { Held } from './held.ts';
 import type {
-  CollectorResponse,
   CollectorRequest,
-  RegisterResponse,
+  CollectorResponse,
   RegisterRefusal,
   RegisterRequest,
+  RegisterResponse,
 } from './messages.ts';
 import { RegisterRules } from './register-rules.ts';
 

@@ -17,7 +17,13 @@ import {
   type MembershipChangeInput,
   type MembershipStep,
 } from './membership-change.ts';
-import type { CollectorResponse, CollectorRequest, ConfigureResponse, ConfigureRequest, Tombstone } from './messages.ts';
+import type {
+  CollectorRequest,
+  CollectorResponse,
+  ConfigureRequest,
+  ConfigureResponse,
+  Tombstone,
+} from './messages.ts';
 
 export interface RegisterAdministratorOptions {
   /** Every proposer in the system. Omitting one is unsafe. */
@@ -116,7 +122,8 @@ export class RegisterAdministrator implements Disposable {
       reject: (reason: unknown) => void,
     ) => void,
   ): Promise<Result> {
-    if (this.#task !== undefined) throw new Error('another collection or membership change is in progress; wait for it to finish');
+    if (this.#task !== undefined)
+      throw new Error('another collection or membership change is in progress; wait for it to finish');
     return new Promise((resolve, reject) => {
       const end =
         <Value>(settle: (value: Value) => void) =>

@@ -2,7 +2,9 @@ import { expect, test } from 'vitest';
 import { RegisterError } from './register-error.ts';
 
 test('an error says what failed, and whether it may have happened', () => {
-  expect(RegisterError.of('change', 'busy', 'not-applied').message).toMatch(/^change: this proposer has too many calls.*raise changesMax$/);
+  expect(RegisterError.of('change', 'busy', 'not-applied').message).toMatch(
+    /^change: this proposer has too many calls.*raise changesMax$/,
+  );
   expect(RegisterError.of('change', 'timed-out', 'unknown').message).toMatch(
     /^change: too few.*; it may have happened$/,
   );

@@ -7,12 +7,12 @@ import type { SendEffect } from '../send-effect.ts';
 import type { RegisterConfiguration } from './configuration.ts';
 import type { Held } from './held.ts';
 import type {
-  CollectorResponse,
   CollectorRequest,
-  ConfigureResponse,
+  CollectorResponse,
   ConfigureRequest,
-  RegisterResponse,
+  ConfigureResponse,
   RegisterRequest,
+  RegisterResponse,
 } from './messages.ts';
 
 export interface RegisterProposerOptions {

@@ -6,7 +6,7 @@ import { type Accepted, type Ballot, NodeId } from '../ballot.ts';
 import { majorityConfiguration } from './configuration.ts';
 import type { Held } from './held.ts';
 import { growthSteps } from './membership-change.ts';
-import type { RegisterResponse, RegisterRequest } from './messages.ts';
+import type { RegisterRequest, RegisterResponse } from './messages.ts';
 import { RegisterAcceptor, type RegisterAcceptorEffect } from './register-acceptor.ts';
 import { newRegisterProposer } from './register-proposer.ts';
 import { Cluster, ids, members } from './registers.fixture.ts';

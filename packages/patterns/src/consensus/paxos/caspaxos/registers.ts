@@ -232,7 +232,9 @@ export class Registers<Value> implements Disposable {
       if (typeof promised?.then !== 'function') return next;
       // Prevent an unhandled rejection from the discarded promise.
       promised.then(undefined, () => {});
-      throw new TypeError('a change function must return a value, not a promise, because it may be called more than once');
+      throw new TypeError(
+        'a change function must return a value, not a promise, because it may be called more than once',
+      );
     } catch (reason) {
       thrown.set(round, reason);
       return current;

@@ -11,7 +11,7 @@ import { Instant } from '../../../base/index.ts';
 import { type Ballot, type NodeId, sameBallot } from '../ballot.ts';
 import type { Learning } from './learning.ts';
 import type { Entry, MultiPaxosMessage } from './messages.ts';
-import type { Candidacy, InFlight, MultiPaxosFailure, LeaderState } from './multi-paxos-types.ts';
+import type { Candidacy, InFlight, LeaderState, MultiPaxosFailure } from './multi-paxos-types.ts';
 import type { ReplicaCore } from './replica-core.ts';
 
 type Message<Value, Kind> = Extract<MultiPaxosMessage<Value>, { readonly kind: Kind }>;

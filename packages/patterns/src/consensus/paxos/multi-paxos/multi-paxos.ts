@@ -19,6 +19,7 @@ import type { Instant } from '../../../base/index.ts';
 import { type Ballot, compareBallots, NO_BALLOT, type NodeId } from '../ballot.ts';
 import { roundsAfterRestart } from '../rounds.ts';
 import { Accepting } from './accepting.ts';
+import { Election } from './election.ts';
 import { Leading } from './leading.ts';
 import { Learning } from './learning.ts';
 import type { MultiPaxosMessage } from './messages.ts';
@@ -32,7 +33,6 @@ import type {
   MultiPaxosRole,
 } from './multi-paxos-types.ts';
 import { ReplicaCore } from './replica-core.ts';
-import { Election } from './election.ts';
 
 /** The initial durable state of a new replica. */
 export const NEW_REPLICA: MultiPaxosRestart<never> = {

@@ -12,7 +12,7 @@ import type { Instant } from '../../../base/index.ts';
 import { type Accepted, type Ballot, compareBallots, NO_BALLOT, type NodeId, sameBallot } from '../ballot.ts';
 import { PaxosRules } from '../rules.ts';
 import type { SendEffect } from '../send-effect.ts';
-import type { AcceptorResponse, AcceptorRequest } from './messages.ts';
+import type { AcceptorRequest, AcceptorResponse } from './messages.ts';
 
 /** An acceptor's durable state. Immutable. */
 export interface AcceptorState<Value> {

@@ -24,7 +24,7 @@ import { type Accepted, type Ballot, type NodeId, sameBallot } from '../ballot.t
 import { type Rounds, roundsAfterRestart, roundsBeyond, takeRound } from '../rounds.ts';
 import { PaxosRules } from '../rules.ts';
 import type { SendEffect } from '../send-effect.ts';
-import type { AcceptorResponse, AcceptorRequest } from './messages.ts';
+import type { AcceptorRequest, AcceptorResponse } from './messages.ts';
 
 export interface ProposerOptions {
   /** The proposer's permanent id. It must not be reused after its disk is lost. */

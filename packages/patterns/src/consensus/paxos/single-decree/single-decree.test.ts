@@ -7,7 +7,7 @@ import type { SendEffect } from '../send-effect.ts';
 import { outOf } from '../steps.fixture.ts';
 import { Acceptor, type AcceptorEffect } from './acceptor.ts';
 import { Learner, type LearnerEffect } from './learner.ts';
-import type { AcceptorResponse, AcceptorRequest, SynodMessage } from './messages.ts';
+import type { AcceptorRequest, AcceptorResponse, SynodMessage } from './messages.ts';
 import { Proposer, type ProposerEffect, type ProposerOptions, restartedProposer } from './proposer.ts';
 import { acceptorIds, showMessage } from './world.fixture.ts';
 

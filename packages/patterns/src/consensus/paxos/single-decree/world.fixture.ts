@@ -7,7 +7,7 @@ import { type Hosting, host } from '../host.fixture.ts';
 import { PaxosRules } from '../rules.ts';
 import { Acceptor, type AcceptorEffect, type AcceptorState, NEW_ACCEPTOR } from './acceptor.ts';
 import { Learner } from './learner.ts';
-import type { AcceptorResponse, AcceptorRequest, SynodMessage } from './messages.ts';
+import type { AcceptorRequest, AcceptorResponse, SynodMessage } from './messages.ts';
 import { Proposer, type ProposerEffect, type ProposerState, restartedProposer } from './proposer.ts';
 
 type Message = SynodMessage<string>;

@@ -12,7 +12,7 @@
 import { assert, Instant } from '../base/index.ts';
 import { expectAtLeast, expectFinite, expectTime } from '../base/numbers.ts';
 
-export interface HandoffPaceOptions {
+export interface HandoffThrottleOptions {
   /** The initial rate. Default 1 MiB/s. */
   readonly startBytesPerSecond?: number;
   /** The lowest rate, which bounds the time that a replay takes. Default 64 KiB/s. */
@@ -29,7 +29,7 @@ export interface HandoffPaceOptions {
 
 const MIB = 1024 * 1024;
 
-export class HandoffPace {
+export class HandoffThrottle {
   readonly #min: number;
   readonly #max: number;
   readonly #step: number;
@@ -42,12 +42,12 @@ export class HandoffPace {
    */
   #threshold = Number.POSITIVE_INFINITY;
   #windowEndsAt: Instant | undefined;
-  #hadGood = false;
-  #hadBad = false;
-  #wasBad = false;
+  #sawSuccess = false;
+  #sawOverload = false;
+  #wasOverloaded = false;
   #nextAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
 
-  constructor(options: HandoffPaceOptions = {}) {
+  constructor(options: HandoffThrottleOptions = {}) {
     this.#min = options.minBytesPerSecond ?? MIB / 16;
     this.#max = options.maxBytesPerSecond ?? 1024 * MIB;
     this.#step = options.stepBytesPerSecond ?? MIB;
@@ -82,7 +82,7 @@ export class HandoffPace {
     expectFinite('tookMs', tookMs);
     this.#endWindow(now);
     if (tookMs > this.#slowMs) this.#slower();
-    else this.#hadGood = true;
+    else this.#sawSuccess = true;
   }
 
   /** Records a delivery that was rejected, failed or timed out. */
@@ -95,27 +95,27 @@ export class HandoffPace {
   restart(): void {
     this.#threshold = Number.POSITIVE_INFINITY;
     this.#windowEndsAt = undefined;
-    this.#hadGood = false;
-    this.#hadBad = false;
-    this.#wasBad = false;
+    this.#sawSuccess = false;
+    this.#sawOverload = false;
+    this.#wasOverloaded = false;
   }
 
   #slower(): void {
-    if (this.#hadBad) return;
-    this.#hadBad = true;
+    if (this.#sawOverload) return;
+    this.#sawOverload = true;
     // Set the threshold only when an overload starts. Lowering it in every bad window would slow the recovery.
-    if (!this.#wasBad) this.#threshold = this.#rate / 2;
+    if (!this.#wasOverloaded) this.#threshold = this.#rate / 2;
     this.#rate = Math.max(this.#min, this.#rate / 2);
   }
 
   #endWindow(now: Instant): void {
     expectTime(now);
     if (this.#windowEndsAt === undefined || now < this.#windowEndsAt) return;
-    if (this.#hadGood && !this.#hadBad)
+    if (this.#sawSuccess && !this.#sawOverload)
       this.#rate = Math.min(this.#max, this.#rate < this.#threshold ? this.#rate * 2 : this.#rate + this.#step);
-    this.#wasBad = this.#hadBad;
-    this.#hadGood = false;
-    this.#hadBad = false;
+    this.#wasOverloaded = this.#sawOverload;
+    this.#sawSuccess = false;
+    this.#sawOverload = false;
     this.#windowEndsAt = Instant.add(now, this.#windowMs);
   }
 }
