@@ -1,4 +1,4 @@
-/** The page of the lab in a real browser, served by `quorate lab`. */
+/** Opens the lab in Chromium, served by `quorate lab`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -11,7 +11,7 @@ if (path === undefined) console.warn('skipped: chromium is not installed');
 
 export const COMMAND: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
-/** Starts the command, and gives it with the first line that it prints. */
+/** Starts `quorate lab`, and returns the process and its first line of output. */
 export async function startCommand(
   ...words: string[]
 ): Promise<{ readonly command: ChildProcess; readonly line: string }> {
@@ -29,7 +29,7 @@ export async function interrupt(command: ChildProcess): Promise<number | null> {
 
 export class OpenLab implements AsyncDisposable {
   readonly url: string;
-  /** What the page has complained of. */
+  /** Uncaught errors and console errors of all opened pages. */
   readonly complaints: string[] = [];
   readonly #command: ChildProcess;
   readonly #browser: Browser;
@@ -42,7 +42,7 @@ export class OpenLab implements AsyncDisposable {
 
   static async start(): Promise<OpenLab> {
     const { command, line } = await startCommand();
-    // As root it has no sandbox; it sees nothing but our own page.
+    // Chromium's sandbox does not work as root. The browser opens only our own pages.
     const browser = await chromium.launch({ executablePath: path!, args: ['--no-sandbox'] });
     return new OpenLab(command, line, browser);
   }
@@ -53,7 +53,7 @@ export class OpenLab implements AsyncDisposable {
     prepare: (page: Page) => Promise<unknown> = async () => {},
   ): Promise<Page> {
     const page = await this.#browser.newPage(options);
-    // Only against pages that hang: how long one takes depends on what else the machine does.
+    // Generous, because it only guards against hangs and the machine may be busy.
     page.setDefaultTimeout(100_000);
     page.on('pageerror', (error) => this.complaints.push(String(error)));
     page.on('console', (message) => {

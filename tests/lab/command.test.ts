@@ -4,7 +4,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { expect, test } from 'vitest';
 import { COMMAND, interrupt, startCommand } from './browser.fixture.ts';
 
-test('quorate lab prints a link to this machine, serves the page there and nothing else, and ends with Ctrl-C', async () => {
+test('quorate lab prints a local URL, serves only the site, and exits on SIGINT', async () => {
   const { command, line } = await startCommand('https://example.org/lab/#seed=7&nodes=3');
   expect(line).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#seed=7&nodes=3$/);
   const page = await fetch(line);
@@ -15,7 +15,7 @@ test('quorate lab prints a link to this machine, serves the page there and nothi
   expect(await statusOf('index.js', 'HEAD')).toBe(200);
   expect(await statusOf('..%2findex.js')).toBe(404);
   expect(await statusOf('', 'POST')).toBe(405);
-  // As no browser would send it.
+  // A path that a browser would never send.
   const [odd] = (await once(get({ host: '127.0.0.1', port: new URL(line).port, path: '//' }), 'response')) as [
     IncomingMessage,
   ];
@@ -24,7 +24,7 @@ test('quorate lab prints a link to this machine, serves the page there and nothi
   expect(await interrupt(command)).toBe(0);
 });
 
-test('a link that cannot be opened is refused with a reason', () => {
+test('an invalid link is rejected with a reason', () => {
   const { status, stderr } = spawnSync(process.execPath, [COMMAND, 'lab', 'nodes=100'], { encoding: 'utf8' });
   expect([status, stderr]).toEqual([2, expect.stringContaining('nodes must be a whole number from 1 to 9')]);
 });

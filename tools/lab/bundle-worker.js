@@ -6,14 +6,21 @@ import { rulesWithSwitches } from './rules.js';
 
 const BUILT = new URL('../../packages/lab/dist/', import.meta.url);
 
-/** What all files of the site have in common. @type {import('esbuild').BuildOptions} */
+/**
+ * Options shared by all bundles of the site.
+ *
+ * @type {import('esbuild').BuildOptions}
+ */
 export const BROWSER = { bundle: true, minify: true, platform: 'browser', target: 'es2022', legalComments: 'none' };
 
-/** Async functions become generators that wait by whatever is called Promise there: in workers that run a simulation these are our own. */
+/**
+ * Makes esbuild compile async functions to generators, so that they use the worker's `Promise`, which is
+ * `QueuedPromise`.
+ */
 const OWN_PROMISES = { 'async-await': false, 'async-generator': false, 'for-await': false };
 
 /**
- * The workers of the site, each with what only it needs: most of it they have in common.
+ * Bundles the two simulation workers, with shared chunks for their common code.
  *
  * @param {string} outdir
  */
@@ -42,14 +49,15 @@ export async function bundleWorkers(outdir) {
 }
 
 /**
- * The worker that runs the simulation of the core, as one file. With one of the deliberate bugs of `@quorate/scenarios/mutants` it runs a cluster that breaks its promises: for
- * tests and pictures of what the page shows then.
+ * Bundles the Raft simulation's worker as one file. Tests and pictures pass a mutant from `@quorate/scenarios/mutants`
+ * to get a cluster that violates an invariant.
  *
- * @param {Pick<import('../../packages/scenarios/src/mutants/mutant.ts').Mutant, 'name' | 'file' | 'find' | 'replace'>} [mutant]
+ * @param {Pick<import('../../packages/scenarios/src/mutants/mutant.ts').Mutant, 'name' | 'file' | 'find' | 'replace'>}
+ * [mutant]
  * @returns {Promise<string>}
  */
 export async function bundleWorker(mutant) {
-  // The worker's promises are our own: async functions become generators that wait by whatever is called Promise there.
+  // Inline `QueuedPromise`, because a single file cannot import it.
   const promises = await build({
     ...BROWSER,
     entryPoints: [fileURLToPath(new URL('worker/queued-promise.js', BUILT))],
@@ -84,7 +92,7 @@ function mutated({ name, file, find, replace }) {
         isFound = parts.length === 2;
         return { contents: parts.join(replace), loader: 'js' };
       });
-      onEnd(() => (isFound ? {} : { errors: [{ text: `expected exactly one place in ${file} that reads ${find}` }] }));
+      onEnd(() => (isFound ? {} : { errors: [{ text: `expected exactly one occurrence in ${file} of: ${find}` }] }));
     },
   };
 }

@@ -1,6 +1,8 @@
 /**
- * `node tools/lab/heap.js 10`: watches a live cluster for so many minutes, with its page open in a browser and some hundred writes a second, and prints what each view keeps in
- * memory after garbage was collected. It must not grow. Needs a build, and Chromium.
+ * Checks the dashboard for memory leaks. Needs a build and Chromium.
+ *
+ * `node tools/lab/heap.js 10` keeps the dashboard open for ten minutes under a few hundred writes per second, and
+ * prints each view's heap size after garbage collection. The sizes must not grow.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -69,7 +71,7 @@ async function measure({ view, session }) {
   return `${view} ${Math.round(usedSize / 1000)} kB, ${nodes} nodes, ${jsEventListeners} listeners`;
 }
 
-/** One that the core keeps, and two that need no leader. */
+/** Writes one key through Raft, and two to the leaderless store. */
 function write() {
   const key = `app/${written % KEYS}`;
   const body = JSON.stringify({ key: btoa(key), value: btoa(`value ${written}`) });

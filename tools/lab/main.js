@@ -1,6 +1,6 @@
 /**
- * Part of `npm run build`: makes the page of the lab, `packages/lab/dist/site`, of what the compiler made of `packages/lab/src`. Static files, without a word of
- * anybody else's server.
+ * Bundles the compiled lab into `packages/lab/dist/site`. Part of `npm run build`. The site loads nothing from other
+ * servers.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -31,13 +31,13 @@ const { metafile } = await build({
   entryPoints: Object.fromEntries(
     PAGES.flatMap(({ name, folder }) => [
       [name, built(`${folder}/main.js`)],
-      // For what takes long: a worker of the page's own.
+      // A page may have its own worker for slow computations.
       ...(existsSync(built(`${folder}/worker.js`)) ? [[`${name}-worker`, built(`${folder}/worker.js`)]] : []),
     ]),
   ),
   outdir: fileURLToPath(SITE),
   format: 'esm',
-  // What several pages need is loaded once.
+  // Put code that several pages use into shared chunks.
   splitting: true,
   metafile: true,
 });
@@ -64,7 +64,12 @@ for (const { name, title, folder, section } of PAGES) {
   writeFileSync(new URL(`${name}.html`, SITE), page);
 }
 
-/** The style sheet of a folder, if it has one. @param {string} folder @param {string} name */
+/**
+ * Minifies a folder's style sheet into the site. Returns false if the folder has none.
+ *
+ * @param {string} folder
+ * @param {string} name
+ */
 function writeStyle(folder, name) {
   const style = new URL(`${folder}/style.css`, SOURCES);
   if (!existsSync(style)) return false;

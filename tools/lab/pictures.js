@@ -1,6 +1,8 @@
 /**
- * `npm run pictures`: makes the pictures of the README and the manual, in `docs/pictures`, from the pages of the lab. Each shows one instant of a run of a seed, so that it
- * looks the same the next time, with the fonts of whoever runs this. `node tools/lab/pictures.js lab-data` makes only those that are named.
+ * `npm run pictures` regenerates the screenshots in `docs/pictures`. `node tools/lab/pictures.js lab-data` regenerates
+ * only the named ones.
+ *
+ * Each shows a fixed seed at a fixed time, or fixed responses, so the results differ only in the machine's fonts.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { chromium } from 'playwright-core';
@@ -14,11 +16,11 @@ const BYTES_MAX = 150_000;
 
 /**
  * @typedef {object} Picture
- * @property {string} name of its file
- * @property {string} address behind that of the site
- * @property {string} [mutant] the bug that the simulated cluster has
- * @property {readonly object[]} [cluster] what the node of a running cluster answers, the last again and again
- * @property {(page: import('playwright-core').Page) => Promise<void>} ready until there is to be seen what is meant
+ * @property {string} name The file name, without `.png`.
+ * @property {string} address The URL, relative to the site.
+ * @property {string} [mutant] A bug to inject into the simulated cluster.
+ * @property {(poll: number) => object} [cluster] Returns the `/cluster` response for each poll.
+ * @property {(page: import('playwright-core').Page) => Promise<void>} ready Waits until the page can be captured.
  */
 
 /** @type {readonly Picture[]} */
@@ -32,7 +34,7 @@ const PICTURES = [
     name: 'lab-verdict',
     address: '#seed=5&nodes=3&seconds=2&faults=kill',
     mutant: 'lease-expires-on-two-leaders',
-    ready: (page) => page.getByText(/^Broken: /).waitFor(),
+    ready: (page) => page.getByText(/^Violated: /).waitFor(),
   },
   {
     name: 'lab-data',
@@ -43,29 +45,40 @@ const PICTURES = [
   {
     name: 'cluster-members',
     address: 'live.html',
-    cluster: [clusterOf('n1', 2), clusterOf('n2', 3)],
+    cluster: clusterAt,
     ready: (page) => page.getByText('n2 was elected leader in term 3.').waitFor(),
   },
 ];
 
-/** Three members, of which the first has gone when another one leads. @param {string} leader @param {number} term */
-function clusterOf(leader, term) {
+/**
+ * Builds the status of a cluster of three under steady load. n1 is the leader at first, and then fails.
+ *
+ * @param {number} poll
+ */
+function clusterAt(poll) {
+  const [leader, term] = poll === 0 ? ['n1', 2] : ['n2', 3];
   const members = [1, 2, 3].map((id) => ({
     id,
     name: `n${id}`,
     peerAddress: `10.0.0.${id}:7410`,
     isLearner: false,
-    lag: 0,
-    problem: id === 1 && leader !== 'n1' ? 'nothing listens there' : null,
+    lag: id === 1 && leader !== 'n1' ? 225 : 0,
+    problem: id === 1 && leader !== 'n1' ? 'connection refused' : null,
     said: {
       role: `n${id}` === leader ? 'leader' : 'follower',
       version: '0.1.0',
-      term,
+      term: id === 1 ? 2 : term,
       sizeBytes: 48_500_000,
       quotaBytes: 2 * 1024 ** 3,
       damaged: false,
       leaderChanges: term - 1,
       pagesUrl: null,
+      requests: {
+        atMs: 1000 * poll,
+        reads: 140 * id * poll,
+        writes: 45 * id * poll,
+        writeMs: (150 + 40 * id) * id * poll,
+      },
     },
   }));
   const leaderId = Number(leader.slice(1));
@@ -95,19 +108,17 @@ async function take({ address, mutant, cluster, ready }) {
     colorScheme: 'light',
     reducedMotion: 'reduce',
   });
-  // Only against pages that hang: how long one takes depends on what else the machine does.
+  // Generous, because it only guards against hangs and the machine may be busy.
   page.setDefaultTimeout(300_000);
   if (mutant !== undefined) {
     const body = await bundleWorker(mutants.find(({ name }) => name === mutant));
     await page.route('**/worker.js', (route) => route.fulfill({ body, contentType: 'text/javascript' }));
   }
   if (cluster !== undefined) {
-    // Times are shown.
+    // The activity log shows times, so fix the clock.
     await page.clock.setFixedTime(new Date(2026, 0, 5, 9, 30));
-    const answers = [...cluster];
-    await page.route('**/cluster', (route) =>
-      route.fulfill({ json: answers.length > 1 ? answers.shift() : answers[0] }),
-    );
+    let poll = 0;
+    await page.route('**/cluster', (route) => route.fulfill({ json: cluster(poll++) }));
   }
   await page.goto(`${server.url}${address}`);
   await ready(page);

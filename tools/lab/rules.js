@@ -1,9 +1,14 @@
-/** Rules of the cluster that can be taken out in the worker of the lab: an exact change of what was built, as the deliberate bugs are, but behind a switch. */
+/**
+ * An esbuild plugin that lets the lab's worker disable Raft safety rules. It applies each rule's mutant behind a
+ * runtime switch.
+ */
 import { readFile } from 'node:fs/promises';
 import { sep } from 'node:path';
 
 const { mutants } = await import(new URL('../../packages/scenarios/dist/mutants/index.js', import.meta.url).href);
-const { RULE_NAMES, SWITCH } = await import(new URL('../../packages/lab/dist/link/taken-out.js', import.meta.url).href);
+const { RULE_NAMES, SWITCH } = await import(
+  new URL('../../packages/lab/dist/link/raft-rules.js', import.meta.url).href
+);
 
 /** @typedef {import('../../packages/scenarios/src/mutants/mutant.ts').Mutant} Mutant */
 
@@ -30,14 +35,19 @@ export function rulesWithSwitches() {
       });
       onEnd(() => {
         const missing = RULE_NAMES.filter((/** @type {string} */ name) => !found.has(name));
-        return { errors: missing.map((/** @type {string} */ name) => ({ text: `${name} does not fit exactly once` })) };
+        return {
+          errors: missing.map((/** @type {string} */ name) => ({
+            text: `the mutant ${name} must match its file exactly once`,
+          })),
+        };
       });
     },
   };
 }
 
 /**
- * Both of them are whole statements, perhaps behind lines that they share.
+ * Returns code that chooses between the original and the mutant at run time. After any shared leading lines, both must
+ * be complete statements.
  *
  * @param {Mutant} mutant
  */

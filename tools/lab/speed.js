@@ -1,6 +1,8 @@
 /**
- * `node tools/lab/speed.js`: what each page of the lab loads, how soon there is a picture, how many frames a second are drawn, and how soon a tree of 100,000 keys is shown.
- * `node tools/lab/speed.js size,keys 27400` measures only those, with a cluster from that port on. Needs a build and Chromium, and for times a machine that does nothing else.
+ * Measures the lab: each page's download size, the time to first render, the frame rate, and the time to browse 100,000
+ * keys. Needs a build, Chromium and an idle machine.
+ *
+ * `node tools/lab/speed.js size,keys 27400` runs only the named measurements, using ports from 27400 upwards.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,13 +32,19 @@ try {
   await browser.close();
 }
 
-/** Runs the command while `use` does, from the line on that has `ready` in it. @param {string[]} words @param {string} ready @param {(line: string) => Promise<string>} use */
+/**
+ * Starts `quorate`, calls `use` with the first output line that contains `ready`, and then stops the command.
+ *
+ * @param {string[]} words
+ * @param {string} ready
+ * @param {(line: string) => Promise<string>} use
+ */
 async function during(words, ready, use) {
   const command = spawn(process.execPath, [COMMAND, ...words], { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(command, 'exit');
   try {
     for await (const line of createInterface(command.stdout)) if (line.includes(ready)) return await use(line);
-    throw new Error(`quorate ${words[0]} has ended`);
+    throw new Error(`quorate ${words[0]} exited before it was ready`);
   } finally {
     command.kill('SIGINT');
     await ended;
@@ -92,14 +100,14 @@ async function first() {
     await page.goto(url, { waitUntil: 'commit' });
     await page.waitForFunction(() => document.querySelector('.node-button') !== null);
     const ringMs = since();
-    await page.waitForFunction(() => document.querySelector('.node-button[aria-label*=": leads"]') !== null);
+    await page.waitForFunction(() => document.querySelector('.node-button[aria-label*=": leader"]') !== null);
     const leaderMs = since();
     await page.close();
-    return `from the command on, the link after ${linkMs} ms, the ring after ${ringMs} ms, a leader after ${leaderMs} ms`;
+    return `URL printed after ${linkMs} ms, nodes drawn after ${ringMs} ms, leader shown after ${leaderMs} ms`;
   });
 }
 
-/** No run has so many messages on their way: what is lacking is drawn beside them, in each frame. */
+/** Measures the frame rate. No real run has enough messages in flight, so extra dots are drawn in each frame. */
 function frames() {
   return inLab(async (url) => {
     const page = await newPage();
@@ -121,7 +129,7 @@ function frames() {
       return (1000 * count) / (performance.now() - begunMs);
     }, MESSAGES);
     await page.close();
-    return `${perSecond.toFixed(1)} a second, with 5 machines and ${MESSAGES} dots more than the run has messages`;
+    return `${perSecond.toFixed(1)} per second, with 5 nodes and ${MESSAGES} extra messages`;
   });
 }
 

@@ -2,16 +2,17 @@ import type { JSX } from 'preact';
 import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
 import { Partitions } from '../parts/partitions.tsx';
-import { Digest, RunFacts } from '../parts/run-facts.tsx';
+import { Digest, RunInfo } from '../parts/run-info.tsx';
+import { Terms } from '../parts/terms.tsx';
 import { Controls, inSeconds } from './controls.tsx';
 import { NODES_MAX } from './link.ts';
 import { Picture } from './picture.tsx';
 import type { DataPlayer } from './player.ts';
-import { PLACE } from './run/frame.ts';
+import { KEY_PARTITION } from './run/frame.ts';
 
-const KEEPERS = [
-  { copies: 3, text: 'three of them' },
-  { copies: 0, text: 'all' },
+const REPLICATION_CHOICES = [
+  { copies: 3, text: 'three replicas' },
+  { copies: 0, text: 'all processes' },
 ] as const;
 
 export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
@@ -20,9 +21,9 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
       <header>
         <h1>Quorate lab</h1>
         <PagesMenu open="data" />
-        <RunFacts seed={player.link.value.seed}>
+        <RunInfo seed={player.link.value.seed}>
           <DigestNow player={player} />
-        </RunFacts>
+        </RunInfo>
         <CopyLink
           hash={() => {
             player.isPlaying.value = false;
@@ -30,7 +31,7 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
           }}
         />
         <p class="what">
-          Processes share a cart, and nobody leads. Click one to change the cart there, or to break it.
+          These processes replicate a shopping cart without a leader. Click one to write there, or to inject a fault.
         </p>
       </header>
       {player.problem.value !== undefined && (
@@ -45,6 +46,9 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
         </div>
         <Side player={player} />
       </main>
+      <Terms
+        of={['CRDT', 'replica', 'partition', 'network partition', 'siblings', 'hinted handoff', 'anti-entropy', 'seed']}
+      />
       <Controls player={player} />
     </>
   );
@@ -54,15 +58,15 @@ function DigestNow({ player }: { readonly player: DataPlayer }): JSX.Element {
   return <Digest digest={player.digest} isAtStart={player.stepMs === 0} isPlaying={player.isPlaying.value} />;
 }
 
-/** Who keeps the cart, and how many there are. */
+/** Controls for the replication factor and the number of processes. */
 function Setting({ player }: { readonly player: DataPlayer }): JSX.Element {
   const link = player.link.value;
   const names = player.frame?.processes.map(({ name }) => name) ?? [];
   return (
     <div class="setting">
       <fieldset class="choices">
-        <legend>Who keeps the cart?</legend>
-        {KEEPERS.map(({ copies, text }) => (
+        <legend>The cart is stored on</legend>
+        {REPLICATION_CHOICES.map(({ copies, text }) => (
           <label key={copies}>
             <input
               type="radio"
@@ -86,25 +90,25 @@ function Setting({ player }: { readonly player: DataPlayer }): JSX.Element {
 }
 
 function Side({ player }: { readonly player: DataPlayer }): JSX.Element {
-  const { frame, told } = player;
+  const { frame, events } = player;
   return (
-    <section class="panels" aria-label="What happens">
+    <section class="panels" aria-label="Events">
       {frame !== undefined && frame.parts.length > 0 && (
         <>
-          <h2>Who keeps what</h2>
+          <h2>Partition ownership</h2>
           <p class="hint">
-            All keys are in {frame.parts.length} partitions. Each is kept by {player.link.value.copies}; the marked one
-            is that of the cart.
+            The keys are divided into {frame.parts.length} partitions with {player.link.value.copies} replicas each. The
+            marked partition holds the cart.
           </p>
-          <Partitions names={frame.processes.map(({ name }) => name)} parts={frame.parts} marked={PLACE} />
+          <Partitions names={frame.processes.map(({ name }) => name)} parts={frame.parts} marked={KEY_PARTITION} />
         </>
       )}
-      <h2>What happens</h2>
+      <h2>Events</h2>
       <div class="panel">
         <ol class="told events">
-          {told.toReversed().map(({ atMs, text, look }) => (
+          {events.toReversed().map(({ atMs, text, look }) => (
             <li key={`${atMs} ${text}`} class={look === 'bad' ? 'trouble' : look === 'good' ? 'leader' : ''}>
-              <button type="button" class="when" title="Show this instant" onClick={() => player.lookAt(atMs + 50)}>
+              <button type="button" class="when" title="Jump to this time" onClick={() => player.seek(atMs + 50)}>
                 {inSeconds(atMs)}
               </button>
               <span>{text}</span>

@@ -5,27 +5,27 @@ import { STEP_MS } from './run/frame.ts';
 
 const NAMES: Readonly<Record<(typeof SPEEDS)[number], string>> = {
   0.25: '4 times slower',
-  1: 'as fast as life',
+  1: 'real time',
   4: '4 times faster',
   15: '15 times faster',
 };
 
 export const inSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-/** Time: it runs, stands, and can be dragged. */
+/** Playback controls: play, pause, seek and speed. */
 export function Controls({ player }: { readonly player: DataPlayer }): JSX.Element {
   const isPlaying = player.isPlaying.value;
   return (
     <section class="time alone" aria-label="Time">
       <input
         type="range"
-        aria-label="Instant"
+        aria-label="Simulated time"
         aria-valuetext={inSeconds(player.nowMs.value)}
         min={0}
         max={player.spanMs}
         step={STEP_MS}
         value={player.nowMs.value}
-        onInput={(event) => player.lookAt(Number(event.currentTarget.value))}
+        onInput={(event) => player.seek(Number(event.currentTarget.value))}
       />
       <div class="controls">
         <button

@@ -2,22 +2,22 @@ import { DRAINED } from '../worker/drained.ts';
 import type { FromDataWorker, ToDataWorker } from './protocol.ts';
 import { DataRun } from './run/data-run.ts';
 
-/** After so much simulated time the page gets what there is, and the worker hears whether it is to do something else. */
+/** Simulated time per batch. Between batches the worker sends its results and can receive new requests. */
 const SLICE_MS = 500;
 
-/** Runs what the page asks for, and tells it what is to be seen. */
+/** Runs the simulation in the worker, and sends the resulting frames to the page. */
 export class DataDriver {
-  readonly #tell: (message: FromDataWorker) => void;
+  readonly #send: (message: FromDataWorker) => void;
   #begun: (ToDataWorker & { readonly kind: 'begin' }) | undefined;
   #run: DataRun | undefined;
   #untilMs = 0;
   #isBusy = false;
 
-  constructor(tell: (message: FromDataWorker) => void) {
-    this.#tell = tell;
+  constructor(send: (message: FromDataWorker) => void) {
+    this.#send = send;
   }
 
-  hear(message: ToDataWorker): void {
+  handle(message: ToDataWorker): void {
     if (message.kind === 'begin') {
       this.#begun = message;
       this.#run = new DataRun({ ...message.link, world: DRAINED });
@@ -31,19 +31,19 @@ export class DataDriver {
     for (let run = this.#run; run !== undefined && run.nowMs < this.#untilMs; run = this.#run) {
       const { run: number, knownMs } = this.#begun!;
       try {
-        const { frames, told, digests } = await run.advanceTo(run.nowMs + SLICE_MS);
+        const { frames, events, digests } = await run.advanceTo(run.nowMs + SLICE_MS);
         if (run === this.#run && run.nowMs >= knownMs)
-          this.#tell({
+          this.#send({
             run: number,
             untilMs: run.nowMs,
             frames: frames.filter(({ atMs }) => atMs > knownMs),
-            // What is done at that instant is new.
-            told: told.filter(({ atMs }) => atMs >= knownMs),
+            // Include events at exactly `knownMs`, because an action added at that time is new to the page.
+            events: events.filter(({ atMs }) => atMs >= knownMs),
             digests,
           });
       } catch (error) {
         this.#run = undefined;
-        this.#tell({ run: number, error: error instanceof Error ? error.message : String(error) });
+        this.#send({ run: number, error: error instanceof Error ? error.message : String(error) });
       }
     }
     this.#isBusy = false;

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_LINK, formatDataLink, readDataLink } from './link.ts';
 
-test('a link leads back to the same run and instant', () => {
+test('a link round-trips', () => {
   const text = 'seed=7&nodes=4&copies=0&do=add.n1.tea@2500,cut.n2@4000,paint.n3.red@4050&at=6000';
   expect(formatDataLink(readDataLink(`#${text}`))).toBe(text);
   expect(readDataLink('')).toEqual(DEFAULT_LINK);
 });
 
-test('what is in no order is put in order, and on the steps at which something can be done', () => {
+test('actions are sorted by time and rounded to steps', () => {
   const { acts } = readDataLink('do=cut.n2@4010,kill.n1@1000');
   expect(acts.map(({ kind, atMs }) => [kind, atMs])).toEqual([
     ['kill', 1000],
@@ -21,6 +21,6 @@ test.each([
   ['do=add.n1.gold@10', 'do has "add.n1.gold@10"'],
   ['do=burn.n1@10', 'expected something like add.n1.tea@2500'],
   ['do=kill.n8@10', 'do has "kill.n8@10"'],
-])('a link that cannot be understood says why: %s', (text, reason) => {
+])('an invalid link is rejected with a reason: %s', (text, reason) => {
   expect(() => readDataLink(text)).toThrow(reason);
 });

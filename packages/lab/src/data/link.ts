@@ -1,5 +1,5 @@
 /**
- * A run of processes that share data, and an instant of it, as the part of an address behind its `#`:
+ * A run of the CRDT simulation and a time in it, as encoded in the URL fragment:
  *
  *     #seed=1&nodes=5&copies=3&do=add.n1.tea@2500,cut.n2@4000&at=6000
  */
@@ -8,16 +8,16 @@ import { STEP_MS } from './run/frame.ts';
 
 export interface DataLink {
   readonly seed: string;
-  /** Those that are there from the beginning. */
+  /** The initial number of processes. */
   readonly nodes: number;
-  /** How many processes keep each key; 0: all of them. */
+  /** The number of replicas of each key, or 0 for all processes. */
   readonly copies: number;
-  /** In order of their instants. */
+  /** Sorted by time. */
   readonly acts: readonly Act[];
   readonly atMs: number;
 }
 
-/** Somebody shops a little, so that there is something to see. */
+/** The default run adds two items, so that the page has something to show. */
 export const DEFAULT_LINK: DataLink = {
   seed: '1',
   nodes: 5,
@@ -39,14 +39,14 @@ export function formatDataLink({ seed, nodes, copies, acts, atMs }: DataLink): s
   return [`seed=${seed}`, `nodes=${nodes}`, `copies=${copies}`, `do=${done.join(',')}`, `at=${atMs}`].join('&');
 }
 
-/** With or without the `#`. Throws `RangeError` that says what cannot be understood. */
+/** Parses a URL fragment, with or without its `#`. Throws a `RangeError` that names the invalid field. */
 export function readDataLink(text: string): DataLink {
   const fields = new URLSearchParams(text.replace(/^#/, ''));
   const number = (name: 'seed' | 'nodes' | 'copies' | 'at', min: number, max: number): number => {
     const given = fields.get(name);
     const value = given === null ? Number(name === 'at' ? 0 : DEFAULT_LINK[name]) : Number(given);
     if (given !== '' && Number.isInteger(value) && value >= min && value <= max) return value;
-    throw new RangeError(`the link cannot be opened: ${name} must be a whole number from ${min} to ${max}`);
+    throw new RangeError(`invalid lab link: ${name} must be a whole number from ${min} to ${max}`);
   };
   const done = fields.get('do');
   return {
@@ -62,7 +62,7 @@ export const onStep = (ms: number): number => Math.round(ms / STEP_MS) * STEP_MS
 
 function actsIn(text: string): readonly Act[] {
   const words = text.split(',').filter((word) => word !== '');
-  if (words.length > ACTS_MAX) throw new RangeError(`the link cannot be opened: do has more than ${ACTS_MAX} entries`);
+  if (words.length > ACTS_MAX) throw new RangeError(`invalid lab link: do has more than ${ACTS_MAX} entries`);
   return words.map(actIn).sort((a, b) => a.atMs - b.atMs);
 }
 
@@ -71,8 +71,6 @@ function actIn(word: string): Act {
   const kind = ACTS.find((each) => each === name);
   const values: readonly (string | undefined)[] = kind === 'add' ? GOODS : kind === 'paint' ? COLOURS : [undefined];
   if (kind === undefined || Number(node) > NODES_MAX || !values.includes(value))
-    throw new RangeError(
-      `the link cannot be opened: do has ${JSON.stringify(word)}; expected something like add.n1.tea@2500`,
-    );
+    throw new RangeError(`invalid lab link: do has ${JSON.stringify(word)}; expected something like add.n1.tea@2500`);
   return { atMs: onStep(Number(at)), kind, node: `n${node}`, value };
 }

@@ -4,7 +4,7 @@ import { App } from './app.tsx';
 import { type DataLink, DEFAULT_LINK, readDataLink } from './link.ts';
 import { DataPlayer } from './player.ts';
 
-/** A link that cannot be understood opens the default, and says so. */
+/** Parses the URL fragment. An invalid one falls back to the default run, with an error to display. */
 function linkOf(hash: string): { readonly link: DataLink; readonly problem: string | undefined } {
   try {
     return { link: readDataLink(hash), problem: undefined };
@@ -13,19 +13,19 @@ function linkOf(hash: string): { readonly link: DataLink; readonly problem: stri
   }
 }
 
-/** By then all have met. */
+/** Playback starts here, when all processes have discovered each other. */
 const BEGIN_MS = 2000;
 
 const { link, problem } = linkOf(location.hash);
 const player = new DataPlayer(new Worker('data-worker.js', { type: 'module' }), link);
 player.problem.value = problem;
 if (link.atMs === 0) {
-  const wantsStillness = matchMedia('(prefers-reduced-motion: reduce)').matches;
-  player.lookAt(wantsStillness ? (link.acts.at(-1)?.atMs ?? 0) + BEGIN_MS : BEGIN_MS);
-  player.isPlaying.value = !wantsStillness;
+  const prefersReducedMotion = matchMedia('(prefers-reduced-motion: reduce)').matches;
+  player.seek(prefersReducedMotion ? (link.acts.at(-1)?.atMs ?? 0) + BEGIN_MS : BEGIN_MS);
+  player.isPlaying.value = !prefersReducedMotion;
 }
 
-// The address is always that of what is seen when something was last done.
+// Each action adds an entry to the browser's history, so that the URL reproduces the run.
 let shown = player.link.value;
 effect(() => {
   const next = player.link.value;
@@ -40,7 +40,7 @@ effect(() => {
 addEventListener('popstate', () => {
   const opened = linkOf(location.hash);
   shown = opened.link;
-  // A link to an instant shows that instant, also in a tab in which time was going by.
+  // A link to a specific time pauses playback there.
   if (opened.link.atMs !== 0) player.isPlaying.value = false;
   player.open(opened.link);
   player.problem.value = opened.problem;

@@ -1,19 +1,19 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
-import { HEIGHT, NODE_RADIUS, type Point, placesOf, WIDTH } from '../page/places.ts';
+import { HEIGHT, NODE_RADIUS, type Point, positionsOf, WIDTH } from '../page/geometry.ts';
 import { type Choice, ChoiceMenu } from '../parts/choice-menu.tsx';
 import type { DataPlayer } from './player.ts';
 import { type Act, COLOURS, GOODS } from './run/acts.ts';
-import { type Frame, PLACE, type SeenProcess, standsIn } from './run/frame.ts';
+import { type Frame, holdsHint, KEY_PARTITION, type SeenProcess } from './run/frame.ts';
 
-/** The processes, what each has of the cart, and who suspects whom. A click on one offers what can be done there. */
+/** Draws the processes, their data and their suspicions. Clicking a process opens its menu of actions. */
 export function Picture({ player }: { readonly player: DataPlayer }): JSX.Element {
   const chosen = useSignal<string | undefined>(undefined);
   const picture = useRef<HTMLDivElement>(null);
   const { frame, isComputing } = player;
   const processes = frame?.processes ?? [];
-  const places = placesOf(processes.map(({ name }) => name));
+  const places = positionsOf(processes.map(({ name }) => name));
   const found = processes.find(({ name }) => name === chosen.value);
   const close = (): void => {
     picture.current?.querySelector<HTMLElement>(`[data-node="${chosen.value}"]`)?.focus();
@@ -22,7 +22,11 @@ export function Picture({ player }: { readonly player: DataPlayer }): JSX.Elemen
   return (
     <section class="ring" aria-label="Processes">
       <div class={isComputing ? 'picture computing' : 'picture'} ref={picture} aria-busy={isComputing}>
-        <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label="Who can reach whom, and who suspects whom">
+        <svg
+          viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
+          role="img"
+          aria-label="Connections and suspicions between the processes"
+        >
           {frame !== undefined && <Lines frame={frame} places={places} />}
           {frame !== undefined &&
             processes.map((process) => (
@@ -58,9 +62,9 @@ export function Picture({ player }: { readonly player: DataPlayer }): JSX.Elemen
         )}
       </div>
       <ul class="legend" aria-label="Legend">
-        {player.link.value.copies > 0 && <li class="keeps">keeps the cart</li>}
-        {player.link.value.copies > 0 && <li class="lends">keeps it for one that is away</li>}
-        <li class="doubts">suspects</li>
+        {player.link.value.copies > 0 && <li class="keeps">replica of the cart</li>}
+        {player.link.value.copies > 0 && <li class="lends">holds a hint for an unreachable replica</li>}
+        <li class="doubts">suspected of failure</li>
       </ul>
     </section>
   );
@@ -91,15 +95,15 @@ function Lines({
   );
 }
 
-/** How it is, in a word; nothing when all is well. */
+/** Returns a one-word status, or an empty string for a healthy process. */
 function stateOf({ state, isCutOff, name }: SeenProcess, { processes }: Frame): string {
   if (state === 'down') return 'down';
-  if (state === 'paused') return 'frozen';
-  if (isCutOff) return 'cut off';
+  if (state === 'paused') return 'paused';
+  if (isCutOff) return 'isolated';
   return processes.some(({ suspects }) => suspects.includes(name)) ? 'suspected' : '';
 }
 
-/** What it has, in lines of some words. */
+/** Formats a process's data as short lines for its label. */
 function linesOf({ cart = [], colour = [] }: SeenProcess): readonly string[] {
   const lines: string[] = [];
   for (let i = 0; i < cart.length; i += 3) lines.push(cart.slice(i, i + 3).join(', '));
@@ -110,7 +114,7 @@ function linesOf({ cart = [], colour = [] }: SeenProcess): readonly string[] {
 function saidOf(process: SeenProcess, frame: Frame): string {
   const { cart = [], colour = [] } = process;
   const has = [...cart, colour.join(' or ')].filter(Boolean).join(', ') || 'nothing';
-  return `${stateOf(process, frame) || 'there'}, has ${has}`;
+  return `${stateOf(process, frame) || 'healthy'}, has ${has}`;
 }
 
 function Mark({
@@ -124,8 +128,8 @@ function Mark({
 }): JSX.Element {
   const { name, state, isCutOff, colour = [] } = process;
   const word = stateOf(process, frame);
-  const isOwner = frame.parts[PLACE]?.owners.includes(name) ?? true;
-  const role = standsIn(frame, process) ? 'lends' : isOwner ? 'keeps' : '';
+  const isOwner = frame.parts[KEY_PARTITION]?.owners.includes(name) ?? true;
+  const role = holdsHint(frame, process) ? 'lends' : isOwner ? 'keeps' : '';
   const lines = linesOf(process);
   return (
     <g class={`node ${state} ${role} ${isCutOff ? 'cut-off' : ''}`} transform={`translate(${place.x} ${place.y})`}>
@@ -149,7 +153,7 @@ function Mark({
   );
 }
 
-/** One that nobody has taken yet, as long as there are any. */
+/** Returns the first item or colour that has not been used yet, and then cycles through them. */
 const nextOf = (kind: 'add' | 'paint', acts: readonly Act[]): string => {
   const values = kind === 'add' ? GOODS : COLOURS;
   return values.find((value) => !acts.some((act) => act.value === value)) ?? values[acts.length % values.length]!;
@@ -160,18 +164,18 @@ const nextValue = (kind: Act['kind'], acts: readonly Act[]): string | undefined 
 
 function choicesOf({ state, isCutOff }: SeenProcess, acts: readonly Act[]): readonly Choice<Act['kind']>[] {
   const network: Choice<Act['kind']> = isCutOff
-    ? { kind: 'mend', text: 'Connect again', means: 'the others can be reached' }
-    : { kind: 'cut', text: 'Cut off', means: 'the network no longer reaches it' };
-  if (state === 'down') return [{ kind: 'start', text: 'Start again', means: 'with nothing in its memory' }, network];
-  const kill: Choice<Act['kind']> = { kind: 'kill', text: 'Kill', means: 'its memory is lost' };
+    ? { kind: 'mend', text: 'Reconnect', means: 'end its network partition' }
+    : { kind: 'cut', text: 'Disconnect', means: 'partition it from the others' };
+  if (state === 'down') return [{ kind: 'start', text: 'Restart', means: 'start with empty memory' }, network];
+  const kill: Choice<Act['kind']> = { kind: 'kill', text: 'Kill', means: 'stop it and erase its memory' };
   if (state === 'paused')
-    return [{ kind: 'resume', text: 'Let it go on', means: 'as if nothing had happened' }, kill, network];
+    return [{ kind: 'resume', text: 'Resume', means: 'continue where it was paused' }, kill, network];
   return [
-    { kind: 'add', text: `Put ${nextOf('add', acts)} into the cart`, means: 'here, for all' },
-    { kind: 'paint', text: `Choose ${nextOf('paint', acts)}`, means: 'one colour, that replaces the one before' },
-    { kind: 'read', text: 'Read', means: 'asks those that keep it' },
+    { kind: 'add', text: `Add ${nextOf('add', acts)} to the cart`, means: 'a write to a set' },
+    { kind: 'paint', text: `Set the colour to ${nextOf('paint', acts)}`, means: 'a write to a register' },
+    { kind: 'read', text: 'Read', means: 'query the replicas' },
     network,
     kill,
-    { kind: 'pause', text: 'Freeze', means: 'it stands still, and does not know' },
+    { kind: 'pause', text: 'Pause', means: 'suspend it without its knowledge' },
   ];
 }

@@ -1,9 +1,9 @@
-/** What the page and its worker say to each other. */
+/** Messages between the CRDT simulation's page and its worker. */
 import type { DataLink } from './link.ts';
-import type { Frame, Sentence } from './run/frame.ts';
+import type { Frame, LogLine } from './run/frame.ts';
 
 export type ToDataWorker =
-  /** Another run takes the place of the one before. The page knows what there was until `knownMs`. */
+  /** Replaces the current run. The page already has the frames up to `knownMs`. */
   | { readonly kind: 'begin'; readonly run: number; readonly link: DataLink; readonly knownMs: number }
   | { readonly kind: 'advance'; readonly untilMs: number };
 
@@ -12,8 +12,8 @@ export type FromDataWorker =
       readonly run: number;
       readonly untilMs: number;
       readonly frames: readonly Frame[];
-      readonly told: readonly Sentence[];
-      /** One after each step, of which the last ends at `untilMs`. */
+      readonly events: readonly LogLine[];
+      /** The digest after each step. The last is the one at `untilMs`. */
       readonly digests: readonly string[];
     }
   | { readonly run: number; readonly error: string };

@@ -1,11 +1,11 @@
 import type { JSX } from 'preact';
 import { HistoryPicture } from '../parts/history-picture.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
+import type { CheckOutcome } from './check.ts';
 import { EXAMPLE } from './example.ts';
-import type { Judged } from './judge.ts';
-import type { Judge, Judging } from './judging.ts';
+import type { CheckState, HistoryChecker } from './history-checker.ts';
 
-export function App({ judge }: { readonly judge: Judge }): JSX.Element {
+export function App({ checker }: { readonly checker: HistoryChecker }): JSX.Element {
   return (
     <>
       <header>
@@ -15,13 +15,13 @@ export function App({ judge }: { readonly judge: Judge }): JSX.Element {
       <main>
         <section class="choose" aria-label="Choose a history">
           <p>
-            A history is what the clients of a system have asked, and what they were answered. Can all these answers be
-            explained by one machine that does one thing after the other? If not, the system has lost something, or told
-            somebody of the past.
+            A history records the requests of a system’s clients and the responses that they got. It is linearizable if
+            a single server, handling one request at a time, could have given the same responses. If not, the system has
+            lost a write or served a stale read.
           </p>
           <p>
             Drop a file here: <code>history.edn</code>, <code>history.json</code>, <code>history.txt</code> or{' '}
-            <code>jepsen.log</code>, of a register or of keys and their values. It does not leave your machine.
+            <code>jepsen.log</code>, from a register or a key-value store. The file is not uploaded.
           </p>
           <p class="ways">
             <label class="button">
@@ -30,24 +30,24 @@ export function App({ judge }: { readonly judge: Judge }): JSX.Element {
                 type="file"
                 class="unseen"
                 onChange={(event) => {
-                  judge.openFirst(event.currentTarget.files);
-                  // The same file again is a choice, too.
+                  checker.openFirst(event.currentTarget.files);
+                  // Reset the input, so that choosing the same file again fires another change event.
                   event.currentTarget.value = '';
                 }}
               />
             </label>
-            <button type="button" onClick={() => judge.open('example.edn', new Blob([EXAMPLE]))}>
+            <button type="button" onClick={() => checker.open('example.edn', new Blob([EXAMPLE]))}>
               Show an example
             </button>
           </p>
         </section>
-        <Result state={judge.state.value} stop={() => judge.stop()} />
+        <Result state={checker.state.value} stop={() => checker.stop()} />
       </main>
     </>
   );
 }
 
-function Result({ state, stop }: { readonly state: Judging; stop(): void }): JSX.Element | null {
+function Result({ state, stop }: { readonly state: CheckState; stop(): void }): JSX.Element | null {
   switch (state.kind) {
     case 'nothing':
       return null;
@@ -77,7 +77,7 @@ function Result({ state, stop }: { readonly state: Judging; stop(): void }): JSX
           <p role="status">
             <strong class={state.judged.verdict}>{VERDICTS[state.judged.verdict]}</strong> {because(state.judged)}{' '}
             <span class="hint">
-              {state.judged.operations} operations on {state.judged.of}, judged in {Math.ceil(state.tookMs)} ms.
+              {state.judged.operations} operations on {state.judged.of}, checked in {Math.ceil(state.tookMs)} ms.
             </span>
           </p>
           <HistoryPicture html={state.judged.html} />
@@ -86,21 +86,21 @@ function Result({ state, stop }: { readonly state: Judging; stop(): void }): JSX
   }
 }
 
-const VERDICTS: Readonly<Record<Judged['verdict'], string>> = {
+const VERDICTS: Readonly<Record<CheckOutcome['verdict'], string>> = {
   linearizable: 'Yes: it is linearizable.',
   illegal: 'No: it is not linearizable.',
   unknown: 'Unknown.',
 };
 
-function because({ verdict, refused }: Judged): string {
-  if (verdict === 'unknown') return 'The search has used up its memory.';
-  if (refused === undefined) return 'The line shows an order that explains all answers.';
+function because({ verdict, refused }: CheckOutcome): string {
+  if (verdict === 'unknown') return 'The search ran out of memory.';
+  if (refused === undefined) return 'The line shows an order that explains all responses.';
   return `No order explains ${refused}: it is marked below.`;
 }
 
-function progressOf({ bytes, progress }: Extract<Judging, { kind: 'busy' }>): string {
+function progressOf({ bytes, progress }: Extract<CheckState, { kind: 'busy' }>): string {
   if (progress === undefined) return `Reading ${(bytes / 1e6).toFixed(1)} MB …`;
   const { operations, parts, decided, steps } = progress;
-  const judged = parts === 1 ? '' : ` ${decided} of ${parts} keys are judged.`;
-  return `Looking for an order of ${operations} operations: ${steps.toLocaleString('en')} steps so far.${judged}`;
+  const judged = parts === 1 ? '' : ` ${decided} of ${parts} keys are checked.`;
+  return `Searching for an order of ${operations} operations: ${steps.toLocaleString('en')} steps so far.${judged}`;
 }

@@ -1,4 +1,4 @@
-/** A register that four clients share, as Jepsen writes it down. One of them reads what has been overwritten. */
+/** A Jepsen history of four clients and one register. Client 3 reads a stale value. */
 export const EXAMPLE = `{:process 0, :type :invoke, :f :write, :value 1}
 {:process 0, :type :ok, :f :write, :value 1}
 {:process :nemesis, :type :info, :f :cut-off, :value "n1"}

@@ -1,11 +1,11 @@
 import { render } from 'preact';
 import { App } from './app.tsx';
-import { Judge } from './judging.ts';
+import { HistoryChecker } from './history-checker.ts';
 
-const judge = new Judge();
+const checker = new HistoryChecker();
 addEventListener('dragover', (event) => event.preventDefault());
 addEventListener('drop', (event) => {
   event.preventDefault();
-  judge.openFirst(event.dataTransfer?.files);
+  checker.openFirst(event.dataTransfer?.files);
 });
-render(<App judge={judge} />, document.body);
+render(<App checker={checker} />, document.body);

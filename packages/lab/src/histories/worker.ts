@@ -1,25 +1,31 @@
-/** Judges one history, and tells meanwhile how far it is. It does nothing else, so whoever wants to stop it ends it. */
-import { type Judged, judge, type Progress } from './judge.ts';
+/**
+ * A worker that checks one history and reports its progress. The check is synchronous, so terminate the worker to
+ * cancel it.
+ */
+import { type CheckOutcome, check, type Progress } from './check.ts';
 
-export type FromJudge = { readonly judged: Judged } | { readonly progress: Progress } | { readonly problem: string };
+export type FromChecker =
+  | { readonly judged: CheckOutcome }
+  | { readonly progress: Progress }
+  | { readonly problem: string };
 
-/** Between two reports. */
+/** The minimum interval between progress reports. */
 const REPORT_MS = 200;
 
-const tell = (message: FromJudge): void => postMessage(message);
+const send = (message: FromChecker): void => postMessage(message);
 
 addEventListener('message', ({ data }: MessageEvent<Blob>) => void answer(data));
 
 async function answer(file: Blob): Promise<void> {
   let toldMs = 0;
   try {
-    const judged = judge(await file.text(), (progress) => {
+    const judged = check(await file.text(), (progress) => {
       if (performance.now() - toldMs < REPORT_MS) return;
       toldMs = performance.now();
-      tell({ progress });
+      send({ progress });
     });
-    tell({ judged });
+    send({ judged });
   } catch (error) {
-    tell({ problem: error instanceof Error ? error.message : String(error) });
+    send({ problem: error instanceof Error ? error.message : String(error) });
   }
 }

@@ -1,2 +1,2 @@
-/** The name under which a source file lies beside the page: all of them are in one folder. */
+/** Returns the name under which a source file is published in the site's flat directory. */
 export const codeFileOf = (path: string): string => `code-${path.replace(/^packages\//, '').replaceAll('/', '-')}.txt`;

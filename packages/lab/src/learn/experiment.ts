@@ -1,30 +1,30 @@
-/** What an experiment is: words, a lever, and a function that measures. The page is one frame for all of them. */
+/** The parts of an experiment: its text, its controls, and a function that measures. One page renders them all. */
 
 export interface Question {
   readonly text: string;
-  /** Two to four. Which of them is right is measured. */
+  /** Two to four answers. The measurement decides which is correct. */
   readonly answers: readonly string[];
 }
 
-/** A file whose code has just run. */
+/** A source file that the experiment runs. */
 export interface Source {
   readonly name: string;
-  /** From the root of the repository on. */
+  /** Relative to the repository root. */
   readonly path: string;
 }
 
-export type Lever =
+export type Control =
   | {
       readonly kind: 'range';
       readonly label: string;
       readonly min: number;
       readonly max: number;
       readonly step: number;
-      /** The question is about this value. */
+      /** The initial value, which the question is about. */
       readonly start: number;
       text(value: number): string;
     }
-  /** Its value is the place of the option. */
+  /** A choice's value is the index of the selected option. */
   | { readonly kind: 'choice'; readonly label: string; readonly options: readonly string[]; readonly start: number };
 
 export type Look = 'good' | 'bad' | 'plain' | 'soft';
@@ -32,7 +32,7 @@ export type Look = 'good' | 'bad' | 'plain' | 'soft';
 export interface Bar {
   readonly name: string;
   readonly amount: number;
-  /** What is written at its end. */
+  /** The label at the end of the bar. */
   readonly text: string;
   readonly look: Look;
 }
@@ -49,50 +49,50 @@ export interface Lane {
   readonly marks?: readonly { readonly at: number; readonly look: Look }[];
 }
 
-/** What the colours mean. */
-export type Key = readonly (readonly [look: Look | 'vote', text: string])[];
+/** A legend: the meaning of each colour. */
+export type LegendItems = readonly (readonly [look: Look | 'vote', text: string])[];
 
 export type Picture =
   | { readonly kind: 'bars'; readonly bars: readonly Bar[] }
-  /** One for each, in this order. */
+  /** One dot per item, drawn group by group. */
   | {
       readonly kind: 'dots';
       readonly groups: readonly { readonly count: number; readonly look: Look; readonly text: string }[];
     }
-  /** Each from the top down, as somebody reads them. */
+  /** Ordered lists, side by side. */
   | { readonly kind: 'lists'; readonly lists: readonly List[] }
-  /** Time goes from left to right. */
+  /** Timelines, from left to right. */
   | {
       readonly kind: 'lanes';
       readonly until: number;
       readonly unit: string;
       readonly lanes: readonly Lane[];
-      readonly colours: Key;
+      readonly colours: LegendItems;
     };
 
 export interface Result {
-  /** What was measured, in a sentence or two. It is read out when it changes. */
-  readonly said: string;
-  /** The numbers that matter, with what they count. */
+  /** The measurement in a sentence or two. Screen readers announce it when it changes. */
+  readonly summary: string;
+  /** The key numbers, with their labels. */
   readonly figures: readonly (readonly [value: string, what: string])[];
-  /** The place of the answer that holds here. Without a question: 0. */
+  /** The index of the correct answer for this measurement, or 0 if there is no question. */
   readonly answer: number;
 }
 
-export interface Words {
-  /** For somebody who has never heard of any of this. */
+export interface ExperimentText {
+  /** The setting, written for a beginner. At most 65 words. */
   readonly situation: string;
-  /** Without one it is a trade-off to play with. */
+  /** Absent for a trade-off, which only has controls to explore. */
   readonly question?: Question;
-  /** What to look for when the lever is moved. */
+  /** What to try next with the controls. */
   readonly hint: string;
   readonly why: string;
   readonly sources: readonly Source[];
 }
 
-/** Runs on the page, at once. */
-export interface Trial extends Words {
+/** An experiment that is computed synchronously on the page, without a worker. */
+export interface InstantExperiment extends ExperimentText {
   readonly kind: 'trial';
-  readonly levers: readonly Lever[];
+  readonly controls: readonly Control[];
   run(...values: readonly number[]): Result & { readonly picture: Picture };
 }

@@ -3,9 +3,9 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { PagesMenu } from '../parts/pages-menu.tsx';
+import { InstantView } from './instant-view.tsx';
 import { Overview } from './overview.tsx';
 import { EXPERIMENTS, isExperiment, STEPS, type Step } from './steps.ts';
-import { TrialPart } from './trial-part.tsx';
 import { tried } from './tried.ts';
 
 export function LearnApp({ open }: { readonly open: Signal<Step | undefined> }): JSX.Element {
@@ -21,7 +21,7 @@ export function LearnApp({ open }: { readonly open: Signal<Step | undefined> }):
   );
 }
 
-/** One step of the way: what it is about, and the way on. */
+/** Shows one experiment, with links to the previous and the next. */
 function OpenStep({ step }: { readonly step: Step }): JSX.Element {
   const loaded = useSignal<(() => JSX.Element) | undefined>(undefined);
   const problem = useSignal<string | undefined>(undefined);
@@ -54,33 +54,33 @@ function OpenStep({ step }: { readonly step: Step }): JSX.Element {
         </p>
       )}
       {Content !== undefined && <Content />}
-      <Ways step={step} />
+      <StepLinks step={step} />
     </main>
   );
 }
 
-/** Loads what the step runs, and the part of the page that it needs. */
+/** Loads an experiment's code and the component that renders its kind. */
 async function contentOf(step: Step): Promise<() => JSX.Element> {
   const { experiment } = await step.load();
   switch (experiment.kind) {
     case 'trial':
-      return () => <TrialPart trial={experiment} />;
+      return () => <InstantView experiment={experiment} />;
     case 'cluster': {
-      const { ClusterPart } = await import('./cluster/cluster-part.tsx');
-      return () => <ClusterPart trial={experiment} />;
+      const { ClusterView } = await import('./cluster/cluster-view.tsx');
+      return () => <ClusterView experiment={experiment} />;
     }
     case 'data': {
-      const { DataPart } = await import('./data/data-part.tsx');
-      return () => <DataPart trial={experiment} />;
+      const { DataView } = await import('./data/data-view.tsx');
+      return () => <DataView experiment={experiment} />;
     }
     case 'rules': {
-      const { RulesPart } = await import('./rules/rules-part.tsx');
-      return () => <RulesPart trial={experiment} />;
+      const { RulesView } = await import('./rules/rules-view.tsx');
+      return () => <RulesView experiment={experiment} />;
     }
   }
 }
 
-function Ways({ step }: { readonly step: Step }): JSX.Element {
+function StepLinks({ step }: { readonly step: Step }): JSX.Element {
   const at = STEPS.indexOf(step);
   const [before, after] = [STEPS[at - 1], STEPS[at + 1]];
   return (
@@ -89,7 +89,7 @@ function Ways({ step }: { readonly step: Step }): JSX.Element {
       {after === undefined ? (
         <a href="#all">All experiments</a>
       ) : (
-        // It calls for a click once there is nothing left to be seen first.
+        // The link is highlighted once the user has seen this experiment's result.
         <a class={tried.value.includes(step.id) ? 'next' : undefined} href={`#${after.id}`}>
           Next: {after.title}
         </a>

@@ -8,7 +8,7 @@ addEventListener('hashchange', () => {
   open.value = stepIn(location.hash);
 });
 effect(() => {
-  document.title = `${open.value?.title ?? 'Learn'} · Quorate lab`;
+  document.title = `${open.value?.title ?? 'Experiments'} · Quorate lab`;
 });
 
 render(<LearnApp open={open} />, document.body);

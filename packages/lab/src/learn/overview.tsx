@@ -6,27 +6,27 @@ const PARTS: readonly { readonly part: Step['part']; readonly title: string; rea
   {
     part: 'experiments',
     title: 'Experiments',
-    about: 'From a silent machine to the rules that keep a cluster together. Best in this order.',
+    about: 'From failure detection to the safety rules of Raft. Best taken in order.',
   },
   {
     part: 'fallacies',
-    title: 'Eight things that are not true',
-    about: 'What everybody believes who writes a program for a network for the first time.',
+    title: 'The eight fallacies of distributed computing',
+    about: 'False assumptions that programmers commonly make about networks.',
   },
   {
     part: 'data',
-    title: 'Data without a leader',
-    about: 'Processes of one application share what they know. Each may write at any time, and nobody decides.',
+    title: 'Leaderless replication',
+    about: 'Processes share data without a leader, and each accepts writes at any time.',
   },
 ];
 
 export function Overview(): JSX.Element {
   return (
     <main class="overview">
-      <h2>Why do distributed systems fail, and why do they not?</h2>
+      <h2>How distributed systems fail, and how they survive</h2>
       <p class="lead">
-        Guess first, then move one thing and see what it does. The code that runs in production runs here in your
-        browser, and is measured while you watch. Each experiment takes a few minutes.
+        Make a guess, then change one setting and see what happens. Quorate’s production code runs in your browser and
+        is measured as you watch. Each experiment takes a few minutes.
       </p>
       {PARTS.filter(({ part }) => STEPS.some((step) => step.part === part)).map(({ part, title, about }) => (
         <section key={part}>

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { codeFileOf } from './code-file.ts';
 import type { Source } from './experiment.ts';
 
-/** The code that has just run: a copy lies beside the page. */
+/** Links to the source files that the experiment runs. The build copies them into the site. */
 export function SourceLinks({ sources }: { readonly sources: readonly Source[] }): JSX.Element {
   return (
     <div class="sources">

@@ -1,14 +1,14 @@
-/** All steps of the way, in their order. Their code is loaded when they are opened. */
+/** The experiments, in order. Each one's code is loaded when it is opened. */
 
-import type { ClusterTrial } from './cluster/cluster-trial.ts';
-import type { DataTrial } from './data/data-trial.ts';
-import type { Trial } from './experiment.ts';
-import type { RulesTrial } from './rules/rules-trial.ts';
+import type { ClusterExperiment } from './cluster/cluster-experiment.ts';
+import type { DataExperiment } from './data/data-experiment.ts';
+import type { InstantExperiment } from './experiment.ts';
+import type { RulesExperiment } from './rules/rules-experiment.ts';
 
-export type Experiment = Trial | ClusterTrial | DataTrial | RulesTrial;
+export type Experiment = InstantExperiment | ClusterExperiment | DataExperiment | RulesExperiment;
 
 export interface Step {
-  /** What the address has behind its `#`: a number for an experiment, a word for a trade-off between them. */
+  /** The URL fragment: a number for an experiment, or a word for a trade-off. */
   readonly id: string;
   readonly title: string;
   readonly part: 'experiments' | 'fallacies' | 'data';
@@ -21,22 +21,22 @@ const part = (name: Step['part'], ...steps: readonly Omit<Step, 'part'>[]): read
 export const STEPS: readonly Step[] = [
   ...part(
     'experiments',
-    { id: '1', title: 'Dead or slow?', load: () => import('./steps/dead-or-slow.ts') },
-    { id: 'timeouts', title: 'Signs of life, and patience', load: () => import('./steps/trade-timeouts.ts') },
-    { id: '2', title: 'The leader dies. Who is next?', load: () => import('./steps/who-is-next.ts') },
-    { id: '3', title: 'Two of five are gone. Three?', load: () => import('./steps/how-many-may-go.ts') },
-    { id: 'quorums', title: 'Copies, reads and writes', load: () => import('./steps/trade-quorums.ts') },
-    { id: '4', title: 'Saved, and lost?', load: () => import('./steps/acknowledged-and-lost.ts') },
-    { id: '5', title: 'Two leaders at once?', load: () => import('./steps/two-leaders.ts') },
-    { id: '6', title: 'What came first?', load: () => import('./steps/what-came-first.ts') },
-    { id: '7', title: 'Both edited. Who wins?', load: () => import('./steps/both-edited.ts') },
-    { id: '8', title: 'How fast does news reach a hundred?', load: () => import('./steps/news-reaches-all.ts') },
-    { id: '9', title: 'One more cache. What moves?', load: () => import('./steps/one-more-cache.ts') },
-    { id: 'places', title: 'How many places on the ring?', load: () => import('./steps/trade-virtual-nodes.ts') },
-    { id: '10', title: 'Do retries help?', load: () => import('./steps/do-retries-help.ts') },
-    { id: 'retries', title: 'Retries, with a guard', load: () => import('./steps/trade-retries.ts') },
-    { id: '11', title: 'Is a lock enough?', load: () => import('./steps/is-a-lock-enough.ts') },
-    { id: '12', title: 'Take out one rule', load: () => import('./steps/without-a-rule.ts') },
+    { id: '1', title: 'Failure detection: dead or slow?', load: () => import('./steps/failure-detection.ts') },
+    { id: 'timeouts', title: 'Heartbeat interval and timeout', load: () => import('./steps/trade-timeouts.ts') },
+    { id: '2', title: 'Leader election: who takes over?', load: () => import('./steps/leader-election.ts') },
+    { id: '3', title: 'Quorum: how many nodes may fail?', load: () => import('./steps/majority-quorum.ts') },
+    { id: 'quorums', title: 'Read and write quorums', load: () => import('./steps/trade-quorums.ts') },
+    { id: '4', title: 'Replication: acknowledged, then lost?', load: () => import('./steps/replication-modes.ts') },
+    { id: '5', title: 'Split brain: two leaders at once?', load: () => import('./steps/split-brain.ts') },
+    { id: '6', title: 'Logical clocks: what came first?', load: () => import('./steps/logical-clocks.ts') },
+    { id: '7', title: 'Conflicting edits: who wins?', load: () => import('./steps/conflicting-edits.ts') },
+    { id: '8', title: 'Gossip: how fast does news spread?', load: () => import('./steps/gossip.ts') },
+    { id: '9', title: 'Consistent hashing: what moves?', load: () => import('./steps/consistent-hashing.ts') },
+    { id: 'places', title: 'Virtual nodes on a hash ring', load: () => import('./steps/trade-virtual-nodes.ts') },
+    { id: '10', title: 'Retry storms: do retries help?', load: () => import('./steps/retry-storm.ts') },
+    { id: 'retries', title: 'Retry budgets and circuit breakers', load: () => import('./steps/trade-retries.ts') },
+    { id: '11', title: 'Fencing tokens: is a lock enough?', load: () => import('./steps/fencing-tokens.ts') },
+    { id: '12', title: 'Raft safety: disable one rule', load: () => import('./steps/raft-safety-rules.ts') },
   ),
   ...part(
     'fallacies',
@@ -47,14 +47,14 @@ export const STEPS: readonly Step[] = [
     { id: '17', title: '“Topology does not change”', load: () => import('./steps/topology-does-not-change.ts') },
     { id: '18', title: '“There is one administrator”', load: () => import('./steps/one-administrator.ts') },
     { id: '19', title: '“Transport cost is zero”', load: () => import('./steps/transport-is-free.ts') },
-    { id: '20', title: '“The network is homogeneous”', load: () => import('./steps/all-alike.ts') },
+    { id: '20', title: '“The network is homogeneous”', load: () => import('./steps/network-is-homogeneous.ts') },
   ),
   ...part(
     'data',
-    { id: '21', title: 'One more process. What moves?', load: () => import('./steps/one-more-process.ts') },
-    { id: '22', title: 'Two colours at once. Which one?', load: () => import('./steps/two-colours.ts') },
-    { id: '23', title: 'Two of three are away. And the tea?', load: () => import('./steps/kept-for-others.ts') },
-    { id: '24', title: 'Back again. What did it miss?', load: () => import('./steps/who-was-away.ts') },
+    { id: '21', title: 'Rebalancing: a process joins', load: () => import('./steps/rebalancing.ts') },
+    { id: '22', title: 'Concurrent writes: which one wins?', load: () => import('./steps/concurrent-writes.ts') },
+    { id: '23', title: 'Hinted handoff: replicas are down', load: () => import('./steps/hinted-handoff.ts') },
+    { id: '24', title: 'Anti-entropy: catching up', load: () => import('./steps/anti-entropy.ts') },
   ),
 ];
 
@@ -62,7 +62,7 @@ export const isExperiment = ({ id }: Step): boolean => /^\d+$/.test(id);
 
 export const EXPERIMENTS: number = STEPS.filter(isExperiment).length;
 
-/** Undefined: the overview. */
+/** Returns the experiment for a URL fragment, or undefined for the overview. */
 export function stepIn(hash: string): Step | undefined {
   return STEPS.find(({ id }) => id === hash.replace(/^#/, ''));
 }

@@ -2,7 +2,7 @@ import { type Signal, signal } from '@preact/signals';
 
 const KEY = 'learn';
 
-/** The steps whose result has been seen here, by their ids. A browser that keeps nothing forgets them with the page. */
+/** The ids of the experiments whose result the user has seen. Kept in local storage, if it is available. */
 export const tried: Signal<readonly string[]> = signal(read());
 
 export function haveTried(id: string): void {

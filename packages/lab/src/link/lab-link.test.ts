@@ -15,28 +15,28 @@ const LINK: LabLink = {
 };
 
 describe('a link', () => {
-  test('holds a run and an instant, in words that can be read', () => {
+  test('encodes a run and a time in readable form', () => {
     const text = 'seed=0x1f&nodes=3&seconds=5&faults=kill,partition&without=0,4&do=kill.n1@1200,start.n1@4000&at=3100';
     expect(formatLink(LINK)).toBe(text);
     expect(readLink(`#${text}`)).toEqual(LINK);
   });
 
-  test('leaves out what is as it would be anyway', () => {
+  test('omits default values', () => {
     expect(readLink('')).toEqual(DEFAULT_LINK);
     expect(formatLink(DEFAULT_LINK)).toBe('seed=1&nodes=5');
   });
 
-  test.each(['all', 'none'])('calls %s faults by that name', (faults) => {
+  test.each(['all', 'none'])('abbreviates the fault families as %s', (faults) => {
     const text = `seed=1&nodes=3&faults=${faults}`;
     expect(formatLink(readLink(text))).toBe(text);
   });
 
-  test.each(['without-rule', 'with-rule'])('says that it is aimed at a rule, and %s', (field) => {
+  test.each(['without-rule', 'with-rule'])('round-trips the field %s', (field) => {
     const text = `seed=1&nodes=3&${field}=vote-twice`;
     expect(formatLink(readLink(text))).toBe(text);
   });
 
-  test('keeps what was done in order', () => {
+  test('sorts interventions by time', () => {
     const { interventions } = readLink('do=start.n1@300,kill.n1@200');
     expect(interventions.map(({ kind }) => kind)).toEqual(['kill', 'start']);
   });
@@ -50,10 +50,10 @@ describe('a link', () => {
     ['do=kill.n6@1', 'do has "kill.n6@1"; expected something like kill.n1@1200'],
     ['do=kick.n1@1', 'do has "kick.n1@1"'],
     ['without-rule=golden', 'without-rule must be one of vote-twice, '],
-    ['without=rain', 'without must be places of faults, as 0,4, but is "rain"'],
+    ['without=rain', 'without must be a list of fault indexes such as 0,4, but is "rain"'],
     ['at=yesterday', 'at must be a number of milliseconds, but is "yesterday"'],
-    ['sede=1', 'sede is not known'],
-  ])('%s is refused with a reason', (text, reason) => {
-    expect(() => readLink(text)).toThrow(`the link cannot be opened: ${reason}`);
+    ['sede=1', 'sede is not a known field'],
+  ])('%s is rejected with a reason', (text, reason) => {
+    expect(() => readLink(text)).toThrow(`invalid lab link: ${reason}`);
   });
 });

@@ -1,29 +1,33 @@
 /**
- * A run, and an instant of it, as the part of an address behind its `#`. It holds all that the run follows from, so that whoever opens it sees the same:
+ * A run of the Raft simulation and a time in it, as encoded in the URL fragment. It determines the whole run, so
+ * everyone who opens the link sees the same:
  *
  *     #seed=7&nodes=5&do=kill.n1@1200,start.n1@4000&at=3100
  *
- * With `faults` (families, as `quorate sim core --faults` takes them) it is a run of `quorate sim core`; without, a quiet cluster that waits for what is done
- * to it.
+ * With `faults`, it is a run of `quorate sim core --faults`. Without, the cluster is healthy until the user injects a
+ * fault.
  */
 import { INTERVENTIONS, type Intervention } from '@quorate/scenarios/core';
 import { FAULT_FAMILIES, type FaultFamily } from '@quorate/sim/nemesis';
-import { RULE_NAMES, type RuleName } from './taken-out.ts';
+import { RULE_NAMES, type RuleName } from './raft-rules.ts';
 
 export interface LabLink {
   readonly seed: string;
   readonly nodes: number;
-  /** Simulated time until everything is healed and judged. */
+  /** Simulated seconds until all faults are healed and the run is checked. */
   readonly seconds: number;
-  /** Undefined: a quiet cluster. */
+  /** The families of random faults, or undefined for a healthy cluster with a light load. */
   readonly families: readonly FaultFamily[] | undefined;
-  /** Of the faults that the seed draws, those that are left out, by their places. */
+  /** The indexes of the seed's faults to skip. */
   readonly without: readonly number[];
-  /** In order of their instants. */
+  /** The faults that the user injected, sorted by time. */
   readonly interventions: readonly Intervention[];
-  /** The instant that is looked at. */
+  /** The simulated time to show. */
   readonly atMs: number;
-  /** A run that is aimed at this rule of Raft, with the rule or without it. Its seed draws the faults, and `seconds` and `nodes` are its own. */
+  /**
+   * Selects the fault scenario that targets one of Raft's safety rules. `isOut` disables the rule. The scenario sets
+   * its own duration and number of nodes.
+   */
   readonly rule?: { readonly name: RuleName; readonly isOut: boolean };
 }
 
@@ -43,7 +47,7 @@ const INTERVENTIONS_MAX = 200;
 const SEED = /^(\d{1,20}|0x[0-9a-f]{1,16})$/i;
 const INTERVENTION = /^([a-z]+)\.(n\d+)@(\d+(?:\.\d+)?)$/;
 
-/** Without the `#`. What is as it would be anyway is left out. */
+/** Formats a link as a URL fragment, without the `#`. Optional fields with default values are omitted. */
 export function formatLink(link: LabLink): string {
   const { seed, nodes, seconds, families, without, interventions, atMs, rule } = link;
   const parts = [`seed=${seed}`, `nodes=${nodes}`];
@@ -56,10 +60,14 @@ export function formatLink(link: LabLink): string {
   return parts.join('&');
 }
 
-/** With or without the `#`. Throws `RangeError` that says what cannot be understood. */
+/**
+ * Parses a URL fragment, with or without its `#`.
+ *
+ * @throws RangeError that names the unknown or invalid field.
+ */
 export function readLink(text: string): LabLink {
   const fields = new URLSearchParams(text.replace(/^#/, ''));
-  for (const name of fields.keys()) if (!FIELDS.includes(name)) throw wrong(name, 'is not known');
+  for (const name of fields.keys()) if (!FIELDS.includes(name)) throw wrong(name, 'is not a known field');
   const seed = fields.get('seed') ?? DEFAULT_LINK.seed;
   if (!SEED.test(seed)) throw wrong('seed', `must be a whole number, but is ${JSON.stringify(seed)}`);
   const nodes = numberIn(fields, 'nodes', 1, NODES_MAX);
@@ -117,7 +125,7 @@ function ruleIn(fields: URLSearchParams): LabLink['rule'] {
 function placesIn(text: string): readonly number[] {
   if (text === '') return [];
   if (/^\d{1,5}(,\d{1,5})*$/.test(text)) return text.split(',').map(Number);
-  throw wrong('without', `must be places of faults, as 0,4, but is ${JSON.stringify(text)}`);
+  throw wrong('without', `must be a list of fault indexes such as 0,4, but is ${JSON.stringify(text)}`);
 }
 
 function instantIn(text: string | null): number {
@@ -139,5 +147,5 @@ function interventionsIn(text: string, nodes: number): readonly Intervention[] {
 }
 
 function wrong(name: string, what: string): RangeError {
-  return new RangeError(`the link cannot be opened: ${name} ${what}`);
+  return new RangeError(`invalid lab link: ${name} ${what}`);
 }

@@ -8,11 +8,11 @@ import {
   voterForgets,
 } from '@quorate/scenarios/mutants';
 import type { LabLink } from './lab-link.ts';
-import type { RuleName } from './taken-out.ts';
+import type { RuleName } from './raft-rules.ts';
 
 /**
- * A cluster that can be followed with the eye: machines far enough apart that messages take a while, a client who asks now and then, and nothing that happens
- * by itself. Elections take about as long as the standard settings let them.
+ * A scenario that is easy to watch: visible network latency, one slow client and no random faults. Elections take about
+ * as long as with the default settings.
  */
 const QUIET: Scenario = {
   shape: {
@@ -57,7 +57,10 @@ const QUIET: Scenario = {
   },
 };
 
-/** Not taken from the list of all bugs: their texts have no place in a page. */
+/**
+ * The fault plan for each rule. They are imported directly, so that the source patches of all mutants stay out of the
+ * page's bundle.
+ */
 const AIMED_AT: Readonly<Record<RuleName, (seed: string) => Plan>> = {
   'vote-twice': voterForgets,
   'acknowledge-before-sync': drawn(['crash']),
@@ -66,7 +69,10 @@ const AIMED_AT: Readonly<Record<RuleName, (seed: string) => Plan>> = {
   'stale-lease-read': leaderWakesAlone,
 };
 
-/** What `CoreRun` and `runSeed` take for the run of a link: with them it is the same everywhere, but for a rule that is taken out: that can only the page do. */
+/**
+ * Returns the options for `CoreRun` or `runSeed` that reproduce a link's run. A disabled rule is not reproduced,
+ * because only the page's worker can disable one.
+ */
 export function seedOptionsOf({ seed, nodes, seconds, families, without, interventions, rule }: LabLink): SeedOptions {
   if (rule !== undefined) return { ...AIMED_AT[rule.name](seed), interventions, withoutFaults: without };
   const run = { seed, nodes, seconds, interventions };

@@ -1,12 +1,29 @@
 import type { JSX } from 'preact';
+import { type Term, Terms } from '../parts/terms.tsx';
 import { Controls } from './controls.tsx';
 import { Header } from './header.tsx';
-import type { Looks } from './looks.ts';
 import { Panels } from './panels.tsx';
 import type { Player } from './player.ts';
 import { Ring } from './ring.tsx';
+import type { ViewState } from './view-state.ts';
 
-export function App({ player, looks }: { readonly player: Player; readonly looks: Looks }): JSX.Element {
+const TERMS: readonly Term[] = [
+  'leader',
+  'follower',
+  'candidate',
+  'heartbeat',
+  'election timeout',
+  'pre-vote',
+  'term',
+  'quorum',
+  'log entry',
+  'committed',
+  'network partition',
+  'invariant',
+  'seed',
+];
+
+export function App({ player, viewState }: { readonly player: Player; readonly viewState: ViewState }): JSX.Element {
   return (
     <>
       <Header player={player} />
@@ -16,9 +33,10 @@ export function App({ player, looks }: { readonly player: Player; readonly looks
         </p>
       )}
       <main>
-        <Ring player={player} looks={looks} />
-        <Panels player={player} looks={looks} />
+        <Ring player={player} viewState={viewState} />
+        <Panels player={player} viewState={viewState} />
       </main>
+      <Terms of={TERMS} />
       <Controls player={player} />
     </>
   );

@@ -6,20 +6,20 @@ import { HistoryPicture } from '../parts/history-picture.tsx';
 import { callsAround } from '../record/lanes.ts';
 import type { Broken, Call, Recording } from '../record/recording.ts';
 import type { Player } from './player.ts';
-import { inSeconds } from './when.tsx';
+import { inSeconds } from './seek-button.tsx';
 
 const CALLS_SHOWN = 24;
 const MARKED = '#first-error';
-/** The annotation that is drawn last. */
+/** Selects the last annotation, which marks the violation. */
 const BROKEN = '.note:nth-last-child(1 of .note)';
 
-/** What clients saw around the first broken promise, and which faults there were. A click on an operation shows its instant. */
+/** Draws the client operations and faults around the first violation. Clicking an operation jumps to its time. */
 export function BrokenHistory({ player, broken }: { readonly player: Player; readonly broken: Broken }): JSX.Element {
   const { recording } = player;
   const calls = callsAround(recording.calls, broken.atMs, CALLS_SHOWN);
   const html = useMemo(() => drawn(recording, calls, broken), [recording, broken.violation, recording.isOver]);
   const first = broken.call === undefined ? BROKEN : MARKED;
-  return <HistoryPicture html={html} first={first} choose={(place) => player.lookAt(calls[place]!.begun.atMs)} />;
+  return <HistoryPicture html={html} first={first} choose={(place) => player.seek(calls[place]!.begun.atMs)} />;
 }
 
 function drawn(recording: Recording, calls: readonly Call[], { violation, call, atMs }: Broken): string {
@@ -34,7 +34,7 @@ function drawn(recording: Recording, calls: readonly Call[], { violation, call, 
   return drawOperations({
     operations: calls.map(operationOf),
     marked: call === undefined ? undefined : calls.indexOf(call),
-    annotations: [...faults, { lane: 'broken', text: violation.check, from: atMs }],
+    annotations: [...faults, { lane: 'violation', text: violation.check, from: atMs }],
     describeTime: inSeconds,
   });
 }

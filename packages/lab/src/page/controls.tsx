@@ -1,19 +1,19 @@
 import type { JSX } from 'preact';
 import { STEP_MS } from '../worker/protocol.ts';
 import { type Player, SPEEDS } from './player.ts';
+import { inSeconds } from './seek-button.tsx';
 import { Timeline } from './timeline.tsx';
-import { inSeconds } from './when.tsx';
 
 const NAMES: Readonly<Record<(typeof SPEEDS)[number], string>> = {
   0.02: '50 times slower',
   0.05: '20 times slower',
   0.15: '7 times slower',
-  0.5: 'half as fast',
-  1: 'as fast as life',
+  0.5: 'half speed',
+  1: 'real time',
   4: '4 times faster',
 };
 
-/** Time: it runs, stands, goes from event to event, and can be dragged. */
+/** Playback controls: play, pause, step between events, seek and speed. */
 export function Controls({ player }: { readonly player: Player }): JSX.Element {
   const isPlaying = player.isPlaying.value;
   const nowMs = player.nowMs.value;
@@ -22,14 +22,14 @@ export function Controls({ player }: { readonly player: Player }): JSX.Element {
       <Timeline player={player} />
       <input
         type="range"
-        aria-label="Instant"
+        aria-label="Simulated time"
         aria-valuetext={inSeconds(nowMs)}
         min={0}
         max={player.spanMs}
         step={STEP_MS}
         value={nowMs}
-        onInput={(event) => player.lookAt(Number(event.currentTarget.value))}
-        onChange={() => player.letGo()}
+        onInput={(event) => player.seek(Number(event.currentTarget.value))}
+        onChange={() => player.releaseSlider()}
       />
       <div class="controls">
         <button type="button" class="play" onClick={() => (isPlaying ? player.pause() : player.play())}>

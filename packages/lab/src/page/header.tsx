@@ -2,19 +2,19 @@ import { useComputed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { CopyLink } from '../parts/copy-link.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
-import { Digest, RunFacts } from '../parts/run-facts.tsx';
+import { Digest, RunInfo } from '../parts/run-info.tsx';
 import type { Player } from './player.ts';
 
-/** What is looked at, and how to show it to somebody else. */
+/** The page header, with the run's seed, its digest and a button to copy its link. */
 export function Header({ player }: { readonly player: Player }): JSX.Element {
   const { seed } = player.link.value;
   return (
     <header>
       <h1>Quorate lab</h1>
       <PagesMenu open="index" />
-      <RunFacts seed={seed}>
+      <RunInfo seed={seed}>
         <DigestNow player={player} />
-      </RunFacts>
+      </RunInfo>
       <CopyLink
         hash={() => {
           player.pause();
@@ -26,15 +26,15 @@ export function Header({ player }: { readonly player: Player }): JSX.Element {
   );
 }
 
-/** While nothing new can be written, that is what there is to know. */
+/** Introduces the page, or explains why writes are unavailable while there is no quorum. */
 function What({ player }: { readonly player: Player }): JSX.Element {
-  const obstacle = useComputed(() => player.obstacle).value;
+  const quorumProblem = useComputed(() => player.quorumProblem).value;
   return (
-    <p class={obstacle === undefined ? 'what' : 'what obstacle'}>
-      {obstacle ??
+    <p class={quorumProblem === undefined ? 'what' : 'what obstacle'}>
+      {quorumProblem ??
         (player.names.length === 1
-          ? 'One machine keeps a list of facts. Click it to break it.'
-          : `${player.names.length} machines keep one list of facts. Click one to break it, and see whether the others go on.`)}
+          ? 'One node keeps a log. Click it to inject a fault.'
+          : `${player.names.length} nodes replicate one log with Raft. Click one to inject a fault, and see whether the others continue.`)}
     </p>
   );
 }

@@ -1,12 +1,13 @@
 import type { JSX } from 'preact';
 import { entriesAt, type LogEntry } from '../record/log-view.ts';
 import type { NodeView } from '../record/recording.ts';
-import type { ViewProps } from './looks.ts';
+import type { ViewProps } from './view-state.ts';
 
-/** Places of the log that are shown: the latest. */
+/** How many of the latest log entries are shown. */
 const SHOWN = 9;
+const STATES = { missing: 'missing', written: 'not yet on disk', durable: 'on disk' } as const;
 
-/** What each machine has written down, one below the other: where they differ, something can still be lost. */
+/** Shows the latest log entries of all nodes side by side. */
 export function LogView({ player }: ViewProps): JSX.Element {
   void player.version.value;
   const nowMs = player.shownMs;
@@ -18,13 +19,13 @@ export function LogView({ player }: ViewProps): JSX.Element {
   return (
     <>
       <p class="hint">
-        A fact counts once more than half of the machines have it on their disks. Only what does not count yet can still
-        be lost. The numbers are the terms in which it was written.
+        An entry is committed once a quorum has it on disk. Only uncommitted entries can be lost. Each number is the
+        term in which the entry was written.
       </p>
       <table class="log">
         <thead>
           <tr>
-            <th scope="col">fact</th>
+            <th scope="col">Log entry</th>
             {nodes.map(({ name }) => (
               <th key={name} scope="col">
                 {name}
@@ -40,7 +41,7 @@ export function LogView({ player }: ViewProps): JSX.Element {
           ))}
         </tbody>
       </table>
-      {last === 0 && <p class="hint">Nothing has been written yet.</p>}
+      {last === 0 && <p class="hint">The log is empty.</p>}
     </>
   );
 
@@ -68,22 +69,14 @@ function Fact({
   return (
     <>
       <th scope="row">
-        {latest?.text ?? '…'} <small>{counts ? 'counts' : 'not yet'}</small>
+        {latest?.text ?? '…'} <small>{counts ? 'committed' : 'uncommitted'}</small>
       </th>
       {nodes.map(({ name, seen }, i) => {
         const entry = entries[i];
-        const state =
-          entry === undefined
-            ? 'missing'
-            : index > (seen?.durableIndex ?? 0)
-              ? 'on its way to the disk'
-              : 'on its disk';
+        const state = entry === undefined ? 'missing' : index > (seen?.durableIndex ?? 0) ? 'written' : 'durable';
         return (
-          <td
-            key={name}
-            class={state.startsWith('on its way') ? 'written' : state === 'missing' ? 'missing' : 'durable'}
-          >
-            <span title={`${name}: ${state}${entry === undefined ? '' : `, from term ${entry.term}`}`}>
+          <td key={name} class={state}>
+            <span title={`${name}: ${STATES[state]}${entry === undefined ? '' : `, from term ${entry.term}`}`}>
               {entry === undefined ? '–' : entry.term}
             </span>
           </td>

@@ -3,10 +3,10 @@ import { render } from 'preact';
 import { DEFAULT_LINK, formatLink, type LabLink, readLink } from '../link/lab-link.ts';
 import { keepRun } from '../parts/last-run.ts';
 import { App } from './app.tsx';
-import { Looks } from './looks.ts';
 import { Player } from './player.ts';
+import { ViewState } from './view-state.ts';
 
-/** A link that cannot be understood opens the default, and says so. */
+/** Parses the URL fragment. An invalid one falls back to the default run, with an error to display. */
 function linkOf(hash: string): { readonly link: LabLink; readonly problem: string | undefined } {
   try {
     return { link: readLink(hash), problem: undefined };
@@ -19,24 +19,24 @@ const { link, problem } = linkOf(location.hash);
 const player = new Player(new Worker('worker.js', { type: 'module' }), link);
 player.problem.value = problem;
 
-const looks = new Looks();
+const viewState = new ViewState();
 
-/** By then somebody leads, and there is something to see. */
+/** Playback starts here, when a leader has been elected. */
 const BEGIN_MS = 1500;
-const wantsStillness = matchMedia('(prefers-reduced-motion: reduce)').matches;
-/** A run under faults is opened for what is wrong with it. */
+const prefersReducedMotion = matchMedia('(prefers-reduced-motion: reduce)').matches;
+/** A link with random faults usually comes from a failing test, so run it to the end and open the verdict. */
 function judgeIfUnderFaults({ families, atMs }: LabLink): void {
   if (families === undefined || atMs !== 0) return;
-  looks.panel.value = 'verdict';
-  player.lookAtEnd();
+  viewState.panel.value = 'verdict';
+  player.seekToEnd();
 }
 judgeIfUnderFaults(link);
 if (link.families === undefined && link.atMs === 0) {
-  player.lookAt(BEGIN_MS);
-  if (!wantsStillness) player.play();
+  player.seek(BEGIN_MS);
+  if (!prefersReducedMotion) player.play();
 }
 
-// Whatever is done to a machine is a page of its own in the browser's history: the way back takes it back.
+// Each intervention adds an entry to the browser's history, so that the back button undoes it.
 let shown = link;
 effect(() => {
   const next = player.link.value;
@@ -50,7 +50,7 @@ effect(() => {
 addEventListener('hashchange', () => {
   const opened = linkOf(location.hash);
   shown = opened.link;
-  // A link to an instant shows that instant, also in a tab in which time was going by.
+  // A link to a specific time pauses playback there.
   if (opened.link.atMs !== 0) player.pause();
   player.open(opened.link);
   player.problem.value = opened.problem;
@@ -67,4 +67,4 @@ function frame(nowMs: number): void {
 }
 requestAnimationFrame(frame);
 
-render(<App player={player} looks={looks} />, document.body);
+render(<App player={player} viewState={viewState} />, document.body);

@@ -2,9 +2,9 @@ import type { Intervention } from '@quorate/scenarios/core';
 import type { JSX } from 'preact';
 import { type Choice, ChoiceMenu } from '../parts/choice-menu.tsx';
 import type { NodeView } from '../record/recording.ts';
-import type { Point } from './places.ts';
+import type { Point } from './geometry.ts';
 
-/** What can be done to a machine. */
+/** The menu of faults and repairs for one node. */
 export function Menu({
   node,
   ...menu
@@ -19,19 +19,19 @@ export function Menu({
 
 type Act = Choice<Intervention['kind']>;
 
-const KILL: Act = { kind: 'kill', text: 'Kill', means: 'its process ends at once' };
-const PAUSE: Act = { kind: 'pause', text: 'Freeze', means: 'it stands still, and does not know' };
-const CUT: Act = { kind: 'cut', text: 'Cut off', means: 'the network no longer reaches it' };
+const KILL: Act = { kind: 'kill', text: 'Kill', means: 'stop its process immediately' };
+const PAUSE: Act = { kind: 'pause', text: 'Pause', means: 'suspend it without its knowledge' };
+const CUT: Act = { kind: 'cut', text: 'Disconnect', means: 'partition it from the others' };
 
 function choicesOf({ process, isCutOff }: NodeView): readonly Act[] {
-  const network: Act = isCutOff ? { kind: 'mend', text: 'Connect again', means: 'the network reaches it' } : CUT;
+  const network: Act = isCutOff ? { kind: 'mend', text: 'Reconnect', means: 'end its network partition' } : CUT;
   switch (process) {
     case 'down':
-      return [{ kind: 'start', text: 'Start again', means: 'with what is on its disk' }, network];
+      return [{ kind: 'start', text: 'Restart', means: 'recover from its disk' }, network];
     case 'running':
       return [KILL, PAUSE, network];
     case 'paused':
     case 'asleep':
-      return [{ kind: 'resume', text: 'Let it go on', means: 'as if nothing had happened' }, KILL, network];
+      return [{ kind: 'resume', text: 'Resume', means: 'continue where it was paused' }, KILL, network];
   }
 }

@@ -1,23 +1,26 @@
 import type { SentMessage } from '@quorate/scenarios/core';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import type { Letter } from '../record/recording.ts';
-import { HEIGHT, onTheWay, type Point, shareOfLost, shareOfWay, WIDTH } from './places.ts';
+import type { RecordedMessage } from '../record/recording.ts';
+import { HEIGHT, lostOpacityOf, type Point, pointOnPath, progressOf, WIDTH } from './geometry.ts';
 
 interface Scene {
-  readonly letters: readonly Letter[];
+  readonly messages: readonly RecordedMessage[];
   readonly nowMs: number;
   readonly places: ReadonlyMap<string, Point>;
 }
 
-/** Messages under way. There can be hundreds, and all of them move at each frame: on a canvas that costs a fifth of what it does as elements. */
+/**
+ * Draws the messages in flight. Hundreds may move in each frame, and a canvas does that at a fifth of the cost of SVG
+ * elements.
+ */
 export function Messages(scene: Scene): JSX.Element {
   const canvas = useRef<HTMLCanvasElement>(null);
   const shown = useRef(scene);
   const palette = useRef<Palette>(undefined);
   shown.current = scene;
   const draw = (): void => {
-    // A size can still be told when the picture has been taken away.
+    // The resize observer can still fire after the canvas has been unmounted.
     if (canvas.current !== null && palette.current !== undefined)
       drawOn(canvas.current, palette.current, shown.current);
   };
@@ -27,7 +30,7 @@ export function Messages(scene: Scene): JSX.Element {
     if (element === null) return undefined;
     const look = (): void => {
       palette.current = paletteOf(element);
-      // Setting its size empties it.
+      // Resizing clears the canvas, so redraw it.
       element.width = Math.round(element.clientWidth * devicePixelRatio);
       element.height = Math.round((element.width * HEIGHT) / WIDTH);
       draw();
@@ -50,7 +53,7 @@ type Palette = Readonly<Record<Look | 'inside', string>>;
 const RADIUS: Readonly<Record<Look, number>> = { heartbeat: 5, entries: 8, vote: 8, answer: 5, lost: 5 };
 const OPACITY: Readonly<Record<Look, number>> = { heartbeat: 0.6, entries: 1, vote: 1, answer: 1, lost: 0.7 };
 
-/** Those of the style sheet, in light and in dark. */
+/** Reads the colours from the style sheet, which depend on the colour scheme. */
 function paletteOf(element: Element): Palette {
   const style = getComputedStyle(element);
   const colour = (name: string): string => style.getPropertyValue(name).trim();
@@ -64,17 +67,17 @@ function paletteOf(element: Element): Palette {
   };
 }
 
-function drawOn(canvas: HTMLCanvasElement, palette: Palette, { letters, nowMs, places }: Scene): void {
+function drawOn(canvas: HTMLCanvasElement, palette: Palette, { messages, nowMs, places }: Scene): void {
   const context = canvas.getContext('2d')!;
   const scale = canvas.width / WIDTH;
   context.setTransform(scale, 0, 0, scale, 0, 0);
   context.clearRect(0, 0, WIDTH, HEIGHT);
-  for (const letter of letters) {
-    const { from, to, message } = letter.sent;
+  for (const recorded of messages) {
+    const { from, to, message } = recorded.sent;
     const [start, end] = [places.get(from), places.get(to)];
     if (start === undefined || end === undefined) continue;
-    const { x, y } = onTheWay(start, end, shareOfWay(letter, nowMs));
-    const left = shareOfLost(letter, nowMs);
+    const { x, y } = pointOnPath(start, end, progressOf(recorded, nowMs));
+    const left = lostOpacityOf(recorded, nowMs);
     const sent = lookOf(message);
     const look = left === undefined ? sent : 'lost';
     context.beginPath();

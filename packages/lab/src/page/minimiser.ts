@@ -1,20 +1,20 @@
 import { type Signal, signal } from '@preact/signals';
 import type { LabLink } from '../link/lab-link.ts';
-import type { Fewer, Minimise } from '../worker/protocol.ts';
+import type { Minimise, MinimiseProgress } from '../worker/protocol.ts';
 
 export type Search =
   | { readonly kind: 'idle' }
-  | { readonly kind: 'busy'; readonly fewer: Fewer | undefined }
+  | { readonly kind: 'busy'; readonly fewer: MinimiseProgress | undefined }
   | { readonly kind: 'failed'; readonly problem: string };
 
-type Heard = Fewer | { readonly problem: string };
+type Heard = MinimiseProgress | { readonly problem: string };
 
-/** Looks for the few faults that matter, in a worker of its own: the run that is looked at stays as it is meanwhile. */
+/** Minimises the faults of a failing run in a separate worker, so that the displayed run is not affected. */
 export class Minimiser {
   readonly search: Signal<Search> = signal({ kind: 'idle' });
   #worker: Worker | undefined;
 
-  /** `found` is told the places of all faults that do not matter. */
+  /** Starts the search. `found` receives the indexes of the faults that are not needed for the violation. */
   start(link: LabLink, found: (without: readonly number[]) => void): void {
     this.stop();
     const worker = new Worker('worker.js', { type: 'module' });

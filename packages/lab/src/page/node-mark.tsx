@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
+import { countOf } from '../parts/count-of.ts';
 import type { NodeView } from '../record/recording.ts';
-import { arc, HEIGHT, NODE_RADIUS, type Point, WIDTH } from './places.ts';
+import { arc, HEIGHT, NODE_RADIUS, type Point, WIDTH } from './geometry.ts';
 
-/** The longest that a follower of the quiet cluster waits for a leader. */
-const PATIENCE_MS = 1200;
+/** The longest election timeout in the default scenario, which is drawn as a full circle. */
+const ELECTION_TIMEOUT_MAX_MS = 1200;
 
-/** One machine, as it is drawn. */
+/** Draws one node. */
 export function NodeMark({
   node,
   nowMs,
@@ -21,7 +22,7 @@ export function NodeMark({
   return (
     <g class={`node ${state.look} ${node.isCutOff ? 'cut-off' : ''}`} transform={`translate(${place.x} ${place.y})`}>
       <circle class="body" r={NODE_RADIUS} />
-      <Patience node={node} nowMs={nowMs} />
+      <ElectionTimeout node={node} nowMs={nowMs} />
       <text class="name" y={others.length > 0 ? -10 : -4}>
         {name}
       </text>
@@ -33,14 +34,14 @@ export function NodeMark({
       </text>
       {seen !== undefined && state.look !== 'down' && (
         <text class="term" y={NODE_RADIUS + 20}>
-          term {seen.term} · {seen.lastIndex} facts
+          term {seen.term} · {countOf(seen.lastIndex, 'entry', 'entries')}
         </text>
       )}
     </g>
   );
 }
 
-/** Lies over the drawing: what is pressed, focused and read out. */
+/** A transparent button over a drawn node, for clicks, keyboard focus and screen readers. */
 export function NodeButton({
   node,
   place,
@@ -50,14 +51,14 @@ export function NodeButton({
 }: {
   readonly node: NodeView;
   readonly place: Point;
-  /** What it is at the instant that was asked for is not known yet. */
+  /** True while the node's state at the requested time is still being computed. */
   readonly isComputing?: boolean;
   readonly isChosen: boolean;
   choose(): void;
 }): JSX.Element {
   const { look, text } = stateOf(node);
   const { term = 0, lastIndex = 0 } = node.seen ?? {};
-  const said = `${text}${node.isCutOff ? ', cut off' : ''}, term ${term}, ${lastIndex} facts`;
+  const said = `${text}${node.isCutOff ? ', isolated' : ''}, term ${term}, ${countOf(lastIndex, 'entry', 'entries')}`;
   return (
     <button
       type="button"
@@ -73,11 +74,17 @@ export function NodeButton({
   );
 }
 
-/** How long it will still wait for a sign of a leader before it wants to lead itself. */
-function Patience({ node, nowMs }: { readonly node: NodeView; readonly nowMs: number }): JSX.Element | undefined {
+/** Draws a follower's remaining election timeout as an arc. */
+function ElectionTimeout({
+  node,
+  nowMs,
+}: {
+  readonly node: NodeView;
+  readonly nowMs: number;
+}): JSX.Element | undefined {
   const { seen, process } = node;
   if (process !== 'running' || seen?.role !== 'follower' || seen.timerAtMs === undefined) return undefined;
-  return <path class="patience" d={arc(NODE_RADIUS + 5, (seen.timerAtMs - nowMs) / PATIENCE_MS)} />;
+  return <path class="election-timeout" d={arc(NODE_RADIUS + 5, (seen.timerAtMs - nowMs) / ELECTION_TIMEOUT_MAX_MS)} />;
 }
 
 export interface NodeState {
@@ -85,18 +92,18 @@ export interface NodeState {
   readonly text: string;
 }
 
-export function stateOf({ process, seen, leadsNobody }: NodeView): NodeState {
+export function stateOf({ process, seen, isStaleLeader }: NodeView): NodeState {
   if (process === 'down') return { look: 'down', text: 'down' };
-  if (process !== 'running') return { look: 'paused', text: 'frozen' };
+  if (process !== 'running') return { look: 'paused', text: 'paused' };
   switch (seen?.role) {
     case 'leader':
-      return { look: 'leader', text: leadsNobody ? 'thinks it leads' : 'leads' };
+      return { look: 'leader', text: isStaleLeader ? 'stale leader' : 'leader' };
     case 'candidate':
     case 'pre-candidate':
-      return { look: 'candidate', text: 'wants votes' };
+      return { look: 'candidate', text: 'candidate' };
     case 'follower':
-      return { look: 'follower', text: seen.leader === undefined ? 'waits' : 'follows' };
+      return { look: 'follower', text: 'follower' };
     case undefined:
-      return { look: 'follower', text: 'starts' };
+      return { look: 'follower', text: 'starting' };
   }
 }

@@ -1,30 +1,33 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { DoingsView } from './doings-view.tsx';
-import { Forgotten } from './forgotten.tsx';
+import { ActionsView } from './actions-view.tsx';
+import { Discarded } from './discarded.tsx';
+import { EventsView } from './events-view.tsx';
 import { LogView } from './log-view.tsx';
-import { PANELS, type Panel, type ViewProps } from './looks.ts';
-import { MachineView } from './machine-view.tsx';
-import { StoryView } from './story-view.tsx';
+import { NodePanel } from './node-panel.tsx';
 import { VerdictView } from './verdict-view.tsx';
+import { PANELS, type Panel, type ViewProps } from './view-state.ts';
 
 const TITLES: Readonly<Record<Panel, string>> = {
-  story: 'Story',
-  log: 'Facts',
-  machine: 'Machine',
-  doings: 'Actions',
+  events: 'Events',
+  log: 'Log',
+  node: 'Node',
+  actions: 'Actions',
   verdict: 'Verdict',
 };
 
 const VIEWS: Readonly<Record<Panel, (props: ViewProps) => JSX.Element>> = {
-  story: StoryView,
+  events: EventsView,
   log: LogView,
-  machine: MachineView,
-  doings: DoingsView,
+  node: NodePanel,
+  actions: ActionsView,
   verdict: VerdictView,
 };
 
-/** Many buttons here go away by being pressed. The keyboard then goes on at the open tab, not at the top of the page. */
+/**
+ * Many buttons disappear when pressed. Move the focus to the selected tab then, instead of losing it to the top of the
+ * page.
+ */
 function keepFocus({ target }: Event): void {
   if (!(target instanceof HTMLButtonElement)) return;
   requestAnimationFrame(() => {
@@ -33,16 +36,16 @@ function keepFocus({ target }: Event): void {
   });
 }
 
-/** One of several views of the same instant. */
-export function Panels({ player, looks }: ViewProps): JSX.Element {
+/** Tabs with different views of the current time. */
+export function Panels({ player, viewState }: ViewProps): JSX.Element {
   const tabs = useRef<HTMLDivElement>(null);
   const section = useRef<HTMLElement>(null);
   useEffect(() => section.current?.addEventListener('click', keepFocus), []);
-  const open = looks.panel.value;
+  const open = viewState.panel.value;
   const View = VIEWS[open];
   const move = (by: number): void => {
     const next = PANELS[(PANELS.indexOf(open) + by + PANELS.length) % PANELS.length]!;
-    looks.panel.value = next;
+    viewState.panel.value = next;
     tabs.current?.querySelector<HTMLElement>(`#tab-${next}`)?.focus();
   };
   return (
@@ -71,16 +74,16 @@ export function Panels({ player, looks }: ViewProps): JSX.Element {
             aria-controls="panel"
             tabindex={panel === open ? 0 : -1}
             onClick={() => {
-              looks.panel.value = panel;
+              viewState.panel.value = panel;
             }}
           >
             {TITLES[panel]}
           </button>
         ))}
       </div>
-      <Forgotten player={player} />
-      <div id="panel" class={`panel ${open}`} role="tabpanel" aria-labelledby={`tab-${open}`}>
-        <View player={player} looks={looks} />
+      <Discarded player={player} />
+      <div id="panel" class="panel" role="tabpanel" aria-labelledby={`tab-${open}`}>
+        <View player={player} viewState={viewState} />
       </div>
     </section>
   );

@@ -1,34 +1,36 @@
-/** The time of the page: which run is looked at, at which instant, and how fast it goes by. What is to be seen comes from the worker. */
+/**
+ * Playback state of the Raft simulation: the run, the current time and the speed. A worker computes the observations.
+ */
 
 import { type Signal, signal } from '@preact/signals';
 import type { Intervention } from '@quorate/scenarios/core';
 import { formatLink, type LabLink } from '../link/lab-link.ts';
+import { EventLog, type LogLine } from '../record/event-log.ts';
 import { Recording } from '../record/recording.ts';
-import { type Sentence, Story } from '../record/story.ts';
 import { type FromWorker, STEP_MS, type ToWorker } from '../worker/protocol.ts';
 import { Minimiser } from './minimiser.ts';
 
-/** Simulated milliseconds per millisecond. */
+/** Playback speeds, in simulated milliseconds per real millisecond. */
 export const SPEEDS = [0.02, 0.05, 0.15, 0.5, 1, 4] as const;
-/** So much is computed ahead of what is shown, in real milliseconds. */
+/** How far the worker computes ahead of playback, in real milliseconds. */
 const AHEAD_MS = 600;
-/** What is seen of a run at its beginning. */
+/** The initial length of the timeline. */
 const SPAN_MS = 10_000;
-/** So far the run goes on at once to find the next event. */
+/** How much simulated time is computed at a time while searching for the next event. */
 const SEEK_MS = 1000;
-/** Between two pictures of a run that hurries to its end. */
+/** The interval between redraws while the run is fast-forwarded to its end. */
 const HURRY_MS = 250;
 
-/** What somebody who acted in the past has made undone. */
-export interface Forgotten {
+/** The later actions that were discarded by an action in the past. */
+export interface Discarded {
   readonly acts: readonly Intervention[];
-  /** All that had been done, and from where on it differs. */
+  /** The full list of interventions before the change, and the time from which the new list differs. */
   readonly interventions: readonly Intervention[];
   readonly atMs: number;
-  /** How long there was no leader after the first of these acts. */
+  /** How long the cluster had no leader after the first discarded action. */
   readonly leaderlessMs: number | undefined;
-  /** What had been made undone before that. */
-  readonly before: Forgotten | undefined;
+  /** The previous entry of the undo stack. */
+  readonly before: Discarded | undefined;
 }
 
 export class Player {
@@ -37,15 +39,15 @@ export class Player {
   readonly isPlaying: Signal<boolean> = signal(false);
   readonly speed: Signal<number> = signal(0.15);
   readonly problem: Signal<string | undefined> = signal(undefined);
-  /** Counts what has been added to the recording: whoever draws from it reads this first. */
+  /** Incremented whenever the recording changes. Components read it to subscribe to the recording. */
   readonly version: Signal<number> = signal(0);
-  readonly forgotten: Signal<Forgotten | undefined> = signal(undefined);
+  readonly discarded: Signal<Discarded | undefined> = signal(undefined);
   readonly minimiser: Minimiser = new Minimiser();
   readonly #worker: Worker;
-  /** The furthest instant that has been looked at, or at which something was done. */
+  /** The latest time that has been shown or has an intervention. */
   readonly #reachedMs: Signal<number> = signal(0);
   #recording: Recording = new Recording();
-  #story: Story;
+  #eventLog: EventLog;
   #run = 0;
   #requestedMs = 0;
   #wantsEnd = false;
@@ -56,8 +58,8 @@ export class Player {
     this.#worker = worker;
     this.link = signal(link);
     this.nowMs = signal(link.atMs);
-    this.#story = new Story(namesOf(link));
-    worker.addEventListener('message', ({ data }: MessageEvent<FromWorker>) => this.#hear(data));
+    this.#eventLog = new EventLog(namesOf(link));
+    worker.addEventListener('message', ({ data }: MessageEvent<FromWorker>) => this.#handle(data));
     worker.addEventListener('error', ({ message }) => {
       this.problem.value = `The simulation could not be started: ${message}`;
     });
@@ -68,21 +70,21 @@ export class Player {
     return this.#recording;
   }
 
-  get sentences(): readonly Sentence[] {
-    return this.#story.sentences;
+  get lines(): readonly LogLine[] {
+    return this.#eventLog.lines;
   }
 
-  /** Why nothing new can be written at the instant that is shown. */
-  get obstacle(): string | undefined {
+  /** Why writes are unavailable at the displayed time, or undefined if there is a quorum. */
+  get quorumProblem(): string | undefined {
     void this.version.value;
-    const { sentences, shownMs } = this;
-    const last = sentences.findLast(({ atMs, isMajority }) => isMajority !== undefined && atMs <= shownMs);
+    const { lines, shownMs } = this;
+    const last = lines.findLast(({ atMs, isMajority }) => isMajority !== undefined && atMs <= shownMs);
     return last?.isMajority === false ? last.text : undefined;
   }
 
-  /** How long no majority had a leader, until the first that was elected between these instants. */
+  /** Returns how long the cluster had been without a leader at the first election between these times. */
   leaderlessMs(fromMs: number, toMs: number): number | undefined {
-    return this.sentences.find(({ atMs, leaderlessMs }) => leaderlessMs !== undefined && atMs > fromMs && atMs <= toMs)
+    return this.lines.find(({ atMs, leaderlessMs }) => leaderlessMs !== undefined && atMs > fromMs && atMs <= toMs)
       ?.leaderlessMs;
   }
 
@@ -90,12 +92,12 @@ export class Player {
     return namesOf(this.link.value);
   }
 
-  /** As far as can be looked at: the end of the run once it is known. */
+  /** The latest time that can be shown: the planned duration, or the actual end once the run is over. */
   get endMs(): number {
     return this.#recording.isOver ? this.#recording.untilMs : this.link.value.seconds * 1000;
   }
 
-  /** So much of the run is seen at once: its first ten seconds, and twice as much each time that somebody has come to the end of it. */
+  /** The length of the timeline: ten seconds at first, doubling whenever its end is reached. */
   get spanMs(): number {
     if (this.#recording.isOver) return this.endMs;
     let spanMs = SPAN_MS;
@@ -103,22 +105,22 @@ export class Player {
     return Math.min(spanMs, this.endMs);
   }
 
-  /** Whoever has dragged time to the edge of what is seen sees more from there on. */
-  letGo(): void {
+  /** Call when the slider is released. Extends the timeline if the slider is at its end. */
+  releaseSlider(): void {
     if (this.nowMs.value >= this.spanMs) this.#reachedMs.value = this.nowMs.value + STEP_MS;
   }
 
-  /** The worker has not come so far yet. */
+  /** True while the worker has not reached the current time. */
   get isComputing(): boolean {
     return !this.#recording.isOver && this.nowMs.value > this.#recording.untilMs;
   }
 
-  /** The instant that can be drawn: on the way to one that is still computed, the last that is known. */
+  /** The time to draw: the current time, or the latest computed one while the worker catches up. */
   get shownMs(): number {
     return this.isComputing ? this.#recording.untilMs : this.nowMs.value;
   }
 
-  /** Another run, from its beginning. */
+  /** Replaces the current run. */
   open(link: LabLink): void {
     this.link.value = link;
     this.nowMs.value = link.atMs;
@@ -126,61 +128,64 @@ export class Player {
     this.#begin(new Recording());
   }
 
-  /** Does that now. What was done after this instant is forgotten: from here the run goes another way. */
+  /** Adds an intervention at the current time, and discards any later ones. */
   intervene(kind: Intervention['kind'], node: string): void {
     const atMs = this.#settled();
     const { interventions } = this.link.value;
     const earlier = interventions.filter((each) => each.atMs <= atMs);
     const acts = interventions.slice(earlier.length);
     const leaderlessMs = this.leaderlessMs(acts[0]?.atMs ?? 0, Number.POSITIVE_INFINITY);
-    const before = this.forgotten.value;
+    const before = this.discarded.value;
     this.change([...earlier, { atMs, kind, node }], atMs);
-    if (acts.length > 0) this.forgotten.value = { acts, interventions, atMs, leaderlessMs, before };
-    // It is to be seen, also by those who stand still.
-    if (!this.isPlaying.value) this.lookAt(atMs + STEP_MS);
+    if (acts.length > 0) this.discarded.value = { acts, interventions, atMs, leaderlessMs, before };
+    // Advance one step, so that the effect is visible while paused.
+    if (!this.isPlaying.value) this.seek(atMs + STEP_MS);
   }
 
-  /** Takes back the last act in the past, and offers to take back the one before it. */
+  /** Undoes the last action in the past, and restores the actions that it discarded. */
   undo(): void {
-    const forgotten = this.forgotten.value;
-    if (forgotten === undefined) return;
-    this.change(forgotten.interventions, forgotten.atMs);
-    this.forgotten.value = forgotten.before;
+    const discarded = this.discarded.value;
+    if (discarded === undefined) return;
+    this.change(discarded.interventions, discarded.atMs);
+    this.discarded.value = discarded.before;
   }
 
-  /** The same seed with another list, that differs from `fromMs` on. */
+  /** Reruns the same seed with different interventions. The run must be unchanged before `fromMs`. */
   change(interventions: readonly Intervention[], fromMs: number): void {
     this.link.value = { ...this.link.value, interventions };
     this.#begin(this.#recording.until(fromMs));
   }
 
-  /** The same seed without these of the faults that it draws. All that happens depends on the whole list: it is run from its beginning, and judged again. */
-  leaveOut(without: readonly number[]): void {
+  /**
+   * Reruns the same seed without these random faults. It starts from the beginning, because the whole run depends on
+   * the list of faults.
+   */
+  skipFaults(without: readonly number[]): void {
     this.open({ ...this.link.value, without, atMs: 0 });
-    this.lookAtEnd();
+    this.seekToEnd();
   }
 
-  /** Shows that instant, and stands still. */
-  lookAt(atMs: number): void {
+  /** Pauses and seeks to `atMs`. */
+  seek(atMs: number): void {
     this.isPlaying.value = false;
     this.#wantsNext = false;
-    // A promise breaks between two steps: at the one before nothing is broken yet, and at the next all is repaired.
+    // Do not round the time of a violation, because the violation may not be visible at either neighbouring step.
     const isExact = atMs === this.#recording.broken?.atMs;
     this.nowMs.value = isExact ? atMs : Math.min(this.endMs, Math.max(0, Math.round(atMs / STEP_MS) * STEP_MS));
     this.#request();
   }
 
-  /** Shows what was told last before this instant. */
+  /** Seeks to the previous event. */
   toPrevious(): void {
-    const isBefore = ({ atMs }: Sentence): boolean => stepAfter(atMs) < this.nowMs.value;
-    this.lookAt(stepAfter(this.sentences.findLast(isBefore)?.atMs ?? 0));
+    const isBefore = ({ atMs }: LogLine): boolean => stepAfter(atMs) < this.nowMs.value;
+    this.seek(stepAfter(this.lines.findLast(isBefore)?.atMs ?? 0));
   }
 
-  /** Shows what is told next. Until there is something, the run goes on. */
+  /** Seeks to the next event, computing more of the run if necessary. */
   toNext(): void {
-    const next = this.sentences.find(({ atMs }) => stepAfter(atMs) > this.nowMs.value);
+    const next = this.lines.find(({ atMs }) => stepAfter(atMs) > this.nowMs.value);
     if (next !== undefined || this.#recording.isOver) {
-      this.lookAt(next === undefined ? this.endMs : stepAfter(next.atMs));
+      this.seek(next === undefined ? this.endMs : stepAfter(next.atMs));
       return;
     }
     this.isPlaying.value = false;
@@ -188,8 +193,8 @@ export class Player {
     this.#post({ kind: 'advance', untilMs: this.#recording.untilMs + SEEK_MS });
   }
 
-  /** Lets the run come to its end, and shows what was found: the first broken promise, or else how all went well. */
-  lookAtEnd(): void {
+  /** Runs to the end, then seeks to the first violation or, if there is none, to the end. */
+  seekToEnd(): void {
     this.isPlaying.value = false;
     this.#wantsEnd = true;
     this.#post({ kind: 'advance', untilMs: Number.POSITIVE_INFINITY });
@@ -207,22 +212,22 @@ export class Player {
     this.#settled();
   }
 
-  /** So much real time has gone by. */
+  /** Advances playback by `realMs` of real time. */
   passed(realMs: number): void {
     if (!this.isPlaying.value) return;
     const wantedMs = this.nowMs.value + Math.min(realMs, 100) * this.speed.value;
-    // Where nothing is known yet, time waits.
+    // Do not run ahead of the worker.
     this.nowMs.value = Math.max(this.nowMs.value, Math.min(wantedMs, this.#recording.untilMs));
     if (this.nowMs.value >= this.endMs) this.isPlaying.value = false;
     this.#request();
   }
 
-  /** What an address must say to show this instant of this run. */
+  /** Returns the URL fragment that reproduces this run at the current time. */
   hash(): string {
     return `#${formatLink({ ...this.link.value, atMs: this.stepMs })}`;
   }
 
-  /** The instant of the last step: a digest and a place to intervene are there. */
+  /** The current time, rounded down to a step. Digests and interventions exist only at steps. */
   get stepMs(): number {
     return Math.floor(this.nowMs.value / STEP_MS + 1e-6) * STEP_MS;
   }
@@ -235,20 +240,20 @@ export class Player {
   #showEnd(): void {
     if (!this.#wantsEnd || !this.#recording.isOver) return;
     this.#wantsEnd = false;
-    this.lookAt(stepAfter(this.#recording.broken?.atMs ?? this.endMs));
+    this.seek(stepAfter(this.#recording.broken?.atMs ?? this.endMs));
   }
 
-  /** Begins the run again. What is known of it need not be sent again. */
+  /** Restarts the run in the worker, which does not resend the observations in `known`. */
   #begin(known: Recording): void {
     this.minimiser.stop();
     this.#run += 1;
     this.#requestedMs = 0;
     this.#wantsEnd = false;
     this.#wantsNext = false;
-    this.forgotten.value = undefined;
+    this.discarded.value = undefined;
     this.#recording = known;
-    this.#story = new Story(this.names);
-    for (const observation of known.all) this.#story.hear(observation);
+    this.#eventLog = new EventLog(this.names);
+    for (const observation of known.all) this.#eventLog.handle(observation);
     this.problem.value = undefined;
     this.version.value += 1;
     this.#post({
@@ -273,7 +278,7 @@ export class Player {
     this.#worker.postMessage(message);
   }
 
-  #hear(message: FromWorker): void {
+  #handle(message: FromWorker): void {
     if (message.run !== this.#run) return;
     if ('error' in message) {
       this.problem.value = `The simulation has stopped: ${message.error}`;
@@ -284,10 +289,10 @@ export class Player {
       message.observations,
       message.steps.filter(({ atMs }) => atMs > known),
     );
-    for (const observation of message.observations) this.#story.hear(observation);
+    for (const observation of message.observations) this.#eventLog.handle(observation);
     this.#recording.isOver = message.isOver;
     if (this.#wantsNext) this.toNext();
-    // On the way to the end nobody looks closely, and drawing would hold it up.
+    // Redraw less often while fast-forwarding, because drawing would slow the run down.
     const hurries = this.#wantsEnd && !message.isOver && performance.now() - this.#drawnAtMs < HURRY_MS;
     this.#showEnd();
     if (hurries) return;
@@ -296,7 +301,7 @@ export class Player {
   }
 }
 
-/** The first step at which that is to be seen. */
+/** Rounds up to the first step at which an event is visible. */
 const stepAfter = (atMs: number): number => Math.ceil(atMs / STEP_MS) * STEP_MS;
 
 export function namesOf({ nodes }: LabLink): string[] {

@@ -2,23 +2,23 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 import type { NodeView } from '../record/recording.ts';
-import type { Looks } from './looks.ts';
+import { HEIGHT, type Point, positionsOf, WIDTH } from './geometry.ts';
 import { Menu } from './menu.tsx';
 import { Messages } from './messages.tsx';
 import { NodeButton, NodeMark } from './node-mark.tsx';
-import { HEIGHT, type Point, placesOf, WIDTH } from './places.ts';
 import type { Player } from './player.ts';
-import { inSeconds } from './when.tsx';
+import { inSeconds } from './seek-button.tsx';
+import type { ViewState } from './view-state.ts';
 
-/** The machines, who can reach whom, and what is on its way. A click on a machine offers what can be done to it. */
-export function Ring({ player, looks }: { readonly player: Player; readonly looks: Looks }): JSX.Element {
+/** Draws the nodes, their connections and the messages in flight. Clicking a node opens its menu of actions. */
+export function Ring({ player, viewState }: { readonly player: Player; readonly viewState: ViewState }): JSX.Element {
   void player.version.value;
   const chosen = useSignal<string | undefined>(undefined);
   const marks = useRef<HTMLDivElement>(null);
   const { names, recording } = player;
   const nowMs = player.shownMs;
   const { isComputing } = player;
-  const places = placesOf(names);
+  const places = positionsOf(names);
   const nodes = names.map((name) => recording.nodeAt(name, nowMs, names));
   const chosenNode = nodes.find(({ name }) => name === chosen.value);
   const close = (): void => {
@@ -29,13 +29,13 @@ export function Ring({ player, looks }: { readonly player: Player; readonly look
   return (
     <section class="ring" aria-label="Cluster">
       <div class={isComputing ? 'picture computing' : 'picture'} ref={marks} aria-busy={isComputing}>
-        <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label="Who can reach whom, and what is on its way">
+        <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label="Connections and messages between the nodes">
           <Lines player={player} nodes={nodes} places={places} />
           {nodes.map((node) => (
             <NodeMark key={node.name} node={node} nowMs={nowMs} place={places.get(node.name)!} />
           ))}
         </svg>
-        <Messages letters={recording.underWayAt(nowMs)} nowMs={nowMs} places={places} />
+        <Messages messages={recording.inFlightAt(nowMs)} nowMs={nowMs} places={places} />
         {nodes.map((node) => (
           <NodeButton
             key={node.name}
@@ -45,7 +45,7 @@ export function Ring({ player, looks }: { readonly player: Player; readonly look
             isChosen={node.name === chosen.value}
             choose={() => {
               chosen.value = chosen.value === node.name ? undefined : node.name;
-              looks.machine.value = node.name;
+              viewState.machine.value = node.name;
             }}
           />
         ))}
@@ -67,7 +67,7 @@ export function Ring({ player, looks }: { readonly player: Player; readonly look
   );
 }
 
-/** A line for each two machines that can reach each other; broken where they cannot. */
+/** Draws a line between each pair of nodes, dashed if they cannot reach each other. */
 function Lines({
   player,
   nodes,
@@ -95,12 +95,12 @@ function Lines({
 function Legend(): JSX.Element {
   return (
     <ul class="legend" aria-label="Legend">
-      <li class="heartbeat">“I am still leading”</li>
-      <li class="entries">something new to write down</li>
-      <li class="vote">“vote for me”</li>
-      <li class="answer">an answer</li>
-      <li class="lost">lost, or held up</li>
-      <li class="waiting">patience left before it asks for votes</li>
+      <li class="heartbeat">heartbeat</li>
+      <li class="entries">log entries</li>
+      <li class="vote">vote request</li>
+      <li class="answer">response</li>
+      <li class="lost">lost or delayed</li>
+      <li class="waiting">election timeout</li>
     </ul>
   );
 }

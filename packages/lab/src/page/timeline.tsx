@@ -5,11 +5,11 @@ import type { Player } from './player.ts';
 const WIDTH = 1000;
 const ROW = 10;
 const GAP = 4;
-/** Parts of the run in which calls are counted together. */
+/** The number of intervals into which client requests are grouped. */
 const BUCKETS = 150;
 const BAR_MS_MAX = 1500;
 
-/** What is seen of the run: who led when, who was away, what was done, and how clients fared. */
+/** Draws the run over time: each node's role, the interventions and the clients' latency. */
 export function Timeline({ player }: { readonly player: Player }): JSX.Element {
   const x = (100 * player.nowMs.value) / player.spanMs;
   return (
@@ -24,12 +24,12 @@ export function Timeline({ player }: { readonly player: Player }): JSX.Element {
         class="lanes"
         onPointerDown={(event) => {
           event.currentTarget.setPointerCapture(event.pointerId);
-          player.lookAt(instantOf(event, player.spanMs));
+          player.seek(instantOf(event, player.spanMs));
         }}
         onPointerMove={(event) => {
-          if (event.buttons > 0) player.lookAt(instantOf(event, player.spanMs));
+          if (event.buttons > 0) player.seek(instantOf(event, player.spanMs));
         }}
-        onPointerUp={() => player.letGo()}
+        onPointerUp={() => player.releaseSlider()}
       >
         <Lanes player={player} />
         <div class="later" style={{ left: `${x}%` }} />
@@ -44,14 +44,14 @@ function instantOf(event: { readonly clientX: number; readonly currentTarget: HT
   return ((event.clientX - left) / width) * spanMs;
 }
 
-/** Drawn again when there is more to be seen, not when time goes by. */
+/** A separate component, so that it re-renders only when the recording changes, not on every animation frame. */
 function Lanes({ player }: { readonly player: Player }): JSX.Element {
   void player.version.value;
   const { names, recording, spanMs } = player;
   const x = (atMs: number): number => (WIDTH * atMs) / spanMs;
   const height = (names.length + 1) * (ROW + GAP);
   const led = names.filter((name) => stretchesOf(recording, name, names).some(({ look }) => look === 'leader'));
-  const title = `The run until now: ${led.length === 0 ? 'nobody has' : `${led.join(', ')} ${led.length === 1 ? 'has' : 'have'}`} led`;
+  const title = `Timeline of the run. Leaders so far: ${led.join(', ') || 'none'}`;
   return (
     <svg viewBox={`0 0 ${WIDTH} ${height}`} preserveAspectRatio="none" role="img" aria-label={title}>
       {names.map((name, row) =>

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { HEIGHT, type Point, WIDTH } from '../page/places.ts';
+import { HEIGHT, type Point, WIDTH } from '../page/geometry.ts';
 
 export interface Choice<K extends string> {
   readonly kind: K;

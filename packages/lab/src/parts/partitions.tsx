@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 
 /** The current owners of a partition, and its owners after rebalancing. */
-export interface KeptBy {
+export interface PartitionOwners {
   readonly owners: readonly string[];
   readonly next: readonly string[];
 }
@@ -15,7 +15,7 @@ export function Partitions({
   marked,
 }: {
   readonly names: readonly string[];
-  readonly parts: readonly KeptBy[];
+  readonly parts: readonly PartitionOwners[];
   /** The index of a partition to highlight. */
   readonly marked?: number;
 }): JSX.Element {
@@ -53,13 +53,13 @@ export function Partitions({
   );
 }
 
-const placesWhere = (parts: readonly KeptBy[], holds: (part: KeptBy) => boolean): readonly number[] =>
+const placesWhere = (parts: readonly PartitionOwners[], holds: (part: PartitionOwners) => boolean): readonly number[] =>
   parts.flatMap((part, place) => (holds(part) ? [place] : []));
 
-const keptBy = (name: string, parts: readonly KeptBy[]): readonly number[] =>
+const keptBy = (name: string, parts: readonly PartitionOwners[]): readonly number[] =>
   placesWhere(parts, ({ owners }) => owners.includes(name));
 
-const comingTo = (name: string, parts: readonly KeptBy[]): readonly number[] =>
+const comingTo = (name: string, parts: readonly PartitionOwners[]): readonly number[] =>
   placesWhere(parts, ({ owners, next }) => next.includes(name) && !owners.includes(name));
 
 const pathOf = (places: readonly number[]): string => places.map((at) => `M${at} 0h1v${ROW}h-1z`).join('');

@@ -14,7 +14,7 @@ const DEFINITIONS = {
   'log entry': 'One record in the replicated log. All nodes apply the same entries in the same order.',
   committed: 'A log entry is committed once a quorum has stored it. A committed entry survives any change of leader.',
   'network partition': 'A failure in which nodes keep running but cannot reach each other.',
-  linearizable: 'Every operation appears to take effect at one instant between its request and its response.',
+  invariant: 'A property that must hold in every run, such as “no committed entry is ever lost”.',
   seed: 'The number that decides everything random in a simulation. The same seed and actions give the same run.',
   lag: 'The number of the leader’s log entries that a member has not acknowledged yet.',
   'request rate':
@@ -29,7 +29,7 @@ const DEFINITIONS = {
   replica: 'One of the processes that store a copy of a key.',
   partition: 'A slice of the key space that is assigned to replicas as a unit.',
   CRDT: 'A conflict-free replicated data type. Replicas accept writes independently, and merge to the same result.',
-  gossip: 'Spreading updates by having each process exchange them with a few random peers at regular intervals.',
+
   'hinted handoff': 'A process stores writes for an unreachable replica, and hands them over when the replica returns.',
   'anti-entropy': 'A background comparison of two replicas that copies whatever either one lacks.',
   siblings: 'Values written to one key concurrently. All are kept until a later write replaces them.',

@@ -1,16 +1,19 @@
-import type { Sentence } from './story.ts';
+import type { LogLine } from './event-log.ts';
 
 export interface Folded {
-  /** The first of those that say the same. */
-  readonly sentence: Sentence;
+  /** The first of the identical events. */
+  readonly sentence: LogLine;
   times: number;
 }
 
-/** What is said again and again while nothing else changes, such as who asks for votes in vain, is one line: otherwise it hides why. */
-export function foldRepeats(sentences: readonly Sentence[]): readonly Folded[] {
+/**
+ * Collapses election and client events that repeat while nothing else happens, so that they do not push their cause out
+ * of view.
+ */
+export function foldRepeats(lines: readonly LogLine[]): readonly Folded[] {
   const folded: Folded[] = [];
   const said = new Map<string, Folded>();
-  for (const sentence of sentences) {
+  for (const sentence of lines) {
     if (sentence.about !== 'election' && sentence.about !== 'clients') said.clear();
     const before = said.get(sentence.text);
     if (before !== undefined) {

@@ -1,4 +1,4 @@
-/** A whole run at a glance: what each machine was, and how clients fared. */
+/** Data for the timeline: each node's roles over time, and the clients' latency. */
 import { type Call, type NodeView, type Recording, upTo } from './recording.ts';
 
 export interface Stretch {
@@ -8,7 +8,7 @@ export interface Stretch {
   readonly isCutOff: boolean;
 }
 
-/** One stretch for each time that a machine has changed what it is. */
+/** Returns one interval for each change of a node's role, process state or connectivity. */
 export function stretchesOf(recording: Recording, name: string, names: readonly string[]): readonly Stretch[] {
   const stretches: Stretch[] = [];
   for (const atMs of recording.changesOf(name)) {
@@ -31,11 +31,11 @@ function lookOf({ process, seen }: NodeView): Stretch['look'] {
 export interface Bucket {
   answered: number;
   failed: number;
-  /** Of those that were waiting then: since when the longest has. */
+  /** The highest latency among the requests that ended in this interval. */
   waitedMs: number;
 }
 
-/** Calls by the time at which they ended, in so many equal parts of the run. */
+/** Groups requests by their end time into `count` equal intervals. */
 export function bucketsOf(calls: readonly Call[], endMs: number, count: number): readonly Bucket[] {
   const buckets = Array.from({ length: count }, (): Bucket => ({ answered: 0, failed: 0, waitedMs: 0 }));
   for (const { begun, ended } of calls) {
@@ -48,10 +48,13 @@ export function bucketsOf(calls: readonly Call[], endMs: number, count: number):
   return buckets;
 }
 
-/** Who is answered sooner has not waited. */
+/** Requests faster than this are not drawn as waits. */
 const WAIT_MS = 200;
 
-/** When clients waited, from the question until its answer, or as far as the run is known. Waits that overlap are one. */
+/**
+ * Returns the periods in which slow requests were pending, merging those that overlap. Unfinished requests last until
+ * `untilMs`.
+ */
 export function waitsOf(calls: readonly Call[], untilMs: number): readonly (readonly [fromMs: number, toMs: number])[] {
   const waits: [number, number][] = [];
   for (const { begun, ended } of calls) {
@@ -64,7 +67,7 @@ export function waitsOf(calls: readonly Call[], untilMs: number): readonly (read
   return waits;
 }
 
-/** So many calls before an instant, and some after it, in the order in which they began. */
+/** Returns up to `count` requests that began by `atMs` and `after` later ones, in order of their start. */
 export function callsAround(
   calls: readonly Call[],
   atMs: number,

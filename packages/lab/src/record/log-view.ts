@@ -1,10 +1,10 @@
-/** The logs of all machines as they were at one instant. */
+/** Reconstructs a node's log at a given time. */
 import type { WrittenEntries } from '@quorate/scenarios/core';
 import { upTo } from './recording.ts';
 
 export type LogEntry = WrittenEntries['entries'][number];
 
-/** What stands at `from` to `to` after these writes: each replaces all from its first entry on. */
+/** Returns the entries with indexes `from` to `to` at `atMs`. Each write truncates the log at its first entry. */
 export function entriesAt(
   writes: readonly WrittenEntries[] | undefined,
   atMs: number,

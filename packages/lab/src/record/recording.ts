@@ -1,4 +1,4 @@
-/** What has been seen of a run, by time: any instant of it can be looked at without running anything. */
+/** Indexes a run's observations by time, so that any moment can be shown without running the simulation again. */
 import type { CoreObservation, SeenNode, SentMessage, WrittenEntries } from '@quorate/scenarios/core';
 import type { Step } from '../worker/protocol.ts';
 
@@ -6,11 +6,11 @@ type Of<K extends CoreObservation['kind']> = Extract<CoreObservation, { kind: K 
 
 export type ProcessState = Of<'process'>['state'];
 
-/** A message, and what has become of it as far as is known. */
-export interface Letter {
+/** A message and its fate, as far as it is recorded. */
+export interface RecordedMessage {
   readonly sent: SentMessage;
   endMs: number;
-  /** Undefined while it is under way; a text when it was lost. */
+  /** Undefined while the message is in flight. `lost` holds the reason. */
   fate: 'received' | { readonly lost: string } | undefined;
 }
 
@@ -28,32 +28,32 @@ export interface Broken {
 export interface NodeView {
   readonly name: string;
   readonly process: ProcessState;
-  /** What it last said of itself; undefined before it has. */
+  /** The node's last reported Raft state. Undefined if it has reported none since it started. */
   readonly seen: SeenNode | undefined;
-  /** Nothing reaches it, and nothing leaves it. */
+  /** Whether the node is partitioned from all others in both directions. */
   readonly isCutOff: boolean;
-  /** It calls itself the leader, but is cut off, or others have a later one. */
-  readonly leadsNobody: boolean;
+  /** Whether the node considers itself leader, but is isolated or has been superseded in a later term. */
+  readonly isStaleLeader: boolean;
 }
 
-/** Nothing is under way for longer. */
-const UNDER_WAY_MS_MAX = 3000;
+/** An upper bound on a message's time in flight, which limits the search in `inFlightAt`. */
+const IN_FLIGHT_MS_MAX = 3000;
 
-/** How long a message is seen that does not arrive. */
+/** How long a lost message stays visible. */
 export const LOST_MS = 400;
 
 export class Recording {
   readonly all: CoreObservation[] = [];
   readonly steps: Step[] = [];
-  readonly letters: Letter[] = [];
+  readonly messages: RecordedMessage[] = [];
   readonly calls: Call[] = [];
   isOver = false;
-  readonly #byId = new Map<number, Letter>();
+  readonly #byId = new Map<number, RecordedMessage>();
   readonly #callsById = new Map<number, Call>();
   readonly #nodes = new Map<string, SeenNode[]>();
   readonly #processes = new Map<string, Of<'process'>[]>();
-  /** When each of its lives began: what it said in an earlier one says nothing of it. */
-  readonly #births = new Map<string, { readonly atMs: number }[]>();
+  /** The start times of each node. State that it reported before its latest start is ignored. */
+  readonly #starts = new Map<string, { readonly atMs: number }[]>();
   readonly #links = new Map<string, Of<'link'>[]>();
   readonly #writes = new Map<string, WrittenEntries[]>();
   readonly #disks = new Map<string, Of<'disk'>[]>();
@@ -61,7 +61,7 @@ export class Recording {
   readonly violations: Of<'violation'>[] = [];
   readonly faults: Of<'fault'>[] = [];
 
-  /** As far as it is recorded. */
+  /** The simulated time up to which the run is recorded. */
   get untilMs(): number {
     return this.steps.at(-1)?.atMs ?? 0;
   }
@@ -71,7 +71,10 @@ export class Recording {
     this.steps.push(...steps);
   }
 
-  /** The first promise that was broken, and when: by the answer that broke it, where it is about one, else when it was found. */
+  /**
+   * The first violation. Its time is that of the offending response if there is one, and otherwise that of its
+   * detection.
+   */
   get broken(): Broken | undefined {
     const [violation] = this.violations;
     if (violation === undefined) return undefined;
@@ -79,7 +82,7 @@ export class Recording {
     return { violation, call, atMs: call?.ended?.atMs ?? call?.begun.atMs ?? violation.atMs };
   }
 
-  /** What had happened by that instant, for a run that goes another way from there. */
+  /** Returns a copy that ends at `atMs`, as the start of a run that diverges there. */
   until(atMs: number): Recording {
     const recording = new Recording();
     const steps = this.steps.slice(0, upTo(this.steps, atMs));
@@ -87,31 +90,31 @@ export class Recording {
     return recording;
   }
 
-  /** The digest of everything up to the last step by that instant. Undefined while that is not recorded. */
+  /** Returns the digest at the last step up to `atMs`, or undefined if that is not recorded yet. */
   digestAt(atMs: number): string | undefined {
     return atMs <= this.untilMs || this.isOver ? lastAt(this.steps, atMs)?.digest : undefined;
   }
 
   nodeAt(name: string, atMs: number, names: readonly string[]): NodeView {
-    // All are started at the beginning, also while nothing is recorded yet.
+    // All nodes start at time 0, so a node without a record is running.
     const process = lastAt(this.#processes.get(name), atMs)?.state ?? 'running';
     const others = names.filter((other) => other !== name);
     const isCutOff =
       others.length > 0 &&
       others.every((other) => !this.isOpenAt(name, other, atMs) && !this.isOpenAt(other, name, atMs));
-    const [said, birth] = [lastAt(this.#nodes.get(name), atMs), lastAt(this.#births.get(name), atMs)];
+    const [said, birth] = [lastAt(this.#nodes.get(name), atMs), lastAt(this.#starts.get(name), atMs)];
     const seen = (said?.atMs ?? 0) < (birth?.atMs ?? 0) ? undefined : said;
-    const leadsNobody =
+    const isStaleLeader =
       seen?.role === 'leader' &&
       (isCutOff ||
         others.some((other) => {
           const { term = 0, leader } = lastAt(this.#nodes.get(other), atMs) ?? {};
           return term > seen.term && leader !== undefined;
         }));
-    return { name, process, seen, isCutOff, leadsNobody };
+    return { name, process, seen, isCutOff, isStaleLeader };
   }
 
-  /** What it has written to its log. */
+  /** Returns a node's writes to its log. */
   writesOf(name: string): readonly WrittenEntries[] | undefined {
     return this.#writes.get(name);
   }
@@ -120,7 +123,7 @@ export class Recording {
     return this.#disks.get(name) ?? [];
   }
 
-  /** The instants at which its process, its role or its connections have changed. */
+  /** Returns the times at which a node's process state, role or connectivity changed. */
   changesOf(name: string): readonly number[] {
     return this.#changes.get(name) ?? [];
   }
@@ -129,40 +132,40 @@ export class Recording {
     return lastAt(this.#links.get(`${from} ${to}`), atMs)?.isOpen ?? true;
   }
 
-  /** Those that have been sent by then and have not come to their end. */
-  underWayAt(atMs: number): Letter[] {
-    const found: Letter[] = [];
-    for (let i = upToSent(this.letters, atMs) - 1; i >= 0; i--) {
-      const letter = this.letters[i]!;
-      if (letter.sent.atMs < atMs - UNDER_WAY_MS_MAX) break;
-      if (letter.endMs > atMs) found.push(letter);
+  /** Returns the messages in flight at `atMs`. */
+  inFlightAt(atMs: number): RecordedMessage[] {
+    const found: RecordedMessage[] = [];
+    for (let i = upToSent(this.messages, atMs) - 1; i >= 0; i--) {
+      const recorded = this.messages[i]!;
+      if (recorded.sent.atMs < atMs - IN_FLIGHT_MS_MAX) break;
+      if (recorded.endMs > atMs) found.push(recorded);
     }
     return found;
   }
 
-  /** The last so many that had been sent by then. */
-  lettersBy(atMs: number, count: number): readonly Letter[] {
-    const end = upToSent(this.letters, atMs);
-    return this.letters.slice(Math.max(0, end - count), end);
+  /** Returns the last `count` messages sent by `atMs`. */
+  messagesBy(atMs: number, count: number): readonly RecordedMessage[] {
+    const end = upToSent(this.messages, atMs);
+    return this.messages.slice(Math.max(0, end - count), end);
   }
 
   #add(observation: CoreObservation): void {
     this.all.push(observation);
     switch (observation.kind) {
       case 'sent': {
-        const letter: Letter = { sent: observation, endMs: Number.POSITIVE_INFINITY, fate: undefined };
-        this.letters.push(letter);
-        this.#byId.set(observation.id, letter);
+        const recorded: RecordedMessage = { sent: observation, endMs: Number.POSITIVE_INFINITY, fate: undefined };
+        this.messages.push(recorded);
+        this.#byId.set(observation.id, recorded);
         return;
       }
       case 'received':
       case 'lost': {
-        const letter = this.#byId.get(observation.id);
-        if (letter === undefined) return;
-        // What was never to arrive is seen on its way for a while.
-        letter.endMs =
-          observation.kind === 'received' ? observation.atMs : Math.max(observation.atMs, letter.sent.atMs + LOST_MS);
-        letter.fate = observation.kind === 'received' ? 'received' : { lost: observation.why };
+        const recorded = this.#byId.get(observation.id);
+        if (recorded === undefined) return;
+        // Keep a lost message visible long enough for its animation.
+        recorded.endMs =
+          observation.kind === 'received' ? observation.atMs : Math.max(observation.atMs, recorded.sent.atMs + LOST_MS);
+        recorded.fate = observation.kind === 'received' ? 'received' : { lost: observation.why };
         return;
       }
       case 'call': {
@@ -187,7 +190,7 @@ export class Recording {
           observation.state === 'running' &&
           (this.#processes.get(observation.node)?.at(-1)?.state ?? 'down') === 'down'
         )
-          keep(this.#births, observation.node, { atMs: observation.atMs });
+          keep(this.#starts, observation.node, { atMs: observation.atMs });
         keep(this.#processes, observation.node, observation);
         return;
       case 'link':
@@ -218,7 +221,7 @@ function keep<T>(lists: Map<string, T[]>, key: string, item: T): void {
   else list.push(item);
 }
 
-/** How many of a list in order of time are not later than that. */
+/** Counts the items up to and including `atMs` in a list sorted by time, by binary search. */
 export function upTo(list: readonly { readonly atMs: number }[], atMs: number): number {
   let [low, high] = [0, list.length];
   while (low < high) {
@@ -229,11 +232,11 @@ export function upTo(list: readonly { readonly atMs: number }[], atMs: number): 
   return low;
 }
 
-function upToSent(letters: readonly Letter[], atMs: number): number {
-  let [low, high] = [0, letters.length];
+function upToSent(messages: readonly RecordedMessage[], atMs: number): number {
+  let [low, high] = [0, messages.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (letters[middle]!.sent.atMs <= atMs) low = middle + 1;
+    if (messages[middle]!.sent.atMs <= atMs) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -1,7 +1,10 @@
 import type { WorldOptions } from '@quorate/sim/world';
 
-/** There in the worker's file, where the promises are `QueuedPromise`. */
+/** Defined only in the worker's bundle, where `Promise` is `QueuedPromise`. */
 const DRAIN = (Promise as { readonly drain?: () => void }).drain;
 
-/** There is nobody in a worker who could read a clock, and the stubs are put in place at each step. */
+/**
+ * Simulator options for the worker. The guard against real clocks is off: no other code runs there, and installing its
+ * stubs at every step is slow.
+ */
 export const DRAINED: Pick<WorldOptions, 'drain' | 'guard'> = DRAIN === undefined ? {} : { drain: DRAIN, guard: false };

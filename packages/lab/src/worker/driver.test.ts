@@ -8,7 +8,7 @@ import type { FromWorker, Slice } from './protocol.ts';
 
 const LINK = readLink('seed=3&nodes=3&do=kill.n1@700');
 
-/** Drives a run to that instant, and records it behind what is known already. */
+/** Drives a run to `untilMs`, and appends its observations to `known`. */
 async function recorded(untilMs: number, known = new Recording()): Promise<Recording> {
   const recording = known;
   const before = known.untilMs;
@@ -24,13 +24,13 @@ async function recorded(untilMs: number, known = new Recording()): Promise<Recor
     );
     if (recording.untilMs >= untilMs) arrived();
   });
-  driver.hear({ kind: 'begin', run: 1, link: LINK, known: known.all.length, knownMs: before });
-  driver.hear({ kind: 'advance', untilMs });
+  driver.handle({ kind: 'begin', run: 1, link: LINK, known: known.all.length, knownMs: before });
+  driver.handle({ kind: 'advance', untilMs });
   await reached;
   return recording;
 }
 
-test('the run of a link has, at each step, the digest that it has without a page', async () => {
+test("the worker's digests equal those of a direct run", async () => {
   const recording = await recorded(1500);
   const run = new CoreRun(seedOptionsOf(LINK));
   for (const atMs of [10, 700, 710, 1500]) {
@@ -39,18 +39,18 @@ test('the run of a link has, at each step, the digest that it has without a page
   }
 });
 
-test('of an instant that is not recorded yet no digest is shown', async () => {
+test('there is no digest for a time that is not recorded yet', async () => {
   expect((await recorded(100)).digestAt(110)).toBeUndefined();
 });
 
-test('what the page knows already is not sent again, and goes with the rest', async () => {
+test('a run that continues a known prefix equals a complete run', async () => {
   const whole = await recorded(1200);
   const continued = await recorded(1200, whole.until(500));
   expect(continued.all).toEqual(whole.all);
   expect(continued.steps).toEqual(whole.steps);
 });
 
-test('a recording shows each machine as it was', async () => {
+test("a recording has each node's state at any time", async () => {
   const recording = await recorded(1500);
   const names = ['n1', 'n2', 'n3'];
   const at = (atMs: number): string[] => names.map((name) => recording.nodeAt(name, atMs, names).process);

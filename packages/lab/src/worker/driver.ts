@@ -4,27 +4,30 @@ import { seedOptionsOf } from '../link/seed-options.ts';
 import { DRAINED } from './drained.ts';
 import { type FromWorker, STEP_MS, type Step, type ToWorker } from './protocol.ts';
 
-/** After so much simulated time the page gets what there is. */
+/** Simulated time per batch of observations sent to the page. */
 const SLICE_MS = 200;
-/** Over what the page knows already it hurries in strides of this, so that it still hears when it is to do something else. */
+/**
+ * The part of a run that the page already has is replayed in strides of this length, so that the worker can still be
+ * interrupted.
+ */
 const STRIDE_MS = 2000;
 
-/** Runs what the page asks for, step by step, and tells it what is to be seen. */
+/** Runs the simulation in the worker, step by step, and sends its observations to the page. */
 export class Driver {
-  readonly #tell: (message: FromWorker) => void;
+  readonly #send: (message: FromWorker) => void;
   #current: Driven | undefined;
 
-  constructor(tell: (message: FromWorker) => void) {
-    this.#tell = tell;
+  constructor(send: (message: FromWorker) => void) {
+    this.#send = send;
   }
 
-  hear(message: ToWorker): void {
+  handle(message: ToWorker): void {
     if (message.kind === 'advance') {
       void this.#current?.advance(message.untilMs);
       return;
     }
     this.#current?.abandon();
-    this.#current = new Driven(message, this.#tell);
+    this.#current = new Driven(message, this.#send);
   }
 }
 
@@ -32,7 +35,7 @@ class Driven {
   readonly #number: number;
   readonly #run: CoreRun;
   readonly #knownMs: number;
-  readonly #tell: (message: FromWorker) => void;
+  readonly #send: (message: FromWorker) => void;
   #observations: CoreObservation[] = [];
   #steps: Step[] = [];
   #seen = 0;
@@ -42,10 +45,10 @@ class Driven {
 
   constructor(
     { run, link, known, knownMs }: Extract<ToWorker, { kind: 'begin' }>,
-    tell: (message: FromWorker) => void,
+    send: (message: FromWorker) => void,
   ) {
     this.#number = run;
-    this.#tell = tell;
+    this.#send = send;
     this.#knownMs = knownMs;
     this.#run = new CoreRun({
       ...seedOptionsOf(link),
@@ -68,7 +71,7 @@ class Driven {
     try {
       await this.#go();
     } catch (error) {
-      this.#tell({ run: this.#number, error: error instanceof Error ? error.message : String(error) });
+      this.#send({ run: this.#number, error: error instanceof Error ? error.message : String(error) });
     }
     this.#isBusy = false;
   }
@@ -82,15 +85,15 @@ class Driven {
       }
       await run.advanceTo(run.nowMs + STEP_MS);
       this.#steps.push({ atMs: run.nowMs, digest: run.digest, seen: this.#seen });
-      if (this.#steps.length * STEP_MS >= SLICE_MS || run.isOver || run.nowMs >= this.#untilMs) this.#send();
+      if (this.#steps.length * STEP_MS >= SLICE_MS || run.isOver || run.nowMs >= this.#untilMs) this.#flush();
     }
   }
 
-  #send(): void {
+  #flush(): void {
     if (this.#isAbandoned) return;
     const [observations, steps] = [this.#observations, this.#steps];
     this.#observations = [];
     this.#steps = [];
-    this.#tell({ run: this.#number, observations, steps, isOver: this.#run.isOver });
+    this.#send({ run: this.#number, observations, steps, isOver: this.#run.isOver });
   }
 }

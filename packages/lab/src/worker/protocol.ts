@@ -1,12 +1,12 @@
-/** What the page and its worker say to each other. */
+/** Messages between the Raft simulation's page and its worker. */
 import type { CoreObservation } from '@quorate/scenarios/core';
 import type { LabLink } from '../link/lab-link.ts';
 
-/** The run stands still at multiples of this, where its digest is taken and somebody may intervene. */
+/** The simulation stops at multiples of this to take its digest and to apply interventions. */
 export const STEP_MS = 10;
 
 export type ToWorker =
-  /** Another run takes the place of the one before. The page has what is to be seen until `knownMs` already: its first `known` observations. */
+  /** Replaces the current run. The page already has the first `known` observations, up to `knownMs`. */
   | {
       readonly kind: 'begin';
       readonly run: number;
@@ -16,7 +16,9 @@ export type ToWorker =
     }
   | { readonly kind: 'advance'; readonly untilMs: number };
 
-/** Looks for the few faults without which the run holds. It keeps a worker busy until it has found them: give it one of its own. */
+/**
+ * A request to minimise the faults of a failing run. It occupies the worker until it is done, so use a separate one.
+ */
 export interface Minimise {
   readonly kind: 'minimise';
   readonly link: LabLink;
@@ -25,7 +27,7 @@ export interface Minimise {
 export interface Slice {
   readonly run: number;
   readonly observations: readonly CoreObservation[];
-  /** One for each step that it has come further. */
+  /** The steps completed since the previous slice. */
   readonly steps: readonly Step[];
   readonly isOver: boolean;
 }
@@ -33,18 +35,18 @@ export interface Slice {
 export interface Step {
   readonly atMs: number;
   readonly digest: string;
-  /** Observations since the beginning of the run. */
+  /** The number of observations since the start of the run. */
   readonly seen: number;
 }
 
 export type FromWorker = Slice | { readonly run: number; readonly error: string };
 
-/** What is told of a search for fewer faults. */
-export interface Fewer {
+/** Progress of a fault minimisation. */
+export interface MinimiseProgress {
   readonly runs: number;
-  /** Faults of the shortest list so far that breaks the promise. */
+  /** The number of faults in the smallest failing set so far. */
   readonly left: number;
   readonly of: number;
-  /** When it is over: the places of all others. */
+  /** Set when the search is done: the indexes of the faults that are not needed. */
   readonly without?: readonly number[];
 }

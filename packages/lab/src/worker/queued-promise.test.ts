@@ -8,7 +8,7 @@ type Kind = Pick<typeof Promise, 'resolve' | 'reject' | 'all' | 'race' | 'allSet
   ): Promise<T>;
 };
 
-/** A few promises that follow each other in ways that the numbers decide; says what was called in which order. */
+/** Builds a graph of promises that `numbers` determines, and logs the order of their callbacks. */
 function play(Any: Kind, numbers: readonly number[]): string[] {
   const log: string[] = [];
   const made: Promise<unknown>[] = [Any.resolve(0)];
@@ -49,7 +49,7 @@ function play(Any: Kind, numbers: readonly number[]): string[] {
   return log;
 }
 
-test('reactions come in the order in which the promises of the language have them', async () => {
+test('callbacks run in the same order as with native promises', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.nat(1000), { maxLength: 12 }), async (numbers) => {
       const expected = play(Promise as unknown as Kind, numbers);
@@ -62,7 +62,7 @@ test('reactions come in the order in which the promises of the language have the
   );
 });
 
-test('without a call of drain they come by themselves', async () => {
+test('callbacks also run without a call to drain', async () => {
   const log: string[] = [];
   void QueuedPromise.resolve('a').then((value) => log.push(value));
   await Promise.resolve().then(() => {});

@@ -1,21 +1,25 @@
 /**
- * Promises whose reactions can be carried out at once. A browser empties its own queue only between two tasks, and a simulated run needs that between any two of
- * its events: so in the worker's file these stand in the place of the browser's (see `tools/lab/main.js`), and a run is several times faster. Reactions happen in
- * the order of the standard, else a run would not be the same as elsewhere. A rejection that nobody handles is not reported.
+ * A promise implementation whose callbacks can be run synchronously with `drain`.
+ *
+ * The simulator must run all pending callbacks between any two events, but a browser does so only between tasks. The
+ * worker's bundle therefore replaces `Promise` with this class (see `tools/lab/bundle-worker.js`), which makes a run
+ * several times faster.
+ *
+ * Callbacks run in the standard order, so that runs match those in Node.js. Unhandled rejections are not reported.
  */
 type Reaction = () => void;
 type Settle<T> = (value: T) => void;
 
-/** As it was before a run put a stub in its place. */
+/** Captured at load time, before a simulation can replace it with a stub. */
 const { queueMicrotask: soon } = globalThis;
 const queue: Reaction[] = [];
 let isAwaited = false;
 
-/** Carries out all reactions that are due, and those that follow from them. */
+/** Runs all pending callbacks, including those that they enqueue. */
 export function drain(): void {
   for (let i = 0; i < queue.length; i++) {
     queue[i]!();
-    // Long chains do not keep what is done with.
+    // Release finished callbacks regularly, so that a long chain does not retain them.
     if (i === 1023) {
       queue.splice(0, 1024);
       i = -1;
@@ -24,7 +28,7 @@ export function drain(): void {
   queue.length = 0;
 }
 
-/** What comes from outside of a run waits for nobody. */
+/** Queues a callback. A native microtask drains the queue too, for code that runs outside a simulation. */
 function enqueue(reaction: Reaction): void {
   queue.push(reaction);
   if (isAwaited) return;
@@ -134,7 +138,7 @@ export class QueuedPromise<T> implements PromiseLike<T> {
 
   #resolve(value: unknown): void {
     if (value === this) {
-      this.#settle('rejected', new TypeError('a promise cannot wait for itself'));
+      this.#settle('rejected', new TypeError('a promise cannot be resolved with itself'));
       return;
     }
     if ((typeof value !== 'object' && typeof value !== 'function') || value === null) {
@@ -150,7 +154,7 @@ export class QueuedPromise<T> implements PromiseLike<T> {
     }
   }
 
-  /** Takes on the state of another, whichever it will be. */
+  /** Adopts the eventual state of a thenable. */
   #follow(other: PromiseLike<unknown>, then: PromiseLike<unknown>['then']): void {
     let isOver = false;
     const once = (settle: Settle<unknown>) => (value: unknown) => {
@@ -178,7 +182,7 @@ export class QueuedPromise<T> implements PromiseLike<T> {
   }
 }
 
-/** Waits for one answer to each value, in their order. */
+/** Collects one result per value, in input order. Shared by `all` and `allSettled`. */
 function gather<V, F>(
   values: Iterable<V | PromiseLike<V>>,
   ask: (found: (value: F) => void, each: V | PromiseLike<V>, left: { reject: Settle<unknown> }) => unknown,

@@ -1,4 +1,4 @@
-/** What somebody does to processes that share data, while they run. Plain data: with the seed it is the whole run. */
+/** The user's actions in the CRDT simulation. Together with the seed, they determine the run. */
 
 export const ACTS = ['add', 'paint', 'read', 'kill', 'start', 'pause', 'resume', 'cut', 'mend'] as const;
 
@@ -6,15 +6,17 @@ export interface Act {
   /** Simulated time, a multiple of `STEP_MS`. */
   readonly atMs: number;
   /**
-   * `add`: puts `value` into the cart. `paint`: sets the colour to it. `read`: reads both. `cut`: to the other side of a cut, where all others are that were cut off. `start`: again, or
-   * for the first time.
+   * `add` puts `value` into the cart, `paint` sets the colour to `value`, and `read` reads both.
+   *
+   * `cut` moves the process to the isolated side of the partition, where it can still reach other isolated processes.
+   * `mend` moves it back. `start` restarts a process or adds a new one.
    */
   readonly kind: (typeof ACTS)[number];
   readonly node: string;
   readonly value?: string | undefined;
 }
 
-/** What can be put into the cart, in this order. */
+/** The items that the page adds to the cart, in order. */
 export const GOODS: readonly string[] = ['bread', 'tea', 'milk', 'eggs', 'jam', 'rice', 'salt', 'soap'];
 export const COLOURS: readonly string[] = ['blue', 'red', 'green', 'black', 'white', 'pink'];
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Act } from './acts.ts';
 import { DataRun } from './data-run.ts';
-import { type Frame, PLACE } from './frame.ts';
+import { type Frame, KEY_PARTITION } from './frame.ts';
 
 const acts: readonly Act[] = [
   { atMs: 2000, kind: 'cut', node: 'n1' },
@@ -16,27 +16,30 @@ const acts: readonly Act[] = [
 
 const colours = ({ processes }: Frame): unknown => new Set(processes.flatMap(({ colour }) => colour?.join() ?? []));
 
-test.each([0, 3])('both sides of a cut can write, and meet when it is over: %i copies', async (copies) => {
-  const run = new DataRun({ seed: '1', nodes: 5, copies, acts });
-  const divided = await run.advanceTo(7000);
-  expect(colours(divided.frames.at(-1)!)).toEqual(new Set(['red', 'blue']));
-  const met = await run.advanceTo(9500);
-  const last = met.frames.at(-1)!;
-  const owners = last.parts[PLACE]?.owners ?? last.processes.map(({ name }) => name);
-  expect(owners).toHaveLength(copies || 5);
-  for (const { name, cart, colour } of last.processes)
-    if (owners.includes(name))
-      expect([cart, colour?.toSorted()]).toEqual([
-        ['milk', 'tea'],
-        ['blue', 'red'],
-      ]);
-    else expect([cart, colour]).toEqual([undefined, undefined]);
-  const told = [...divided.told, ...met.told].map(({ text }) => text);
-  expect(told).toContain('n1 puts tea into the cart');
-  expect(told.filter((text) => text.includes('gets what it lacked'))).not.toEqual([]);
-});
+test.each([0, 3])(
+  'both sides of a partition accept writes, and converge after it heals: %i replicas',
+  async (copies) => {
+    const run = new DataRun({ seed: '1', nodes: 5, copies, acts });
+    const divided = await run.advanceTo(7000);
+    expect(colours(divided.frames.at(-1)!)).toEqual(new Set(['red', 'blue']));
+    const met = await run.advanceTo(9500);
+    const last = met.frames.at(-1)!;
+    const owners = last.parts[KEY_PARTITION]?.owners ?? last.processes.map(({ name }) => name);
+    expect(owners).toHaveLength(copies || 5);
+    for (const { name, cart, colour } of last.processes)
+      if (owners.includes(name))
+        expect([cart, colour?.toSorted()]).toEqual([
+          ['milk', 'tea'],
+          ['blue', 'red'],
+        ]);
+      else expect([cart, colour]).toEqual([undefined, undefined]);
+    const events = [...divided.events, ...met.events].map(({ text }) => text);
+    expect(events).toContain('n1 adds tea to the cart');
+    expect(events.filter((text) => text.includes('catches up'))).not.toEqual([]);
+  },
+);
 
-test('a run is the same in other slices, and another with another seed', async () => {
+test('the digest depends on the seed, but not on how the run is sliced', async () => {
   const digests = await Promise.all(
     [
       ['1', [3000]],

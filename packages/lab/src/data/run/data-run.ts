@@ -1,31 +1,32 @@
 /**
- * Processes that share a cart and a colour: the production code, in simulated time. What happens follows from the options alone.
+ * Runs the production leaderless store in simulated time, with one cart and one colour. The options determine the whole
+ * run.
  *
  *     const run = new DataRun({ ...options, acts: [{ atMs: 2000, kind: 'add', node: 'n1', value: 'tea' }] });
- *     for (const frame of await run.advanceTo(3000)) …
+ *     const { frames } = await run.advanceTo(3000);
  */
 import { DataNode } from '@quorate/cluster/store';
 import type { SeedInput } from '@quorate/sim/random';
 import { World, type WorldOptions } from '@quorate/sim/world';
 import type { Act } from './acts.ts';
-import { type Frame, KEY, type Sentence, STEP_MS } from './frame.ts';
-import { frameOf } from './look.ts';
-import { tell } from './tell.ts';
+import { describeChanges } from './describe-changes.ts';
+import { type Frame, KEY, type LogLine, STEP_MS } from './frame.ts';
+import { frameOf } from './snapshot.ts';
 
 export interface DataRunOptions {
   readonly seed: SeedInput;
   readonly nodes: number;
-  /** How many processes keep each key; 0: all of them. */
+  /** The number of replicas of each key, or 0 for all processes. */
   readonly copies: number;
-  /** In order of their instants. */
+  /** Sorted by time. */
   readonly acts: readonly Act[];
   readonly world?: Pick<WorldOptions, 'drain' | 'guard'>;
 }
 
 export interface Advanced {
   readonly frames: readonly Frame[];
-  readonly told: readonly Sentence[];
-  /** One after each step. */
+  readonly events: readonly LogLine[];
+  /** The digest after each step. */
   readonly digests: readonly string[];
 }
 
@@ -36,7 +37,7 @@ export class DataRun {
   readonly #world: World;
   readonly #running: Map<string, DataNode> = new Map();
   readonly #island: Set<string> = new Set();
-  readonly #told: Sentence[] = [];
+  readonly #events: LogLine[] = [];
   #cut: Disposable | undefined;
   #done = 0;
   #last: Frame | undefined;
@@ -51,12 +52,12 @@ export class DataRun {
     return this.#world.nowMs;
   }
 
-  /** Sixteen hex digits that stand for everything that has happened so far. */
+  /** A hash of all events so far, as sixteen hex digits. */
   get digest(): string {
     return this.#world.digest;
   }
 
-  /** Lets everything happen until that instant. Gives what has changed meanwhile, and what there is to say about it. */
+  /** Runs until `atMs`, and returns the new frames, events and digests. */
   async advanceTo(atMs: number): Promise<Advanced> {
     const frames: Frame[] = [];
     const digests: string[] = [];
@@ -71,7 +72,7 @@ export class DataRun {
       if (frame !== undefined) frames.push(frame);
       digests.push(this.digest);
     }
-    return { frames, told: this.#told.splice(0), digests };
+    return { frames, events: this.#events.splice(0), digests };
   }
 
   #look(): Frame | undefined {
@@ -80,7 +81,8 @@ export class DataRun {
     const frame = frameOf(nowMs, this.#world.nodes, this.#running, this.#island);
     if (before !== undefined && isSame(before, frame)) return undefined;
     this.#last = frame;
-    if (before !== undefined) this.#told.push(...tell(before, frame, this.#options.acts.slice(0, this.#done)));
+    if (before !== undefined)
+      this.#events.push(...describeChanges(before, frame, this.#options.acts.slice(0, this.#done)));
     return frame;
   }
 
@@ -139,8 +141,8 @@ export class DataRun {
 
   async #ask({ kind, node: name, value = '' }: Act): Promise<void> {
     const { cart, colour } = this.#stores(this.#running.get(name)!);
-    const say = (text: string, look: Sentence['look'] = 'plain'): void =>
-      void this.#told.push({ atMs: this.nowMs, text: `${name} ${text}`, look });
+    const say = (text: string, look: LogLine['look'] = 'plain'): void =>
+      void this.#events.push({ atMs: this.nowMs, text: `${name} ${text}`, look });
     try {
       if (kind === 'add') await cart.add(KEY, value);
       else if (kind === 'paint') await colour.set(KEY, value);
@@ -148,14 +150,14 @@ export class DataRun {
         const [items, colours] = [await cart.get(KEY), await colour.getAll(KEY)];
         return say(`reads: ${[...items, ...colours].join(', ') || 'nothing'}`);
       }
-      say(kind === 'add' ? `puts ${value} into the cart` : `sets the colour to ${value}`);
+      say(kind === 'add' ? `adds ${value} to the cart` : `sets the colour to ${value}`);
     } catch (error) {
-      say(`is refused: ${(error as Error).message}`, 'bad');
+      say(`fails the request: ${(error as Error).message}`, 'bad');
     }
   }
 }
 
-/** But for the instant. */
+/** Compares two frames, ignoring their times. */
 function isSame(a: Frame, b: Frame): boolean {
   return JSON.stringify({ ...a, atMs: 0 }) === JSON.stringify({ ...b, atMs: 0 });
 }

@@ -1,46 +1,46 @@
-/** What is to be seen of processes that share data, at one instant: plain data, for the page. */
+/** A serialisable snapshot of the CRDT simulation, for the page to draw. */
 import { partitionOf } from '@quorate/patterns/partitioning';
-import type { KeptBy } from '../../parts/partitions.tsx';
+import type { PartitionOwners } from '../../parts/partitions.tsx';
 
-/** The run stands still at multiples of this: there it is looked at, and something can be done. */
+/** The simulation stops at multiples of this to take a snapshot and to apply actions. */
 export const STEP_MS = 50;
 
 export interface SeenProcess {
   readonly name: string;
   readonly state: 'running' | 'paused' | 'down';
-  /** On the smaller side of a cut. */
+  /** Whether the process is on the isolated side of the partition. */
   readonly isCutOff: boolean;
-  /** Those that do not answer it in time. */
+  /** The processes that this one suspects of failure. */
   readonly suspects: readonly string[];
-  /** Those that it takes for dead. */
-  readonly buried: readonly string[];
-  /** What it has of them; undefined when it has nothing of the key. */
+  /** The processes that this one has declared dead. */
+  readonly declaredDead: readonly string[];
+  /** The local copy of the cart, or undefined if the process does not store it. */
   readonly cart: readonly string[] | undefined;
-  /** Several when they were set at once, the latest first. */
+  /** The local copy of the colour. Concurrent writes yield several values, latest first. */
   readonly colour: readonly string[] | undefined;
 }
 
-export interface Sentence {
+export interface LogLine {
   readonly atMs: number;
   readonly text: string;
   readonly look: 'plain' | 'good' | 'bad';
 }
 
-/** There is one whenever something has changed. */
+/** The state at one time. A frame is produced only when something has changed. */
 export interface Frame {
   readonly atMs: number;
   readonly processes: readonly SeenProcess[];
-  /** By partition. None where all processes have all. */
-  readonly parts: readonly KeptBy[];
+  /** The owners of each partition. Empty if every process stores all data. */
+  readonly parts: readonly PartitionOwners[];
 }
 
-/** The one key of both stores. */
+/** The only key, used in both stores. */
 export const KEY = 'ann';
-/** Its partition, for all time. */
-export const PLACE: number = partitionOf(KEY, 128);
+/** The partition of `KEY`. */
+export const KEY_PARTITION: number = partitionOf(KEY, 128);
 
-/** Whether a process has the key for another one, that is to keep it. */
-export function standsIn({ parts }: Frame, { name, cart, colour }: SeenProcess): boolean {
-  const part = parts[PLACE];
+/** Whether a process holds the key as a hint, without being one of its replicas. */
+export function holdsHint({ parts }: Frame, { name, cart, colour }: SeenProcess): boolean {
+  const part = parts[KEY_PARTITION];
   return (cart ?? colour) !== undefined && part !== undefined && ![...part.owners, ...part.next].includes(name);
 }

@@ -1,17 +1,17 @@
-/** What can be counted in the recording of a run. */
+/** Measurements taken from the recording of a run. */
 import type { Call } from '../../record/recording.ts';
-import type { SeenRun } from './cluster-trial.ts';
+import type { SeenRun } from './cluster-experiment.ts';
 
-export interface Reign {
+export interface Leadership {
   readonly name: string;
   readonly fromMs: number;
-  /** The end of the run if it still believed to lead then. */
+  /** The end of the run, if the node was still leader then. */
   readonly toMs: number;
 }
 
-/** Who believed to lead, and how long, in the order in which they began. Whoever stands still goes on believing. */
-export function reignsOf({ recording, names, endsMs }: SeenRun): readonly Reign[] {
-  const reigns: Reign[] = [];
+/** Returns the periods in which each node considered itself leader, by start time. A paused leader still does. */
+export function leadershipsOf({ recording, names, endsMs }: SeenRun): readonly Leadership[] {
+  const leaderships: Leadership[] = [];
   for (const name of names) {
     let fromMs: number | undefined;
     for (const atMs of recording.changesOf(name).filter((at) => at <= endsMs)) {
@@ -19,21 +19,23 @@ export function reignsOf({ recording, names, endsMs }: SeenRun): readonly Reign[
       const leads = process !== 'down' && seen?.role === 'leader';
       if (leads) fromMs ??= atMs;
       else if (fromMs !== undefined) {
-        reigns.push({ name, fromMs, toMs: atMs });
+        leaderships.push({ name, fromMs, toMs: atMs });
         fromMs = undefined;
       }
     }
-    if (fromMs !== undefined) reigns.push({ name, fromMs, toMs: endsMs });
+    if (fromMs !== undefined) leaderships.push({ name, fromMs, toMs: endsMs });
   }
-  return reigns.sort((a, b) => a.fromMs - b.fromMs);
+  return leaderships.sort((a, b) => a.fromMs - b.fromMs);
 }
 
-/** The first who came to lead after the experiment began. */
-export function successorIn(run: SeenRun): Reign | undefined {
-  return reignsOf(run).find(({ fromMs }) => fromMs > run.beginsMs);
+/** Returns the first leadership that began after the experiment did. */
+export function successorIn(run: SeenRun): Leadership | undefined {
+  return leadershipsOf(run).find(({ fromMs }) => fromMs > run.beginsMs);
 }
 
-/** How long the client who waited longest for an answer did so; whoever still waits counts as well. */
+/**
+ * Returns the longest latency of a request that overlaps the experiment, including requests still pending at its end.
+ */
 export function longestWaitMs({ recording, beginsMs, endsMs }: SeenRun): number {
   const waits = recording.calls
     .filter(({ begun }) => begun.atMs < endsMs)
@@ -42,7 +44,7 @@ export function longestWaitMs({ recording, beginsMs, endsMs }: SeenRun): number 
   return Math.max(0, ...waits.map(([from, until]) => until - from));
 }
 
-/** Calls that were answered after an instant. */
+/** Returns the requests that succeeded between `atMs` and the end of the experiment. */
 export function answeredAfter({ recording, endsMs }: SeenRun, atMs: number): readonly Call[] {
   return recording.calls.filter(
     ({ ended }) => ended?.outcome === 'answered' && ended.atMs > atMs && ended.atMs <= endsMs,

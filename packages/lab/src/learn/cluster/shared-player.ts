@@ -3,7 +3,10 @@ import { Player } from '../../page/player.ts';
 
 let shared: Player | undefined;
 
-/** One worker for all experiments, that is warm from the second one on. Whoever asks has it alone until somebody else does. */
+/**
+ * Opens a run in the player that all experiments share, so that the worker is loaded only once. This replaces the
+ * previous run.
+ */
 export function playerFor(link: LabLink): Player {
   if (shared === undefined) shared = new Player(new Worker('worker.js', { type: 'module' }), link);
   else shared.open(link);

@@ -1,14 +1,14 @@
 import { RatelessDecoder, RatelessEncoder, sipKey } from '@quorate/patterns/integrity';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
-import type { Trial } from '../experiment.ts';
+import type { InstantExperiment } from '../experiment.ts';
 
 const ENTRIES = 5000;
-/** Of each entry a digest is compared. */
+/** The size of the hash that represents each entry. */
 const ITEM_BYTES = 16;
 const KEY = sipKey(Uint8Array.from({ length: 16 }, (_, i) => i));
 const SYMBOLS = 8;
 
-/** What must be sent so that the other side knows what it lacks. */
+/** Reconciles two sets that differ in `differ` entries. Returns the bytes sent and the differences found. */
 function compare(differ: number): { readonly bytes: number; readonly found: number } {
   const random = new SeededStream(parseSeed('15'), 'entries');
   const options = { itemBytes: ITEM_BYTES, key: KEY };
@@ -30,23 +30,23 @@ function compare(differ: number): { readonly bytes: number; readonly found: numb
 const size = (bytes: number): string =>
   bytes < 1000 ? `${bytes} bytes` : `${(bytes / 1000).toFixed(bytes < 10_000 ? 1 : 0)} kB`;
 
-export const experiment: Trial = {
+export const experiment: InstantExperiment = {
   kind: 'trial',
   situation:
-    'Two offices keep the same list of 5,000 customers. Every night one sends the whole list to the other, just to be sure. Tonight ten customers are missing over there, and nobody knows which. Short marks of all customers together make 80 kilobytes.',
+    'Two offices keep the same list of 5,000 customers. Every night one sends the whole list to the other, just to be sure. Tonight the other office lacks ten customers, and nobody knows which. The hashes of all customers add up to 80 kilobytes.',
   question: {
     text: 'How much must be sent to find the ten?',
-    answers: ['Marks of all customers: 80 kB', 'Marks of half of them: 40 kB', 'Less than 1 kB'],
+    answers: ['All hashes: 80 kB', 'Half of the hashes: 40 kB', 'Less than 1 kB'],
   },
-  levers: [
+  controls: [
     { kind: 'range', label: 'Missing customers', min: 0, max: 500, step: 10, start: 10, text: (value) => `${value}` },
   ],
-  hint: 'From how many on is it better to send everything?',
+  hint: 'How does the cost grow with the number of differences?',
   run(differ) {
     const all = ENTRIES * ITEM_BYTES;
     const { bytes, found } = compare(differ!);
     return {
-      said: `${size(bytes)} were enough to find all ${found} missing customers; marks of all of them are ${size(all)}.`,
+      summary: `${size(bytes)} were enough to find all ${found} missing customers. Sending every hash takes ${size(all)}.`,
       figures: [
         [size(bytes), 'sent'],
         [`${found}`, 'missing customers found'],
@@ -55,12 +55,12 @@ export const experiment: Trial = {
       picture: {
         kind: 'bars',
         bars: [
-          { name: 'marks of all', amount: all, text: size(all), look: 'plain' },
-          { name: 'what was needed', amount: bytes, text: size(bytes), look: 'good' },
+          { name: 'all hashes', amount: all, text: size(all), look: 'plain' },
+          { name: 'set reconciliation', amount: bytes, text: size(bytes), look: 'good' },
         ],
       },
     };
   },
-  why: 'The marks are added up in many small sums, so that equal entries on both sides cancel out. What is left speaks of the differences alone. The cost follows from how much differs, not from how much there is.',
+  why: 'Set reconciliation combines the hashes into many small sums. When the two sides subtract their sums, the entries that they share cancel out, and only the differences remain. The cost depends on the number of differences, not on the size of the list.',
   sources: [{ name: 'Rateless reconciliation', path: 'packages/patterns/src/integrity/rateless-reconciliation.ts' }],
 };

@@ -1,32 +1,35 @@
-/** A server that can just about do its work, stands still for a moment, and has clients who do not wait for ever. */
+/** Simulates a server that pauses once, and clients that time out and retry. */
 import { Instant } from '@quorate/patterns/base';
 import { Backoff, Circuit, REFUSED, RetryBudget } from '@quorate/patterns/resilience';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import type { Lane, Picture } from '../experiment.ts';
-import { Agenda } from './agenda.ts';
+import { EventQueue } from './event-queue.ts';
 
 export const SECONDS = 30;
 const CALLS_PER_SECOND = 40;
-/** It could answer a hundred a second. */
+/** Service time per request, for a capacity of 100 requests per second. */
 const WORK_MS = 10;
-const PATIENCE_MS = 1000;
-/** So many answers are lost on their way, all day: against these a retry is made. */
+const TIMEOUT_MS = 1000;
+/** The share of responses that the network loses. These are the failures that retries can fix. */
 const LOST = 0.04;
 const PAUSE_AT_MS = 5000;
 
 export type Guard = 'none' | 'budget' | 'breaker';
 
-export interface Day {
-  /** By the second in which a call began: the part that was answered in the end. */
+export interface Outcome {
+  /** For each second, the share of the calls started in it that eventually succeeded. */
   readonly answered: readonly number[];
   readonly calls: number;
-  /** Attempts that reached the server. */
+  /** Attempts that reached the server, including retries. */
   readonly requests: number;
 }
 
-/** Every call is tried so many times, unless the guard says no. Once the server stands still for so long. */
-export function serve(triesMax: number, guard: Guard, pauseMs: number): Day {
-  const agenda = new Agenda();
+/**
+ * Runs the simulation. Each call makes up to `triesMax` attempts if the guard allows, and the server pauses once for
+ * `pauseMs`.
+ */
+export function serve(triesMax: number, guard: Guard, pauseMs: number): Outcome {
+  const events = new EventQueue();
   const random = new SeededStream(parseSeed('10'), 'clients');
   const [backoff, budget, circuit] = [
     new Backoff(),
@@ -37,41 +40,41 @@ export function serve(triesMax: number, guard: Guard, pauseMs: number): Day {
   const begun = Array.from({ length: SECONDS }, () => 0);
   let [requests, freeAtMs] = [0, 0];
 
-  /** When it will be through with this request: it does not know that nobody may wait for the answer any more. */
+  /** Queues a request and returns its latency. The server also processes requests whose client has timed out. */
   const enqueue = (): number => {
     requests += 1;
-    const startMs = Math.max(agenda.nowMs, freeAtMs);
+    const startMs = Math.max(events.nowMs, freeAtMs);
     const goesOnMs = PAUSE_AT_MS + pauseMs;
     freeAtMs = (startMs >= PAUSE_AT_MS && startMs < goesOnMs ? goesOnMs : startMs) + WORK_MS;
-    return freeAtMs - agenda.nowMs;
+    return freeAtMs - events.nowMs;
   };
   const attempt = (second: number, tried: number): void => {
-    const now = Instant.of(agenda.nowMs);
+    const now = Instant.of(events.nowMs);
     const ticket = guard === 'breaker' ? circuit.admit(now) : 0;
     if (ticket === REFUSED) return;
     const tookMs = random.chance(LOST) ? enqueue() + Number.POSITIVE_INFINITY : enqueue();
-    const isInTime = tookMs <= PATIENCE_MS;
-    agenda.after(Math.min(tookMs, PATIENCE_MS), () => {
-      const then = Instant.of(agenda.nowMs);
+    const isInTime = tookMs <= TIMEOUT_MS;
+    events.after(Math.min(tookMs, TIMEOUT_MS), () => {
+      const then = Instant.of(events.nowMs);
       if (guard === 'breaker') circuit.record(ticket, !isInTime, tookMs, then);
       if (isInTime) answered[second]! += 1;
       else if (tried < triesMax && (guard !== 'budget' || budget.withdraw(then)))
-        agenda.after(
+        events.after(
           backoff.delayMs(tried, 0, () => random.float()),
           () => attempt(second, tried + 1),
         );
     });
   };
   const call = (): void => {
-    const second = Math.floor(agenda.nowMs / 1000);
+    const second = Math.floor(events.nowMs / 1000);
     if (second >= SECONDS) return;
     begun[second]! += 1;
-    budget.deposit(Instant.of(agenda.nowMs));
+    budget.deposit(Instant.of(events.nowMs));
     attempt(second, 1);
-    agenda.after(random.exponential(1000 / CALLS_PER_SECOND), call);
+    events.after(random.exponential(1000 / CALLS_PER_SECOND), call);
   };
   call();
-  agenda.runUntil((SECONDS + 10) * 1000);
+  events.runUntil((SECONDS + 10) * 1000);
   return {
     answered: answered.map((count, second) => count / begun[second]!),
     calls: begun.reduce((sum, count) => sum + count, 0),
@@ -79,23 +82,23 @@ export function serve(triesMax: number, guard: Guard, pauseMs: number): Day {
   };
 }
 
-/** Of all calls. */
-export const shareAnswered = ({ answered }: Day): number =>
+/** Returns the success rate, averaged over the seconds of the run. */
+export const shareAnswered = ({ answered }: Outcome): number =>
   answered.reduce((sum, share) => sum + share, 0) / answered.length;
 
 export const percent = (share: number): string => `${Math.round(100 * share)} %`;
 
-/** Seconds in which nearly all calls got an answer, and the others. */
+/** Classifies each second by whether more than 80% of its calls succeeded. */
 export function spansOf({
   answered,
-}: Day): readonly { readonly from: number; readonly to: number; readonly look: 'good' | 'bad' }[] {
+}: Outcome): readonly { readonly from: number; readonly to: number; readonly look: 'good' | 'bad' }[] {
   return answered.map((share, second) => ({ from: second, to: second + 1, look: share > 0.8 ? 'good' : 'bad' }));
 }
 
 export function lanesOf(lanes: readonly Lane[]): Picture {
   const colours = [
-    ['good', 'nearly all get an answer'],
-    ['bad', 'many get none'],
+    ['good', 'most calls succeed'],
+    ['bad', 'many calls fail'],
   ] as const;
   return { kind: 'lanes', until: SECONDS, unit: 's', lanes, colours };
 }

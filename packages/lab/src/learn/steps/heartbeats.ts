@@ -1,12 +1,14 @@
-/** A server that says now and then that it is there, over a network that is sometimes slow, until it dies. */
+/** Simulates a server that sends heartbeats over a network with occasional delays, and then fails. */
 import { Instant } from '@quorate/patterns/base';
 import type { FailureDetector } from '@quorate/patterns/detection';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 
-/** It dies right after its last sign. */
+/** The server fails just after its last heartbeat, at ten minutes. */
 export const DIES_MS = 600_000;
 
-/** When its signs arrive: most at once, some late, and now and then the network holds all of them back for a while. */
+/**
+ * Returns the arrival times of the heartbeats. Most are prompt, but the network sometimes stalls for 0.5 to 4 seconds.
+ */
 export function arrivals(everyMs: number): readonly number[] {
   const [network, trouble] = [
     new SeededStream(parseSeed('13'), 'delays'),
@@ -23,14 +25,14 @@ export function arrivals(everyMs: number): readonly number[] {
   return times;
 }
 
-export interface Watch {
-  /** Times at which the living server was called dead, until it was heard again. */
+export interface Detection {
+  /** False alarms: the periods in which the detector considered the live server dead. */
   readonly mistakes: readonly { readonly from: number; readonly to: number }[];
-  /** From its death until that was noticed. */
+  /** The time from the real failure to its detection. */
   readonly noticedMs: number;
 }
 
-export function watch(detector: FailureDetector, heard: readonly number[]): Watch {
+export function watch(detector: FailureDetector, heard: readonly number[]): Detection {
   const mistakes: { from: number; to: number }[] = [];
   for (const atMs of heard) {
     const now = Instant.of(atMs);

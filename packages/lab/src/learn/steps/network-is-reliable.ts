@@ -1,11 +1,11 @@
 import { Instant } from '@quorate/patterns/base';
 import { IdempotencyKeys } from '@quorate/patterns/transactions';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
-import type { Trial } from '../experiment.ts';
+import type { InstantExperiment } from '../experiment.ts';
 
 const CUSTOMERS = 1000;
 
-/** Everybody pays once, and again until an answer comes. What the bank has booked, without keys and with them. */
+/** Each customer retries one payment until it gets a response. Counts the charges with and without idempotency keys. */
 function pay(lost: number): { readonly booked: number; readonly bookedOnce: number; readonly twice: number } {
   const random = new SeededStream(parseSeed('13'), 'network');
   const keys = new IdempotencyKeys<string>();
@@ -28,36 +28,41 @@ function pay(lost: number): { readonly booked: number; readonly bookedOnce: numb
   return { booked, bookedOnce, twice };
 }
 
-export const experiment: Trial = {
+export const experiment: InstantExperiment = {
   kind: 'trial',
   situation:
-    'A thousand customers pay 5 euros each, with their phones. One message in twenty gets lost on its way: the payment itself, or the answer to it. The phone cannot tell which. Without an answer it sends the payment again.',
+    'A thousand customers each pay 5 euros by phone. One message in twenty is lost: either the payment request or its response. The phone cannot tell which. If it gets no response, it retries the payment.',
   question: {
     text: 'How many customers pay more than once?',
     answers: ['None', 'About 50', 'About 500'],
   },
-  levers: [
+  controls: [
     { kind: 'range', label: 'Lost messages', min: 0, max: 30, step: 1, start: 5, text: (value) => `${value} %` },
   ],
-  hint: 'How reliable must a network be, so that nobody pays twice?',
+  hint: 'How reliable must the network be for nobody to pay twice?',
   run(percent) {
     const { booked, bookedOnce, twice } = pay(percent! / 100);
     return {
-      said: `${twice} of ${CUSTOMERS} customers pay more than once. With a key for each payment the bank books ${bookedOnce} payments, without ${booked}.`,
+      summary: `${twice} of ${CUSTOMERS} customers pay more than once. With idempotency keys the bank books ${bookedOnce} payments instead of ${booked}.`,
       figures: [
         [`${twice}`, 'customers pay more than once'],
-        [`${bookedOnce - CUSTOMERS}`, 'when each payment has a key'],
+        [`${bookedOnce - CUSTOMERS}`, 'with idempotency keys'],
       ],
       answer: twice === 0 ? 0 : twice < 200 ? 1 : 2,
       picture: {
         kind: 'bars',
         bars: [
-          { name: 'booked, each as it comes', amount: booked, text: booked.toLocaleString('en'), look: 'bad' },
-          { name: 'booked once for each key', amount: bookedOnce, text: bookedOnce.toLocaleString('en'), look: 'good' },
+          { name: 'booked without keys', amount: booked, text: booked.toLocaleString('en'), look: 'bad' },
+          {
+            name: 'booked with idempotency keys',
+            amount: bookedOnce,
+            text: bookedOnce.toLocaleString('en'),
+            look: 'good',
+          },
         ],
       },
     };
   },
-  why: 'No network is reliable enough, because a lost answer looks like a lost question. So the phone gives each payment a key of its own, and sends the same key when it tries again. The bank keeps the answer to each key, and books it once.',
+  why: 'No network is reliable enough, because a lost response looks the same as a lost request. So the phone gives each payment a unique idempotency key, and sends the same key with every retry. The bank stores its response under that key, and books the payment only once.',
   sources: [{ name: 'IdempotencyKeys', path: 'packages/patterns/src/transactions/idempotency-keys.ts' }],
 };

@@ -1,22 +1,22 @@
-import type { ClusterTrial } from '../cluster/cluster-trial.ts';
+import type { ClusterExperiment } from '../cluster/cluster-experiment.ts';
 import { inSeconds, longestWaitMs } from '../cluster/measures.ts';
 
-/** What a change of the leader, or a lost message, may cost. */
+/** A wait longer than this counts as an outage. An election or a lost message costs less. */
 const NOTICED_MS = 1000;
 
-export const experiment: ClusterTrial = {
+export const experiment: ClusterExperiment = {
   kind: 'cluster',
   situation:
-    'Three machines keep the list now: one may always be away. Tonight an update needs a restart, which takes two seconds. There are two administrators, in two offices. Each restarts one machine, and does not know of the other.',
+    'This cluster has three nodes, so one may be down at any time. Tonight an update requires a restart, which takes two seconds. Two administrators in different offices each restart one node, without knowing about the other.',
   question: {
     text: 'Both happen to press the button at the same time. What do clients notice?',
-    answers: ['Nothing: one machine is left', 'Nobody answers until one is back', 'What was written last is lost'],
+    answers: ['Nothing: one node is left', 'An outage until one node is back', 'The latest writes are lost'],
   },
   seed: '1',
   nodes: 3,
   beginsMs: 2000,
   endsMs: 7500,
-  lever: 'Restart both',
+  control: 'Restart both',
   options: [
     {
       text: 'at the same time',
@@ -38,7 +38,7 @@ export const experiment: ClusterTrial = {
     },
   ],
   asked: 0,
-  hint: 'Let the second one wait until the first machine is back.',
+  hint: 'Let the second administrator wait until the first node is back.',
   read(run) {
     const waitMs = longestWaitMs(run);
     const { recording, names, beginsMs, endsMs } = run;
@@ -46,15 +46,15 @@ export const experiment: ClusterTrial = {
       Math.max(...names.map((name) => recording.nodeAt(name, atMs, names).seen?.commitIndex ?? 0));
     const isLost = facts(endsMs) < facts(beginsMs);
     return {
-      said: `The longest that a client waited was ${inSeconds(waitMs)}. ${isLost ? 'Facts are lost.' : 'Nothing that was written is lost.'}`,
+      summary: `The slowest request took ${inSeconds(waitMs)}. ${isLost ? 'Committed entries were lost.' : 'No committed entry was lost.'}`,
       figures: [
-        [inSeconds(waitMs), 'the longest wait of a client'],
-        [isLost ? 'Some' : 'None', 'of the facts is lost'],
+        [inSeconds(waitMs), 'slowest request'],
+        [isLost ? 'Some' : 'None', 'of the committed entries were lost'],
       ],
       answer: isLost ? 2 : waitMs > NOTICED_MS ? 1 : 0,
     };
   },
-  why: 'Each of them did everything right, and together they took away the majority. People cannot know what all others do, so the system must: let it say whether a restart is safe now, or make it take a lock that only one can hold.',
+  why: 'Each administrator did the right thing, but together they took away the quorum. People cannot know what everyone else is doing, so the system must. Have it report whether a restart is safe, or require a lock that only one administrator can hold.',
   sources: [
     { name: 'Majority quorum', path: 'packages/patterns/src/quorum/majority.ts' },
     { name: 'The simulated cluster', path: 'packages/scenarios/src/core/core-run.ts' },

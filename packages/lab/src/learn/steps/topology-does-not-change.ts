@@ -1,14 +1,14 @@
 import { Instant } from '@quorate/patterns/base';
 import { Endpoints, followInstances, RoundRobin, ServiceCatalog } from '@quorate/patterns/discovery';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
-import type { Trial } from '../experiment.ts';
+import type { InstantExperiment } from '../experiment.ts';
 
 const SERVERS = 10;
 const DAYS = 7;
 const DAY_MS = 86_400_000;
 const REQUESTS = 1000;
 
-/** What a server says of itself when it comes. */
+/** Builds a server's entry in the service registry. */
 function serverOf(number: number): Parameters<ServiceCatalog['put']>[0] {
   return {
     service: 'shop',
@@ -28,7 +28,9 @@ function serverOf(number: number): Parameters<ServiceCatalog['put']>[0] {
   };
 }
 
-/** By day: the part of requests that go to a server that is gone, for who keeps the list of Monday, and for who follows the catalogue. */
+/**
+ * Returns, for each day, the share of requests sent to a removed server, with a static list and with service discovery.
+ */
 function week(replacedADay: number): readonly { readonly fixed: number; readonly followed: number }[] {
   const random = new SeededStream(parseSeed('1'), 'servers');
   const catalog = new ServiceCatalog();
@@ -63,26 +65,26 @@ function week(replacedADay: number): readonly { readonly fixed: number; readonly
 const NAMES = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
 const percent = (share: number): string => `${Math.round(100 * share)} %`;
 
-export const experiment: Trial = {
+export const experiment: InstantExperiment = {
   kind: 'trial',
   situation:
-    'A shop runs on ten servers. On Monday somebody writes their addresses into a file, and every program reads it. Each day one server is replaced by another, for a repair or an update. Nobody thinks of the file.',
+    'A shop runs on ten servers. On Monday someone writes their addresses into a configuration file that every client reads. Each day one server is replaced, for a repair or an update. Nobody updates the file.',
   question: {
     text: 'On Sunday, how many requests go to a server that is gone?',
     answers: ['Hardly any', 'About one in ten', 'About half'],
   },
-  levers: [
+  controls: [
     { kind: 'range', label: 'Replaced each day', min: 0, max: 5, step: 1, start: 1, text: (value) => `${value} of 10` },
   ],
-  hint: 'How often would somebody have to write the file anew?',
+  hint: 'How often would someone have to update the file?',
   run(replaced) {
     const days = week(replaced!);
     const last = days.at(-1)!;
     return {
-      said: `On Sunday ${percent(last.fixed)} of the requests go to a server that is gone. Of those who follow a catalogue it is ${percent(last.followed)}.`,
+      summary: `On Sunday ${percent(last.fixed)} of the requests go to a server that is gone. With service discovery it is ${percent(last.followed)}.`,
       figures: [
-        [percent(last.fixed), 'lost on Sunday, with the file'],
-        [percent(last.followed), 'with a catalogue'],
+        [percent(last.fixed), 'fail on Sunday with the file'],
+        [percent(last.followed), 'with service discovery'],
       ],
       answer: last.fixed < 0.05 ? 0 : last.fixed < 0.3 ? 1 : 2,
       picture: {
@@ -91,9 +93,9 @@ export const experiment: Trial = {
       },
     };
   },
-  why: 'Machines come and go all the time, above all in a cloud. So each server is entered in a catalogue when it comes, and taken out when it goes or falls silent. Callers follow the catalogue, and never keep an address for good.',
+  why: 'Servers come and go all the time, especially in a cloud. With service discovery, each server registers itself when it starts, and is removed when it stops or its heartbeats cease. Clients watch the registry instead of keeping a fixed list of addresses.',
   sources: [
     { name: 'ServiceCatalog', path: 'packages/patterns/src/discovery/service-catalog.ts' },
-    { name: 'Following its changes', path: 'packages/patterns/src/discovery/follow-instances.ts' },
+    { name: 'Following the registry', path: 'packages/patterns/src/discovery/follow-instances.ts' },
   ],
 };

@@ -1,17 +1,17 @@
 import { TimeoutDetector } from '@quorate/patterns/detection';
-import type { Trial } from '../experiment.ts';
+import type { InstantExperiment } from '../experiment.ts';
 import { arrivals, watch } from './heartbeats.ts';
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-export const experiment: Trial = {
+export const experiment: InstantExperiment = {
   kind: 'trial',
   situation:
-    'Twenty machines watch one another: each tells all others now and then that it is there. Whoever is silent for too long is called dead. More signs find out sooner, and cost more messages.',
-  levers: [
+    'Twenty nodes monitor each other: each sends regular heartbeats to all the others. A node that stays silent for longer than the timeout is declared dead. More frequent heartbeats allow a shorter timeout, but cost more messages.',
+  controls: [
     {
       kind: 'range',
-      label: 'A sign every',
+      label: 'Heartbeat interval',
       min: 0.1,
       max: 3,
       step: 0.1,
@@ -20,7 +20,7 @@ export const experiment: Trial = {
     },
     {
       kind: 'range',
-      label: 'Dead after',
+      label: 'Timeout',
       min: 0.2,
       max: 10,
       step: 0.2,
@@ -28,15 +28,15 @@ export const experiment: Trial = {
       text: (value) => `${value.toFixed(1)} s`,
     },
   ],
-  hint: 'Notice a death within two seconds, without false alarms. What is in your way?',
+  hint: 'Try to detect a failure within two seconds, without false alarms. What prevents it?',
   run(everyS, timeoutS) {
     const { mistakes, noticedMs } = watch(new TimeoutDetector(timeoutS! * 1000), arrivals(everyS! * 1000));
     const messages = Math.round((MACHINES * (MACHINES - 1)) / everyS!);
     return {
-      said: `${mistakes.length} false alarms in ten minutes; a death is noticed after ${seconds(noticedMs)}; ${messages} messages a second.`,
+      summary: `${mistakes.length} false alarms in ten minutes. A failure is detected after ${seconds(noticedMs)}, at a cost of ${messages} messages a second.`,
       figures: [
         [`${mistakes.length}`, 'false alarms in ten minutes, per pair'],
-        [seconds(noticedMs), 'until a death is noticed'],
+        [seconds(noticedMs), 'to detect a failure'],
         [messages.toLocaleString('en'), 'messages a second'],
       ],
       answer: 0,
@@ -47,7 +47,7 @@ export const experiment: Trial = {
         colours: [['bad', 'a false alarm']],
         lanes: [
           {
-            name: 'called dead',
+            name: 'declared dead',
             spans: mistakes
               .filter(({ from }) => from < 60_000)
               .map(({ from, to }) => ({ from: from / 1000, to: to / 1000, look: 'bad' })),
@@ -56,7 +56,7 @@ export const experiment: Trial = {
       },
     };
   },
-  why: 'More signs help against lost ones, not against a network that holds back everything for two seconds: only patience helps there. A usual choice is a patience of several signs, and to let others ask as well before somebody is buried.',
+  why: 'Frequent heartbeats make up for lost ones, but not for a network that stalls for two seconds. Only a longer timeout helps there. A common choice is a timeout of several heartbeat intervals, and asking other nodes to probe a suspect before it is declared dead.',
   sources: [{ name: 'TimeoutDetector', path: 'packages/patterns/src/detection/timeout-detector.ts' }],
 };
 

@@ -1,21 +1,21 @@
 import { HashRing } from '@quorate/patterns/partitioning';
-import type { Trial } from '../experiment.ts';
+import type { InstantExperiment } from '../experiment.ts';
 
 const CACHES = 10;
 const KEYS = 100_000;
-/** In memory: where each point is, and whose. */
+/** Memory per virtual node: its position on the ring and its owner. */
 const POINT_BYTES = 6;
 
 const pointsOf = (power: number): number => 2 ** power;
 
-export const experiment: Trial = {
+export const experiment: InstantExperiment = {
   kind: 'trial',
   situation:
-    'Ten caches stand on a ring, and each is responsible for the stretch before it. By chance some stretches are long, and others short. So each cache is given many small places instead of one.',
-  levers: [
+    'Ten caches are placed on a hash ring, and each owns the segment before it. By chance, some segments are long and others short. So each cache is placed on the ring many times. These positions are called virtual nodes.',
+  controls: [
     {
       kind: 'range',
-      label: 'Places for each cache',
+      label: 'Virtual nodes per cache',
       min: 0,
       max: 12,
       step: 1,
@@ -23,7 +23,7 @@ export const experiment: Trial = {
       text: (value) => pointsOf(value).toLocaleString('en'),
     },
   ],
-  hint: 'How many places are enough for you?',
+  hint: 'How many virtual nodes are enough?',
   run(power) {
     const nodes = Array.from({ length: CACHES }, (_, i) => ({ id: `cache ${i + 1}` }));
     const ring = HashRing.of(nodes, { pointsPerWeight: pointsOf(power!) });
@@ -35,11 +35,11 @@ export const experiment: Trial = {
     const most = Math.max(...counts.values()) / (KEYS / CACHES);
     const bytes = ring.pointCount * POINT_BYTES;
     const size = bytes < 1000 ? `${bytes} B` : `${Math.round(bytes / 1000)} kB`;
-    const places = power === 0 ? 'one place' : `${pointsOf(power!)} places`;
+    const places = power === 0 ? 'one virtual node' : `${pointsOf(power!)} virtual nodes`;
     return {
-      said: `With ${places} each, the fullest cache has ${most.toFixed(2)} times its fair share. The ring takes ${size} of memory.`,
+      summary: `With ${places} each, the fullest cache has ${most.toFixed(2)} times its fair share. The ring takes ${size} of memory.`,
       figures: [
-        [`${most.toFixed(2)} ×`, 'its fair share has the fullest cache'],
+        [`${most.toFixed(2)} ×`, 'its fair share is in the fullest cache'],
         [size, 'of memory for the ring'],
       ],
       answer: 0,
@@ -54,6 +54,6 @@ export const experiment: Trial = {
       },
     };
   },
-  why: 'Many short stretches even out what one long one does not: four times as many places halve the difference. Beyond some hundreds it costs memory, and hardly helps any more.',
+  why: 'Many short segments average out: four times as many virtual nodes halve the imbalance. Beyond a few hundred, more virtual nodes cost memory and hardly help.',
   sources: [{ name: 'HashRing', path: 'packages/patterns/src/partitioning/hash-ring.ts' }],
 };

@@ -7,14 +7,14 @@ import {
   RingHeartbeat,
   TimeoutDetector,
 } from '@quorate/patterns/detection';
-import type { Trial } from '../experiment.ts';
+import type { InstantExperiment } from '../experiment.ts';
 
 const SECONDS = 3;
 const BYTES = 100;
 const MONTH_S = 30 * 86_400;
 const EUROS_PER_GB = 0.01;
 
-/** How many messages are sent in a second, when each machine says once a second that it is there. */
+/** Counts the messages per second of a heartbeat scheme with an interval of one second. */
 function messages(
   count: number,
   make: (options: HeartbeatOptions, now: Instant) => Pick<HeartbeatExchange, 'step'>,
@@ -45,36 +45,36 @@ function messages(
 const gigabytes = (perSecond: number): number => (perSecond * BYTES * MONTH_S) / 1e9;
 const size = (gb: number): string => `${Math.round(gb).toLocaleString('en')} GB`;
 
-export const experiment: Trial = {
+export const experiment: InstantExperiment = {
   kind: 'trial',
   situation:
-    'A hundred machines watch one another. Once a second each tells all others that it is there, in a message of a hundred bytes, shorter than this sentence. The cloud charges one cent for each gigabyte.',
+    'A hundred nodes monitor each other. Once a second, each sends a heartbeat of 100 bytes to all the others. The cloud provider charges one cent per gigabyte.',
   question: {
-    text: 'How much do these messages add up to in a month?',
+    text: 'How much traffic do the heartbeats cause in a month?',
     answers: ['About 3 GB', 'About 30 GB', 'Over 2,000 GB'],
   },
-  levers: [{ kind: 'range', label: 'Machines', min: 10, max: 200, step: 10, start: 100, text: (value) => `${value}` }],
-  hint: 'Twice as many machines: twice as many bytes?',
+  controls: [{ kind: 'range', label: 'Nodes', min: 10, max: 200, step: 10, start: 100, text: (value) => `${value}` }],
+  hint: 'Do twice as many nodes cause twice as much traffic?',
   run(count) {
     const all = gigabytes(messages(count!, (options, now) => new AllToAllHeartbeat(options, now)));
     const ring = gigabytes(messages(count!, (options, now) => new RingHeartbeat(options, now)));
     return {
-      said: `${size(all)} a month, for ${(all * EUROS_PER_GB).toFixed(2)} euros. When each tells only two others it is ${size(ring)}.`,
+      summary: `${size(all)} a month, for ${(all * EUROS_PER_GB).toFixed(2)} euros. If each node sends to only two others, it is ${size(ring)}.`,
       figures: [
         [size(all), 'a month'],
-        [`${(all * EUROS_PER_GB).toFixed(2)} €`, 'to say “I am here”'],
+        [`${(all * EUROS_PER_GB).toFixed(2)} €`, 'for heartbeats alone'],
       ],
       answer: all < 10 ? 0 : all < 300 ? 1 : 2,
       picture: {
         kind: 'bars',
         bars: [
-          { name: 'each tells all others', amount: all, text: size(all), look: 'bad' },
-          { name: 'each tells two others', amount: ring, text: size(ring), look: 'good' },
+          { name: 'all to all', amount: all, text: size(all), look: 'bad' },
+          { name: 'ring, two monitors each', amount: ring, text: size(ring), look: 'good' },
         ],
       },
     };
   },
-  why: 'A hundred machines make 9,900 pairs, and twice as many machines make four times as many. It is rarely the large things that cost, but small ones that everybody sends to everybody. Two watchers for each machine are enough.',
+  why: 'A hundred nodes send 9,900 heartbeats a second, and twice as many nodes send four times as many. The cost often comes not from large messages, but from small ones that everyone sends to everyone. Two monitors per node are enough.',
   sources: [
     { name: 'All-to-all heartbeat', path: 'packages/patterns/src/detection/all-to-all-heartbeat.ts' },
     { name: 'Ring heartbeat', path: 'packages/patterns/src/detection/ring-heartbeat.ts' },
