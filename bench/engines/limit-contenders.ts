@@ -44,7 +44,7 @@ export const redisLimits = (port: number): readonly LimitContender[] => [
     async join() {
       const client = new Redis(port);
       const limit = redis(client).limit('bench', { perSecond: PER_SECOND });
-      return { take: () => limit.take(), close: () => client.quit() };
+      return { take: () => limit.acquire(), close: () => client.quit() };
     },
   },
 ];
@@ -56,7 +56,7 @@ const onPostgres = (name: string, prepares: boolean): LimitContender => ({
     const shared = postgres(pool, { prepares });
     await shared.prepare();
     const limit = shared.limit('bench', { perSecond: PER_SECOND });
-    return { take: () => limit.take(), close: () => pool.end() };
+    return { take: () => limit.acquire(), close: () => pool.end() };
   },
 });
 

@@ -52,7 +52,7 @@ const onPostgres = (name: string, { prepares = false, told = false, syncs = true
 });
 
 async function takenFrom<Tx>(shared: Coordinator<Tx>, name: string): Promise<() => Promise<void>> {
-  const held = await shared.lock(name, { ttlMs: TTL_MS }).take();
+  const held = await shared.lock(name, { ttlMs: TTL_MS }).acquire();
   return () => held.release();
 }
 

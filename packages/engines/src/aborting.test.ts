@@ -2,8 +2,8 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
-import type { Held } from './lock/held.ts';
-import type { TakeOptions } from './lock/lock.ts';
+import type { LockHandle } from './lock/held.ts';
+import type { AcquireOptions } from './lock/lock.ts';
 import { memory } from './memory/index.ts';
 import { simulated } from './simulated.fixture.ts';
 import { pause } from './world.ts';
@@ -18,8 +18,8 @@ const calls: Record<string, (shared: Coordinator, signal: AbortSignal) => Promis
   recover: (shared, signal) => shared.sagas('x', []).recover({ signal }),
   'who waits for a saga': (shared, signal) =>
     shared.sagas('x', [{ name: 'a', run: (_, call) => untilTold(call) }]).run('1', 1, { signal }),
-  'a writer behind a reader': (shared, signal) => shared.readWriteLock('read').write.take({ signal }),
-  'who waits for a limit': (shared, signal) => shared.limit('used', QUOTA).take({ signal, waitMaxMs: 1e9 }),
+  'a writer behind a reader': (shared, signal) => shared.readWriteLock('read').write.acquire({ signal }),
+  'who waits for a limit': (shared, signal) => shared.limit('used', QUOTA).acquire({ signal, waitMaxMs: 1e9 }),
 };
 const QUOTA = { max: 1, windowMs: 1e8 };
 
@@ -30,8 +30,8 @@ test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', a
   const abortEach = async (env: Env): Promise<void> => {
     for (let turns = 0; turns < 30; turns++) {
       const shared = memory(env);
-      await shared.readWriteLock('read').read.take();
-      await shared.limit('used', QUOTA).take();
+      await shared.readWriteLock('read').read.acquire();
+      await shared.limit('used', QUOTA).acquire();
       await pause(env, 1);
       const controller = new AbortController();
       const ended = calls[name]!(shared, controller.signal).catch(() => {});
@@ -44,12 +44,12 @@ test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', a
   await world.settle(node.call(abortEach), 60_000);
 });
 
-const takes: Record<string, (shared: Coordinator, options: TakeOptions) => Promise<Held | undefined>> = {
-  'a lock': (shared, options) => shared.lock('x').take(options),
-  'a lock that is tried': (shared, options) => shared.lock('x').tryTake(options),
-  'a permit': (shared, options) => shared.semaphore('x', { size: 1 }).take(options),
-  'a write lock': (shared, options) => shared.readWriteLock('x').write.take(options),
-  'a read lock': (shared, options) => shared.readWriteLock('x').read.take(options),
+const takes: Record<string, (shared: Coordinator, options: AcquireOptions) => Promise<LockHandle | undefined>> = {
+  'a lock': (shared, options) => shared.lock('x').acquire(options),
+  'a lock that is tried': (shared, options) => shared.lock('x').tryAcquire(options),
+  'a permit': (shared, options) => shared.semaphore('x', { size: 1 }).acquire(options),
+  'a write lock': (shared, options) => shared.readWriteLock('x').write.acquire(options),
+  'a read lock': (shared, options) => shared.readWriteLock('x').read.acquire(options),
 };
 
 test.each(Object.keys(takes))('%s is held or is not, at whichever moment its signal aborts', (name) =>
@@ -62,7 +62,7 @@ test.each(Object.keys(takes))('%s is held or is not, at whichever moment its sig
       controller.abort();
       const held = await taking;
       await pause(env, 1000);
-      const tokens = (await shared.engine.leases.held!('')).map(({ token }) => token);
+      const tokens = (await shared.backend.leases.held!('')).map(({ token }) => token);
       expect(tokens, `after ${turns} turns`).toEqual(held === undefined ? [] : [held.token]);
       await shared.close({ timeoutMs: 0 });
     }

@@ -56,7 +56,7 @@ test.runIf(process.platform === 'linux').each(Object.entries({ consul, etcd, zoo
     }
     answerWith(async () => hosts);
     await using shared = open({ endpoints: [`all.test:${port}`] });
-    for (const _ of hosts) await expect(shared.engine.records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
+    for (const _ of hosts) await expect(shared.backend.records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
     expect([...reached]).toEqual(hosts);
   },
 );
@@ -80,7 +80,7 @@ test.each(Object.entries({ consul, etcd }))(
     const addresses = vi.fn(async () => ['127.0.0.1']);
     answerWith(addresses);
     await using shared = open({ endpoints: [`one.test:${(server.address() as AddressInfo).port}`] });
-    for (const _ of [1, 2]) await expect(shared.engine.records.get('x')).rejects.toThrow('503');
+    for (const _ of [1, 2]) await expect(shared.backend.records.get('x')).rejects.toThrow('503');
     expect(addresses).toHaveBeenCalledTimes(2);
   },
 );

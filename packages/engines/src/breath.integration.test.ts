@@ -1,7 +1,7 @@
 import { Instant } from '@quorate/patterns/base';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
-import { MemoryEngine } from './memory/memory-engine.ts';
+import { MemoryBackend } from './memory/memory-engine.ts';
 import { ownEnv } from './own-env.ts';
 
 const KEYS = [...'abcdefgh'];
@@ -27,7 +27,7 @@ const onces: Begin = (shared, work) => Promise.all(KEYS.map((key) => shared.once
 
 function onServer(): Coordinator {
   return new Coordinator<never>(
-    Object.defineProperty(new MemoryEngine(ownEnv()), 'name', { value: 'server' }),
+    Object.defineProperty(new MemoryBackend(ownEnv()), 'name', { value: 'server' }),
     ownEnv(),
   );
 }
@@ -151,7 +151,7 @@ test.each(Object.entries({ locks, permits, writers, joints, onces }))(
 
 test('a once that gets its lease just before close does not stay in line', async () => {
   const shared = onServer();
-  const { records } = shared.engine;
+  const { records } = shared.backend;
   const get = records.get.bind(records);
   let leases = 0;
   vi.spyOn(records, 'get').mockImplementation(async (name, held) => {

@@ -10,11 +10,14 @@ test('a server that does not speak TLS is told from one whose certificate is wro
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const refusal = { code: 'refused', message: expect.stringContaining(`${address} does not speak TLS there`) };
-  await expect(etcd({ endpoints: [`https://${address}`] }).engine.records.get('x')).rejects.toMatchObject(refusal);
+  await expect(etcd({ endpoints: [`https://${address}`] }).backend.records.get('x')).rejects.toMatchObject(refusal);
   const keeper = zookeeper({ endpoints: [address], tls: {} });
-  await expect(keeper.engine.records.get('x')).rejects.toMatchObject(refusal);
+  await expect(keeper.backend.records.get('x')).rejects.toMatchObject(refusal);
   const tls = { cert: 'client.pem', key: 'client.key' };
-  for (const { engine } of [etcd({ endpoints: [`https://${address}`], tls }), zookeeper({ endpoints: [address], tls })])
+  for (const { backend: engine } of [
+    etcd({ endpoints: [`https://${address}`], tls }),
+    zookeeper({ endpoints: [address], tls }),
+  ])
     await expect(engine.records.get('x')).rejects.toMatchObject({
       code: 'refused',
       message: expect.stringContaining('not paths'),

@@ -37,7 +37,7 @@ test.each<[string, Call]>([
 
 test('a silent engine gets 5 seconds more at close, whatever time a lock has', () =>
   simulated(async (shared, env, { leases }) => {
-    await shared.lock('x', { timeoutMs: 20_000, ttlMs: 60_000 }).take();
+    await shared.lock('x', { timeoutMs: 20_000, ttlMs: 60_000 }).acquire();
     leases.release = () => new Promise(() => {});
     const since = env.clock.monotonic();
     await shared.close({ timeoutMs: 500 });

@@ -55,9 +55,9 @@ test.each([
   ['close does not wait long for an engine to hear that a waiter has gone', 4000, 1],
 ])('%s', (_what, answerMs, left) =>
   simulated(async (shared, env, { leases }) => {
-    const take = leases.take.bind(leases);
-    leases.take = (request) => take(request).finally(() => pause(env, answerMs));
-    const waiting = Promise.allSettled([shared.lock('x').take()]);
+    const acquire = leases.acquire.bind(leases);
+    leases.acquire = (request) => acquire(request).finally(() => pause(env, answerMs));
+    const waiting = Promise.allSettled([shared.lock('x').acquire()]);
     await pause(env, 10);
     await shared.close();
     expect(await leases.held!('x')).toHaveLength(left);

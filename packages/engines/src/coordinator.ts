@@ -1,14 +1,15 @@
 import { checkFrom, checkKnown, checkName, type Names, warnOfSurplus } from './arguments.ts';
 import { Cache } from './cache/cache.ts';
-import type { CacheOptions, Load } from './cache/options.ts';
+import type { CacheLoader, CacheOptions } from './cache/options.ts';
 import { quietWhenClosed } from './closing.ts';
+import { type Engine, withCurrentNames, withFormerNames } from './deprecated-ports.ts';
 import { EngineError } from './engine-error.ts';
 import { Holdings } from './holdings.ts';
 import { Ids, type IdsOptions } from './ids/ids.ts';
 import { type JobStatus, listJobs } from './jobs/history.ts';
-import { Job, type JobOptions, type JobWork } from './jobs/job.ts';
+import { Job, type JobHandler, type JobOptions } from './jobs/job.ts';
 import { Running } from './jobs/running.ts';
-import { Limit, type LimitOptions } from './limit/limit.ts';
+import { RateLimiter, type RateLimiterOptions } from './limit/limit.ts';
 import type { LimitLine } from './limit/limit-line.ts';
 import { Limits } from './limit/limits.ts';
 import { Questions } from './limit/questions.ts';
@@ -18,9 +19,9 @@ import { type ListOptions, timeOfList } from './lists/options.ts';
 import { listOutboxes } from './lists/outboxes.ts';
 import { listSagas, type SagaStatus } from './lists/sagas.ts';
 import { Election } from './lock/election.ts';
-import type { Held } from './lock/held.ts';
+import type { LockHandle } from './lock/held.ts';
 import { Holds } from './lock/holds.ts';
-import { JointLock } from './lock/joint-lock.ts';
+import { MultiLock } from './lock/joint-lock.ts';
 import { Lines } from './lock/line.ts';
 import { Lock, type LockOptions, type Place } from './lock/lock.ts';
 import { settleOwed } from './lock/owed.ts';
@@ -34,7 +35,7 @@ import { Outbox } from './outbox/outbox.ts';
 import type { OutboxStatus } from './outbox/outbox-store.ts';
 import { Pace } from './pace.ts';
 import { paceOfPool } from './pool-pace.ts';
-import type { Engine, Guarantees } from './ports.ts';
+import type { Backend, Guarantees } from './ports.ts';
 import { Instances, type InstancesOptions } from './registry/instances.ts';
 import { type RegisterOptions, Registration } from './registry/registration.ts';
 import { Settings, type SettingsOptions } from './registry/settings.ts';
@@ -61,14 +62,14 @@ const RELEASING_MS = 5000;
 /** What all instances of an application share through one engine. Make one per process and keep it. */
 export class Coordinator<Tx = never> implements AsyncDisposable {
   /** The ports below, for what is not here. */
-  readonly engine: Engine<Tx>;
+  readonly backend: Backend<Tx>;
   /** The same, for all that asks again by itself. */
-  readonly #followed: Engine<Tx>;
+  readonly #followed: Backend<Tx>;
   readonly #env: EngineEnv;
   readonly #lines: Lines;
   readonly #limits: Limits<LimitLine>;
   readonly #running: Running;
-  readonly #holdings: Holds<Held<Tx>>;
+  readonly #holdings: Holds<LockHandle<Tx>>;
   /** Calls of `once` that need no lease. */
   readonly #transactions = new Holdings<Promise<unknown>>();
   readonly #claims = new OpenClaims();
@@ -78,8 +79,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   readonly #own: Disposable | undefined;
 
   /** `own`: what goes with it when it is closed. */
-  constructor(engine: Engine<Tx>, env: EngineEnv, own?: Disposable) {
-    this.engine = engine;
+  constructor(backend: Backend<Tx> | Engine<Tx>, env: EngineEnv, own?: Disposable) {
+    const engine = withCurrentNames(backend);
+    this.backend = engine;
     this.#followed = engine.name === 'memory' ? engine : tellingOutages(env, engine);
     this.#env = env;
     this.#own = own;
@@ -90,6 +92,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#holdings = engine.name === 'memory' ? new Holds() : holdingsIn(env, () => this.#stop());
   }
 
+  /** @deprecated Use {@link Coordinator.backend}. This is the same backend with the former method names. */
+  get engine(): Engine<Tx> {
+    return withFormerNames(this.backend);
+  }
+
   get #place(): Place<Tx> {
     const [lines, running, holdings] = [this.#lines, this.#running, this.#holdings];
     return { engine: this.#followed, env: this.#env, lines, running, holdings };
@@ -97,12 +104,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** What holds on this engine. */
   get guarantees(): Guarantees {
-    return this.engine.guarantees;
+    return this.backend.guarantees;
   }
 
   /** What `prepare` does, as text, for those who change their database in their own way. Empty when the engine needs nothing. */
   get migration(): string {
-    return this.engine.migration ?? '';
+    return this.backend.migration ?? '';
   }
 
   /** Creates what the engine needs, such as tables, unless it is there. To be called once when the application is deployed, or at each start. */
@@ -118,13 +125,13 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** What anybody holds now, on any machine, under names that begin so: also what is beneath semaphores, jobs, outboxes and sagas. */
   async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
-    return heldLocks(this.#env, this.engine, checkName(prefix, 'prefix'), timeOfList('locks', options));
+    return heldLocks(this.#env, this.backend, checkName(prefix, 'prefix'), timeOfList('locks', options));
   }
 
   /** One holder at a time of all these names, and of each. */
-  lockAll(names: readonly string[], options?: LockOptions): JointLock<Tx> {
+  lockAll(names: readonly string[], options?: LockOptions): MultiLock<Tx> {
     checkOptions('lockAll', options);
-    return new JointLock(this.#place, names, options);
+    return new MultiLock(this.#place, names, options);
   }
 
   /** Many readers, or one writer. */
@@ -145,16 +152,16 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** What all instances together may do in a time: `{ perSecond, burst }`, or strictly, `{ max, windowMs }`. */
-  limit(name: string, options: LimitOptions): Limit {
+  limit(name: string, options: RateLimiterOptions): RateLimiter {
     checkOptions('limit', options);
-    return new Limit(this.#followed, this.#env, this.#limits, checkName(name), options);
+    return new RateLimiter(this.#followed, this.#env, this.#limits, checkName(name), options);
   }
 
   /**
    * Does `work` once for each time of a schedule, on one of all instances that ask for it, which each does when it starts. Resolves when the engine knows of the job;
    * goes on trying while it is away.
    */
-  job(name: string, options: JobOptions, work: JobWork<Tx>): Promise<Job<Tx>> {
+  job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
     warnOfSurplus(arguments[3], 'job() takes its options with its schedule, before the work');
     return this.#begin('job', options, () => Job.start(this.#place, name, options, work));
@@ -162,7 +169,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** All jobs that any instance has ever asked for, and their last runs. */
   async jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return listJobs(this.#env, this.engine, timeOfList('jobs', options));
+    return listJobs(this.#env, this.backend, timeOfList('jobs', options));
   }
 
   /**
@@ -173,13 +180,13 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<T> {
     checkOptions('once', options);
     const answer = once(this.#place, key, fn, options);
-    if (this.engine.joined === undefined) return answer;
+    if (this.backend.joined === undefined) return answer;
     this.#transactions.add(answer);
     return answer.finally(() => this.#transactions.delete(answer));
   }
 
   /** What one instance fetches for all: see `CacheOptions`. `load` gets the key, and a signal that aborts when it has taken too long, and at `close`. */
-  cache<V>(name: string, load: Load<V>, options: CacheOptions): Cache<V> {
+  cache<V>(name: string, load: CacheLoader<V>, options: CacheOptions): Cache<V> {
     checkOptions('cache', options);
     return new Cache(this.#place, name, load, options);
   }
@@ -195,7 +202,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
       'ids',
       options,
       () => Ids.open(this.#place, name, options),
-      (ids) => void ids.end(),
+      (ids) => void ids.close(),
     );
   }
 
@@ -218,7 +225,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** All outboxes that are not empty. */
   async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
-    return listOutboxes(this.#env, this.engine, timeOfList('outboxes', options));
+    return listOutboxes(this.#env, this.backend, timeOfList('outboxes', options));
   }
 
   /**
@@ -239,7 +246,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   async openSagas(name?: string, options?: ListOptions): Promise<readonly SagaStatus[]> {
     return listSagas(
       this.#env,
-      this.engine,
+      this.backend,
       name === undefined ? undefined : checkName(name),
       timeOfList('openSagas', options),
     );
@@ -290,7 +297,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     };
     await Promise.allSettled([left, limited(this.#env, RELEASING_MS, 'releasing', release)]);
     this.#lines.endClosing();
-    this.engine.disconnect?.();
+    this.backend.disconnect?.();
     this.#own?.[Symbol.dispose]();
   }
 

@@ -4,13 +4,13 @@ import { Coordinator } from './coordinator.ts';
 import { isDenied, LARGE_BYTES } from './denial.ts';
 import { EngineError } from './engine-error.ts';
 import type { Claim } from './once/claims.ts';
-import type { Records } from './ports.ts';
+import type { RecordStore } from './ports.ts';
 import { simulated } from './simulated.fixture.ts';
 import { type EngineEnv, pause } from './world.ts';
 
 const denied = new EngineError('refused', 'Redis: NOPERM no');
 
-function denyWrites(env: EngineEnv, records: Records, forMs: number): void {
+function denyWrites(env: EngineEnv, records: RecordStore, forMs: number): void {
   const put = vi.spyOn(records, 'put').mockRejectedValue(denied);
   void pause(env, forMs).then(() => put.mockRestore());
 }

@@ -20,10 +20,10 @@ test.each([
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const elect = () => shared.election('leader').run(() => 'led');
     const refusal = new EngineError('refused', message, { cause });
-    const take = vi.spyOn(engine.leases, 'take').mockRejectedValueOnce(refusal);
+    const acquire = vi.spyOn(engine.leases, 'acquire').mockRejectedValueOnce(refusal);
     await expect(elect()).rejects.toBe(refusal);
     await elect();
-    take.mockRejectedValue(refusal);
+    acquire.mockRejectedValue(refusal);
     const since = env.clock.monotonic();
     // Nobody knows what became of the questions that were doubted.
     const outcome = minutes > 0 ? 'unknown' : 'not-applied';
@@ -35,8 +35,8 @@ test.each([
 test('the minute begins anew after an outage, and after a time without questions', () => {
   const doubts = new Doubts();
   const [refused, away] = [new EngineError('refused', 'Redis: ERR odd'), new EngineError('unavailable', 'away')];
-  const codeAt = (seconds: number, error = refused) => Object(doubts.judge('take', 'x', error, seconds * 1000)).code;
-  doubts.answered('take', () => 'x');
+  const codeAt = (seconds: number, error = refused) => Object(doubts.judge('acquire', 'x', error, seconds * 1000)).code;
+  doubts.answered('acquire', () => 'x');
   expect([codeAt(0), codeAt(40), codeAt(50, away), codeAt(80), codeAt(900), codeAt(940)]).not.toContain('refused');
   expect(codeAt(980)).toBe('refused');
 });

@@ -36,7 +36,7 @@ export class Doubts {
   /** The error for the caller. */
   judge(method: PropertyKey, question: string, error: unknown, now: number): unknown {
     // What is done under a lease may be the first of its kind.
-    const hasWorked = this.#working.has(method) || this.#working.has('take');
+    const hasWorked = this.#working.has(method) || this.#working.has('acquire');
     if (Object(error).code === 'unavailable') this.#since.delete(question);
     if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
     const { message, cause } = error;

@@ -39,7 +39,7 @@ test.each([consul, etcd])('close() of $name leaves none of its own connections o
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const connections = promisify(server.getConnections.bind(server));
   const shared = open({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
-  await Promise.allSettled(['a', 'b', 'c'].map((key) => shared.engine.records.list(key)));
+  await Promise.allSettled(['a', 'b', 'c'].map((key) => shared.backend.records.list(key)));
   expect(await connections()).toBe(3);
   await shared.close();
   await expect.poll(connections, { timeout: 10_000 }).toBe(0);

@@ -1,5 +1,5 @@
 import type { Instant } from '@quorate/patterns/base';
-import type { Engine } from './ports.ts';
+import type { Backend } from './ports.ts';
 import { type EngineEnv, limited } from './world.ts';
 
 /** Clocks of machines drift apart by some milliseconds in that time. */
@@ -9,11 +9,11 @@ const ANSWER_MS = 2000;
 /** The time that all instances have in common: the engine's, asked for now and then. Where it has none, each goes by its own. */
 export class EngineClock {
   readonly #env: EngineEnv;
-  readonly #engine: Pick<Engine<unknown>, 'now'>;
+  readonly #engine: Pick<Backend<unknown>, 'now'>;
   #known: { readonly wall: number; readonly at: Instant } | undefined;
   #asking: Promise<void> | undefined;
 
-  constructor(env: EngineEnv, engine: Pick<Engine<unknown>, 'now'>) {
+  constructor(env: EngineEnv, engine: Pick<Backend<unknown>, 'now'>) {
     this.#env = env;
     this.#engine = engine;
   }

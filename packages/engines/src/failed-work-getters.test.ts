@@ -42,7 +42,7 @@ describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
       await outbox.send(undefined as never, { key: 'k', body: 1 });
       const relaying = outbox.relay(deliver, { attemptsMax: 2 });
       await pause(env, 10_000);
-      expect([deliver.mock.calls.length, await outbox.parked()]).toMatchObject([2, [{ why }]]);
+      expect([deliver.mock.calls.length, await outbox.deadLetters()]).toMatchObject([2, [{ why }]]);
       await shared.close();
       await relaying;
     }));

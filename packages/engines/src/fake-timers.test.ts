@@ -6,10 +6,10 @@ afterEach(() => void vi.useRealTimers());
 
 test('hundreds of refusals come without any time passing, and leave no timer', async () => {
   const lock = memory().lock('a');
-  await using _held = await lock.take();
+  await using _held = await lock.acquire();
   await vi.advanceTimersByTimeAsync(0);
   const timers = vi.getTimerCount();
-  for (let i = 0; i < 300; i++) expect(await lock.tryTake()).toBeUndefined();
+  for (let i = 0; i < 300; i++) expect(await lock.tryAcquire()).toBeUndefined();
   expect(vi.getTimerCount()).toBe(timers);
 });
 
@@ -30,7 +30,7 @@ test('forget needs no time, wherever it meets a refresh', async () => {
     await cache.get('k');
     for (let i = 0; i < turns; i++) await undefined;
     value = 'new';
-    await cache.forget('k');
+    await cache.invalidate('k');
     await vi.advanceTimersByTimeAsync(0);
     expect(await cache.get('k')).toBe('new');
   }

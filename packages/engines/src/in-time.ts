@@ -1,17 +1,17 @@
 import type { OutboxStore } from './outbox/outbox-store.ts';
-import type { Leases, Logs, Records } from './ports.ts';
+import type { LeaseStore, LogStore, RecordStore } from './ports.ts';
 import { type EngineEnv, limited } from './world.ts';
 
 export const ANSWER_MS = 5000;
 
 /** Methods of ports that ask nobody, and give no promise: what stands before a port leaves them as they are. */
-export const AT_ONCE: readonly PropertyKey[] = ['awaited', 'unheardMs'] satisfies (keyof Leases)[];
+export const AT_ONCE: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs'] satisfies (keyof LeaseStore)[];
 
 /** No questions: they last, or ask nobody. */
 const OTHERS: readonly PropertyKey[] = ['released', 'watch', ...AT_ONCE];
 
 /** The same port, none of whose questions waits for ever: a connection may die without a word. What has not been answered in time rejects with `timed-out`. */
-export function inTime<Port extends Leases | Records | Logs | OutboxStore<never>>(
+export function inTime<Port extends LeaseStore | RecordStore | LogStore | OutboxStore<never>>(
   env: EngineEnv,
   port: Port,
   limitMs: number = ANSWER_MS,

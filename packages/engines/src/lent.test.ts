@@ -44,7 +44,7 @@ test('the same on MySQL', async () => {
     release: () => {},
     destroy: () => {},
   };
-  const { transactions } = mysql({ query, getConnection: async () => connection }).engine as unknown as {
+  const { transactions } = mysql({ query, getConnection: async () => connection }).backend as unknown as {
     transactions: { run<T>(work: (tx: typeof connection) => Promise<T>): Promise<T> };
   };
   const [tx, bound, statement] = await transactions.run(

@@ -23,14 +23,14 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   zookeeper: (_, options) => zookeeper(options),
 
   lock: (shared, options) => shared.lock('x', options),
-  'lock.take': (shared, options) => shared.lock('x').take(options),
-  'lock.tryTake': (shared, options) => shared.lock('x').tryTake(options),
+  'lock.acquire': (shared, options) => shared.lock('x').acquire(options),
+  'lock.tryAcquire': (shared, options) => shared.lock('x').tryAcquire(options),
   readWriteLock: (shared, options) => shared.readWriteLock('x', options),
   semaphore: (shared, options) => shared.semaphore('x', options),
-  'semaphore.take': (shared, options) => shared.semaphore('x', { size: 1 }).take(options),
+  'semaphore.acquire': (shared, options) => shared.semaphore('x', { size: 1 }).acquire(options),
   limit: (shared, options) => shared.limit('x', options),
-  'limit.take': (shared, options) => shared.limit('x', { perSecond: 1 }).take(options),
-  'limit.tryTake': (shared, options) => shared.limit('x', { perSecond: 1 }).tryTake(options),
+  'limit.acquire': (shared, options) => shared.limit('x', { perSecond: 1 }).acquire(options),
+  'limit.tryAcquire': (shared, options) => shared.limit('x', { perSecond: 1 }).tryAcquire(options),
   limitFetch: (shared, options) => limitFetch(fetch, shared.limit('x', { perSecond: 1 }), options),
   limitDispatch: (shared, options) => limitDispatch(shared.limit('x', { perSecond: 1 }), options),
   job: (shared, options) => shared.job('x', options, () => {}),
@@ -42,7 +42,7 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   register: (shared, options) => shared.register('x', 1, options),
   instances: (shared, options) => shared.instances('x', options),
   'outbox.relay': (shared, options) => shared.outbox().relay(() => {}, options),
-  'outbox.parked': (shared, options) => shared.outbox().parked(options),
+  'outbox.deadLetters': (shared, options) => shared.outbox().deadLetters(options),
   kafkaTarget: (_, options) => kafkaTarget({ send: async () => {} }, options),
   sagas: (shared, options) => shared.sagas('x', [], options),
   'sagas.run': (shared, options) => shared.sagas('x', [{ name: 'a', run: () => 1 }]).run('x', 1, options),
@@ -58,7 +58,9 @@ test.each(Object.entries(CALLS))('%s refuses options that are no object', async 
 
 test('a signal that is none is refused, and null is none', async () => {
   const lock = memory().lock('x');
-  await expect(lock.take({ signal: 5 as never })).rejects.toThrow('signal must be that of an AbortController, not 5');
+  await expect(lock.acquire({ signal: 5 as never })).rejects.toThrow(
+    'signal must be that of an AbortController, not 5',
+  );
   await expect(lock.run(() => 'done', { signal: null as never })).resolves.toBe('done');
 });
 
@@ -86,8 +88,8 @@ test('memory() says that it takes no options', () => {
 test('what an options object inherits or leaves undefined is no unknown option', async () => {
   const shared = memory();
   const options = Object.assign(Object.create({ color: 'green' }), { ttlMs: 1000, size: undefined });
-  await (await shared.lock('x', options).take()).release();
-  await shared.limit('x', { perSecond: 1 }).take(new AbortController());
+  await (await shared.lock('x', options).acquire()).release();
+  await shared.limit('x', { perSecond: 1 }).acquire(new AbortController());
 });
 
 test('options where a call takes none are a warning that says where they belong', async () => {

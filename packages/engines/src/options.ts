@@ -2,7 +2,7 @@ import { checkKnown, type Names } from './arguments.ts';
 import type { CacheOptions } from './cache/options.ts';
 import type { IdsOptions } from './ids/ids.ts';
 import type { JobOptions } from './jobs/job.ts';
-import type { LimitOptions } from './limit/limit.ts';
+import type { RateLimiterOptions } from './limit/limit.ts';
 import type { SemaphoreOptions } from './limit/semaphore.ts';
 import type { LockOptions } from './lock/lock.ts';
 import { READ_WRITE_LOCK, type ReadWriteLockOptions } from './lock/read-write-lock.ts';
@@ -18,7 +18,7 @@ interface Known {
   lockAll: LockOptions;
   readWriteLock: ReadWriteLockOptions;
   semaphore: SemaphoreOptions;
-  limit: LimitOptions;
+  limit: RateLimiterOptions;
   job: JobOptions;
   once: OnceOptions;
   cache: CacheOptions;

@@ -17,14 +17,14 @@ test.each([
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    const take = engine.leases.take.bind(engine.leases);
+    const acquire = engine.leases.acquire.bind(engine.leases);
     if (why === 'only reads') await shared.settings('still read', {});
     const outage = async (ms: number): Promise<number> => {
-      engine.leases.take = fail;
+      engine.leases.acquire = fail;
       const led = Promise.all(['a', 'b'].map((name) => shared.election(name).run(() => {})));
       led.catch(() => {});
       await pause(env, ms);
-      engine.leases.take = take;
+      engine.leases.acquire = acquire;
       await pause(env, 10_000);
       return warn.mock.calls.length;
     };
@@ -39,11 +39,11 @@ test.each(['is full, and renews leases', 'does not tell the time'])('a job whose
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    await shared.lock('held').take();
+    await shared.lock('held').acquire();
     await shared.job('often', { everyMs: 1000 }, () => {});
     const fail = () => Promise.reject(new EngineError('unavailable', why));
     if (why === 'does not tell the time') Object.assign(engine, { now: fail });
-    else engine.leases.take = fail;
+    else engine.leases.acquire = fail;
     await pause(env, 30_000);
     expect(warn.mock.calls).toEqual([[expect.stringContaining(why), { code: 'QUORATE_UNAVAILABLE' }]]);
     await shared.close({ timeoutMs: 1 });
@@ -56,7 +56,8 @@ test('limits that work do not hide that jobs fail', () =>
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     await shared.job('often', { everyMs: 1000 }, () => {});
     Object.assign(engine, { now: () => Promise.reject(new EngineError('unavailable', 'its master is away')) });
-    for (let i = 0; i < 60; i++) await Promise.all([shared.limit('calls', { perSecond: 9 }).take(), pause(env, 500)]);
+    for (let i = 0; i < 60; i++)
+      await Promise.all([shared.limit('calls', { perSecond: 9 }).acquire(), pause(env, 500)]);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('its master'), { code: 'QUORATE_UNAVAILABLE' }]]);
     await shared.close({ timeoutMs: 1 });
   }));
@@ -73,11 +74,11 @@ test.each([
   ['MySQL', mysql({ query: failing('--read-only', { errno: 1290, sqlState: 'HY000' }) }), 'connect anew'],
 ])('what a server that only reads says may pass, and the error says what to do: %s', async (_what, shared, advice) => {
   const error = { code: 'unavailable', outcome: 'not-applied', message: expect.stringContaining(advice) };
-  await expect(shared.engine.leases.renew('x', 1n, 1000)).rejects.toMatchObject(error);
+  await expect(shared.backend.leases.renew('x', 1n, 1000)).rejects.toMatchObject(error);
 });
 
 test('what PostgreSQL does not support anywhere is refused', async () => {
-  const { leases } = ofPostgres('not supported', { code: '0A000' }).engine;
+  const { leases } = ofPostgres('not supported', { code: '0A000' }).backend;
   await expect(leases.renew('x', 1n, 1000)).rejects.toMatchObject({ code: 'refused' });
 });
 
@@ -111,15 +112,15 @@ test.each([
 ])('a password that is refused ends an election at the start, and not once it has worked: %s', (message) =>
   simulated(async (_shared, env, engine) => {
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    const take = vi.spyOn(engine.leases, 'take');
+    const acquire = vi.spyOn(engine.leases, 'acquire');
     const elect = () => shared.election('leader').run(() => 'led');
     const refusal = new EngineError('refused', message, {
       cause: { severity: /FATAL/.exec(message)?.[0], file: /\w+\.c/.exec(message)?.[0] },
     });
-    take.mockRejectedValueOnce(refusal);
+    acquire.mockRejectedValueOnce(refusal);
     await expect(elect()).rejects.toMatchObject({ code: 'refused' });
     await elect();
-    take.mockRejectedValueOnce(refusal);
+    acquire.mockRejectedValueOnce(refusal);
     expect(await elect()).toBe('led');
   }),
 );
@@ -128,11 +129,11 @@ test('two failures twelve seconds apart are no outage', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    engine.meters.spend = () => Promise.reject(new EngineError('unavailable', 'a hiccup'));
+    engine.meters.consume = () => Promise.reject(new EngineError('unavailable', 'a hiccup'));
     for (const ms of [12_000, 0])
       await shared
         .limit('mail', { perSecond: 1 })
-        .tryTake()
+        .tryAcquire()
         .catch(() => pause(env, ms));
     expect(warn).not.toHaveBeenCalled();
   }));
@@ -141,13 +142,13 @@ test.each([0, 5000])('limits whose names never come again tell of each outage, w
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    const spend = engine.meters.spend.bind(engine.meters);
+    const consume = engine.meters.consume.bind(engine.meters);
     const fail = () => pause(env, ms).then(() => Promise.reject(new EngineError('unavailable', 'away')));
-    for (const [turn, answer] of [fail, spend, fail].entries()) {
-      engine.meters.spend = answer;
+    for (const [turn, answer] of [fail, consume, fail].entries()) {
+      engine.meters.consume = answer;
       for (let user = 0; user < 60; user++) {
         const limit = shared.limit(`${turn} ${user}`, { perSecond: 1 });
-        limit.tryTake().catch(() => {});
+        limit.tryAcquire().catch(() => {});
         await pause(env, 200);
       }
     }

@@ -63,7 +63,7 @@ function withLogins(transactions: object, outage: Outage): object {
   });
 }
 
-const OF_METERS: readonly PropertyKey[] = ['spend', 'spendWithin', 'left', 'reset'];
+const OF_METERS: readonly PropertyKey[] = ['consume', 'consumeWithin', 'left', 'reset'];
 
 function questionOf(method: PropertyKey, subject: unknown): string {
   return `${String(method)} ${typeof subject === 'string' ? subject : (subject as { name?: string } | undefined)?.name}`;
@@ -72,9 +72,9 @@ function questionOf(method: PropertyKey, subject: unknown): string {
 /** A renewal is no sign of that: a server that is full still takes it. */
 function hasWritten(method: PropertyKey, answer: unknown): boolean {
   if (method === 'append') return answer === true;
-  if (method === 'spend' || method === 'spendWithin') return Object(answer).waitMs === 0;
+  if (method === 'consume' || method === 'consumeWithin') return Object(answer).waitMs === 0;
   const { token, stored } = Object(answer) as { readonly token?: unknown; readonly stored?: unknown };
-  return (method === 'take' && token !== undefined) || stored === true;
+  return (method === 'acquire' && token !== undefined) || stored === true;
 }
 
 /**

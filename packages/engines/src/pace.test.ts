@@ -2,7 +2,7 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
-import { MemoryEngine } from './memory/index.ts';
+import { MemoryBackend } from './memory/index.ts';
 import { LossyLink } from './memory/lossy-link.fixture.ts';
 import { pause } from './world.ts';
 
@@ -17,7 +17,7 @@ async function behindOneConnection(
   const node = world.node('a');
   node.start(() => {});
   const called = node.call((env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const instance = (): Coordinator => {
       let freeAt = 0;
       const delayMs = (): number => {
@@ -82,8 +82,8 @@ test('after close a cache has no lease, and takes none, whatever was under way',
     const asked = Promise.all(keys.map((key) => slow.get(key)));
     await pause(env, 10);
     await leaving.close();
-    const asks = vi.spyOn(leaving.engine.leases, 'take');
-    const releases = vi.spyOn(leaving.engine.leases, 'release');
+    const asks = vi.spyOn(leaving.backend.leases, 'acquire');
+    const releases = vi.spyOn(leaving.backend.leases, 'release');
     const since = env.clock.monotonic();
     const cache = staying.cache('c', (key) => key, options);
     await Promise.all(keys.map((key) => cache.get(key)));

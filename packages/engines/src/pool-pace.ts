@@ -1,19 +1,19 @@
 /** On a pool, all sagas together, all jobs, and all requests with keys ask no more than that gets through soon: renewals wait behind them. */
 import { AT_A_TIME, Pace } from './pace.ts';
-import type { Engine, PoolUse } from './ports.ts';
+import type { Backend, PoolLimits } from './ports.ts';
 import type { EngineEnv } from './world.ts';
 
 /** While answers take less, more are asked for at a time: the client may pipeline, or other work may fill its queue. */
 const QUICK_MS = 500;
 
-type Asked = Pick<Engine, 'leases' | 'meters'>;
+type Asked = Pick<Backend, 'leases' | 'meters'>;
 /** None waits for another: transactions may last. */
 type Kind = 'saga' | 'step transaction' | 'job' | 'claim';
 
-const known = new WeakMap<PoolUse, Partial<Record<Kind, Pace>>>();
+const known = new WeakMap<PoolLimits, Partial<Record<Kind, Pace>>>();
 
 /** How many questions keep the pool of that engine busy, if it has one. */
-export const roomOf = ({ meters, leases }: Asked): number | undefined => meters?.pool && leases.takesMax;
+export const roomOf = ({ meters, leases }: Asked): number | undefined => meters?.pool && leases.maxConcurrentAcquires;
 
 /** Undefined without a pool. */
 export function paceOfPool(env: EngineEnv, engine: Asked, kind: Kind): Pace | undefined {
@@ -31,10 +31,10 @@ export function paceOfPool(env: EngineEnv, engine: Asked, kind: Kind): Pace | un
 
 class PoolPace extends Pace {
   readonly #env: EngineEnv;
-  readonly #pool: PoolUse;
+  readonly #pool: PoolLimits;
   readonly #room: number;
 
-  constructor(env: EngineEnv, pool: PoolUse, room: number) {
+  constructor(env: EngineEnv, pool: PoolLimits, room: number) {
     super();
     this.#env = env;
     this.#pool = pool;
@@ -52,7 +52,7 @@ class PoolPace extends Pace {
         widens = this.hasWaiters && clock.monotonic() - since < QUICK_MS;
         return answer;
       } finally {
-        this.size = Math.max(this.#room, Math.min(this.size + (widens ? 0.5 : -1), this.#pool.questionsMax?.() ?? 0));
+        this.size = Math.max(this.#room, Math.min(this.size + (widens ? 0.5 : -1), this.#pool.maxInFlight?.() ?? 0));
       }
     });
   }

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { Held } from './lock/held.ts';
+import type { LockHandle } from './lock/held.ts';
 import { obstacleOf, takesMaxOn, warnOfOnly } from './pool.ts';
 import { simulated } from './simulated.fixture.ts';
 import { pause } from './world.ts';
@@ -24,7 +24,7 @@ test('a transaction on the only connection is warned of once, when a lock is hel
   const warnings: string[] = [];
   const warned = (warning: Error): void => void warnings.push(warning.message);
   process.on('warning', warned);
-  const held = new Set([{ name: 'report' } as Held<never>]);
+  const held = new Set([{ name: 'report' } as LockHandle<never>]);
   const only = [pg(0, 0, 1), mysql2(0, 0, 1), { pool: mysql2(0, 0, 1) }, { options: { max: 1 } }];
   for (const client of [...only, ...only, pg(0, 0), mysql2(0, 0, 0), {}]) warnOfOnly(client, held);
   warnOfOnly(pg(0, 0, 1), new Set());
@@ -36,7 +36,7 @@ test('a transaction on the only connection is warned of once, when a lock is hel
 test('a job that loses its lease while the pool has no connection is one warning, and one that ends in order is none', () =>
   simulated(async (shared, env, { leases }) => {
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    Object.assign(leases, { obstacle: 'no connection is free' });
+    Object.assign(leases, { unavailableReason: 'no connection is free' });
     await shared.job('report', { everyMs: 60_000 }, () => pause(env, 20_000));
     await pause(env, 180_000);
     expect(warnings).not.toHaveBeenCalled();

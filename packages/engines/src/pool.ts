@@ -1,6 +1,6 @@
 /** What pools of the application say of their connections, by their shapes. A lock is renewed over one of them: so one must be free now and then. */
-import type { Held } from './lock/held.ts';
-import type { PoolUse } from './ports.ts';
+import type { LockHandle } from './lock/held.ts';
+import type { PoolLimits } from './ports.ts';
 
 interface PgPool {
   readonly idleCount?: number;
@@ -38,19 +38,19 @@ export function takesMaxOn(client: unknown): number {
 /** A large pool may lead to a pooler that has few connections. */
 const QUESTIONS_MIN_MAX = 40;
 
-const uses = new WeakMap<object, PoolUse>();
+const uses = new WeakMap<object, PoolLimits>();
 
 /** A quick pool may become slow with all that it was given. Where its queue is long with other work, limits may have half of it. */
-function useOf(client: object, prepares: boolean): PoolUse {
-  const questionsMin = Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client));
+function useOf(client: object, prepares: boolean): PoolLimits {
+  const minInFlight = Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client));
   // postgres.js sends prepared statements without waiting for those before.
   const { max_pipeline = 0, prepare } = (client as Pool).options ?? {};
   const each = Math.max(2, prepares && prepare !== false ? max_pipeline : 0);
-  const most = Math.max(4 * questionsMin, each * (connectionsMax(client) ?? 0));
+  const most = Math.max(4 * minInFlight, each * (connectionsMax(client) ?? 0));
   return {
-    questionsMin,
+    minInFlight,
     connectionsMax: connectionsMax(client),
-    questionsMax: () => Math.max(most, waitingIn(client) / 2),
+    maxInFlight: () => Math.max(most, waitingIn(client) / 2),
   };
 }
 
@@ -65,7 +65,7 @@ export function metered<Asked extends unknown[], Answer>(
   client: object,
   query: (...asked: Asked) => Promise<Answer>,
   prepares: boolean = false,
-): { query: (...asked: Asked) => Promise<Answer>; pool: PoolUse } {
+): { query: (...asked: Asked) => Promise<Answer>; pool: PoolLimits } {
   const pool = uses.get(client) ?? useOf(client, prepares);
   uses.set(client, pool);
   const count = (answer: Answer): Answer => {
@@ -89,10 +89,10 @@ export function obstacleOf(client: unknown): string | undefined {
 const warned = new WeakSet<object>();
 
 /** Of a transaction on the only connection there is: a short one does no harm, and a long one costs the locks of this process. */
-export function warnOfOnly(client: object, holdings: ReadonlySet<Held<never>>): void {
+export function warnOfOnly(client: object, holdings: ReadonlySet<LockHandle<never>>): void {
   if (holdings.size === 0 || !hasOnlyOne(client) || warned.has(client)) return;
   warned.add(client);
-  const [{ name }] = [...holdings] as [Held<never>];
+  const [{ name }] = [...holdings] as [LockHandle<never>];
   const message = `once() has the only connection of the pool while this process holds ${name}, which cannot be renewed meanwhile, and is lost if that takes longer than its ttlMs: let the pool have two connections or more, or begin with held.guard(tx)`;
   process.emitWarning(message, { code: 'QUORATE_POOL' });
 }

@@ -21,13 +21,13 @@ export interface Guarantees {
   readonly ttlMinMs: number;
 }
 
-export type Taken =
+export type AcquireResult =
   /** `token`: larger than that of everybody who held the name before. */
   | { readonly kind: 'taken'; readonly token: bigint }
-  /** `retryAfterMs`: when it is worth asking again, as far as the engine knows. `holder`: the token of who has the name, where one answer says both: who waits asks more often for what goes from hand to hand. `isTold`: who waits will hear by `released`, and need not ask before. */
-  | { readonly kind: 'busy'; readonly retryAfterMs: number; readonly holder?: bigint; readonly isTold?: boolean };
+  /** `retryAfterMs`: when it is worth asking again, as far as the engine knows. `holder`: the token of who has the name, where one answer says both: who waits asks more often for what goes from hand to hand. `willNotify`: who waits will hear by `released`, and need not ask before. */
+  | { readonly kind: 'busy'; readonly retryAfterMs: number; readonly holder?: bigint; readonly willNotify?: boolean };
 
-export interface TakeRequest {
+export interface AcquireRequest {
   readonly name: string;
   /** Who asks: 24 hex digits, new for every attempt to get the lease, the same when it asks again. */
   readonly attempt: string;
@@ -50,26 +50,26 @@ export interface HeldLease {
   readonly waiting?: number | undefined;
 }
 
-export interface Leases {
+export interface LeaseStore {
   /** Why nothing can be asked at this moment, where the application's client says so: its pool has no free connection. */
-  readonly obstacle?: string | undefined;
+  readonly unavailableReason?: string | undefined;
   /** A lease has the time that it was given with: renewing makes it neither longer nor shorter. */
   readonly isTimeFixed?: boolean;
   /** So many attempts ask at a time: in the client's queue, renewals wait behind them. Without it, all do. */
-  readonly takesMax?: number;
+  readonly maxConcurrentAcquires?: number;
   /** Asked again by the attempt that has the lease, it gives the same token and the full time once more: so a lost answer costs nothing. */
-  take(request: TakeRequest): Promise<Taken>;
+  acquire(request: AcquireRequest): Promise<AcquireResult>;
   /** False when the lease is over; it never comes back, but on MySQL by a renewal that began before its end, if nobody has had it since. `mayShorten` is false where `ttlMs` is the same as before: one that was held up must not undo a later one. `attempt`: who got it, for engines whose tokens come again when their data was lost. */
   renew(name: string, token: bigint, ttlMs: number, mayShorten?: boolean, attempt?: string): Promise<boolean>;
   /**
-   * Where who ends leases hears of a `take` or `renew` only after it was answered: how long ago he is known to have heard of that one. Its time counts from then, and it
+   * Where who ends leases hears of a `acquire` or `renew` only after it was answered: how long ago he is known to have heard of that one. Its time counts from then, and it
    * is renewed twice as often.
    */
-  unheardMs?(token: bigint): number;
+  renewalLagMs?(token: bigint): number;
   /** Gives back whatever the attempt has: the lease, a place in the queue, or one of them that it has not heard of. False when it had nothing. */
   release(name: string, attempt: string): Promise<boolean>;
   /** Whether it is to be left to others for a moment, who waited when it was given back here last. Without it, who had to wait itself supposes so. */
-  awaited?(name: string): boolean;
+  hadWaiters?(name: string): boolean;
   /** What is held now under names that begin so, by their names. For people who look; changes nothing. */
   held?(prefix: string): Promise<readonly HeldLease[]>;
   /** The same in parts, where all of it takes many questions: in any order, and some twice. `from`: the `next` of the part before. */
@@ -89,17 +89,17 @@ export interface Fence {
   readonly token: bigint;
 }
 
-export interface Stored {
+export interface StoredRecord {
   readonly value: Uint8Array;
   /** Above 0, and larger than all that the key had before, also when it was removed meanwhile. */
   readonly revision: bigint;
 }
 
-export interface Records {
+export interface RecordStore {
   /** In common settings they are evicted, or lost at a restart. */
   readonly isVolatile?: boolean;
   /** `after`: a lease that the caller has. A server that may answer from an earlier state must know of that one. */
-  get(key: string, after?: Fence): Promise<Stored | undefined>;
+  get(key: string, after?: Fence): Promise<StoredRecord | undefined>;
   /**
    * Writes if the key has that revision; 0n: if there is none. `value` undefined removes it. The answer has the new revision, or the present one, 0n for none.
    * `under`: rejects with `lease-lost` unless that lease is held under that token, judged in the same step as the write.
@@ -111,10 +111,10 @@ export interface Records {
     under?: Fence,
     /**
      * `kept`: what `expire` has said of the record goes on counting. Without this, an engine may forget it. A number: as `expire` with so many ms, in the same step as the
-     * write, so that no crash comes between them. An engine that does so answers `setsEnd`, whether it has stored or not.
+     * write, so that no crash comes between them. An engine that does so answers `ttlApplied`, whether it has stored or not.
      */
     expiry?: 'kept' | number,
-  ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly setsEnd?: true }>;
+  ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly ttlApplied?: true }>;
   /** All keys that begin so, in the order of their UTF-8 bytes. */
   list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
   /** Those of `list`, in any order: where revisions cost a question each, or come with all values. */
@@ -137,7 +137,7 @@ export interface Records {
   ): AsyncIterable<{ readonly key: string; readonly revision: bigint | undefined }>;
 }
 
-export interface Logs {
+export interface LogStore {
   /** False unless `position` is the next one, from 0n on. `under`: as with records. */
   append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean>;
   read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]>;
@@ -145,7 +145,7 @@ export interface Logs {
   remove?(log: string, under?: Fence): Promise<void>;
 }
 
-export interface MeterLimit {
+export interface TokenBucket {
   readonly perSecond: number;
   readonly burst: number;
 }
@@ -155,49 +155,49 @@ export interface Quota {
   readonly windowMs: number;
 }
 
-export interface Spent {
+export interface ConsumeResult {
   readonly waitMs: number;
   /** Only for who asked `ahead`: it was spent all the same, and may be used after `waitMs`. */
   readonly isAhead?: boolean;
 }
 
-export interface Meters {
+export interface RateLimitStore {
   /** Where questions wait for a few connections: the same object for all who share these. */
-  readonly pool?: PoolUse | undefined;
+  readonly pool?: PoolLimits | undefined;
   /**
    * `waitMs` 0: spent. Otherwise nothing was, and it is worth asking again then. `amount` is at most the burst. `ahead`: takes what is still to come, unless somebody
    * else has: so that who needs much is not overtaken for ever by those who need little. An engine may leave that out.
    */
-  spend(name: string, amount: number, limit: MeterLimit, ahead?: boolean): Promise<Spent>;
+  consume(name: string, amount: number, limit: TokenBucket, ahead?: boolean): Promise<ConsumeResult>;
   /**
    * The same for never more than `max` in any `windowMs`, wherever that begins. Without it, only smooth rates can be had. `again`: called by an engine that has
    * counted nothing so far, and asks once more.
    */
-  spendWithin?(name: string, amount: number, quota: Quota, again?: () => void): Promise<{ readonly waitMs: number }>;
+  consumeWithin?(name: string, amount: number, quota: Quota, again?: () => void): Promise<{ readonly waitMs: number }>;
   /** How much could be spent now; may be a fraction, or below 0. Changes nothing. */
-  left?(name: string, limit: MeterLimit | Quota): Promise<number>;
+  left?(name: string, limit: TokenBucket | Quota): Promise<number>;
   /** As if nobody had spent anything. */
   reset?(name: string): Promise<void>;
 }
 
 /** For engines in which the application has transactions of its own. */
-export interface Joined<Tx> {
+export interface TransactionalStore<Tx> {
   /** To be called first in the transaction, which it makes depend on the lease: rejects with `lease-lost`, and then the transaction must be rolled back. */
   guard(tx: Tx, name: string, token: bigint): Promise<void>;
   /** The same records and logs, written when the transaction commits, and not at all when it rolls back. */
-  records(tx: Tx): Records;
-  logs(tx: Tx): Logs;
+  records(tx: Tx): RecordStore;
+  logs(tx: Tx): LogStore;
 }
 
-export interface Engine<Tx = never> {
+export interface Backend<Tx = never> {
   /** As in the manual: `postgres`, `redis`, … */
   readonly name: string;
   readonly guarantees: Guarantees;
-  readonly leases: Leases;
-  readonly records: Records;
-  readonly logs: Logs;
-  readonly meters?: Meters;
-  readonly joined?: Joined<Tx>;
+  readonly leases: LeaseStore;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters?: RateLimitStore;
+  readonly joined?: TransactionalStore<Tx>;
   /** Milliseconds since 1970 by its clock, which says when jobs are due. Without it, each instance goes by its own. */
   now?(): Promise<number>;
   /** What it needs on the server, for those who create that by themselves. */
@@ -209,13 +209,13 @@ export interface Engine<Tx = never> {
 }
 
 /** What limits go by in how much they give a pool. */
-export interface PoolUse {
+export interface PoolLimits {
   /** So many may always be under way. */
-  readonly questionsMin: number;
+  readonly minInFlight: number;
   /** Undefined: there is no bound, or it is not known. */
   readonly connectionsMax?: number | undefined;
   /** And no more than so many, however quickly it answers. */
-  questionsMax?(): number;
+  maxInFlight?(): number;
   /** Set by the limits; the engine calls it for each statement of theirs that is answered. */
   onAnswer?: () => void;
 }

@@ -2,7 +2,7 @@ import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
 import type { Coordinator } from './coordinator.ts';
 import { memory } from './memory/index.ts';
-import type { Records } from './ports.ts';
+import type { RecordStore } from './ports.ts';
 import { pause } from './world.ts';
 
 /** On an engine where somebody sweeps right after each write. */
@@ -12,7 +12,7 @@ function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promis
   node.start(() => {});
   const called = node.call((env) => {
     const shared = memory(env);
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     const put = records.put.bind(records);
     records.put = (key, ...rest) => put(key, ...rest).finally(() => records.removeIfOver!(key));
     return run(shared, () => pause(env, 60_000));
@@ -27,7 +27,7 @@ test('a value that is fetched anew does not go with the end of the old one', () 
     await get();
     await minute();
     expect([await get(), await get()]).toEqual([2, 2]);
-    expect(await shared.engine.records.list('cache/')).toHaveLength(1);
+    expect(await shared.backend.records.list('cache/')).toHaveLength(1);
   }));
 
 test('nor does the answer of work that took longer than answers are kept', () =>
@@ -44,14 +44,14 @@ test('a fresh value whose record was deleted is fetched by who needs it', () =>
     let loads = 0;
     const get = () => shared.cache('rates', () => ++loads, { freshMs: 3_600_000 }).get('EUR');
     await get();
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     for (const { key, revision } of await records.list('cache/')) await records.put(key, undefined, revision);
     expect(await get()).toBe(2);
   }));
 
 test('who forgets a value that is being fetched gives its key no earlier end than the next one has', () =>
   swept(async (shared, minute) => {
-    using expire = vi.spyOn(shared.engine.records as Required<Records>, 'expire');
+    using expire = vi.spyOn(shared.backend.records as Required<RecordStore>, 'expire');
     const options = { freshMs: 3_600_000, loadMs: 200_000 };
     const open = () =>
       shared.cache(
@@ -62,6 +62,6 @@ test('who forgets a value that is being fetched gives its key no earlier end tha
             .then(() => 1),
         options,
       );
-    await Promise.all([open().get('EUR'), minute().then(() => open().forget('EUR'))]);
+    await Promise.all([open().get('EUR'), minute().then(() => open().invalidate('EUR'))]);
     expect(new Set(expire.mock.calls.map(([, afterMs]) => afterMs))).toEqual(new Set([3_601_000]));
   }));

@@ -4,7 +4,7 @@ import { simulated } from './simulated.fixture.ts';
 
 test('a release that fails is told, whatever shape the results of Promise.allSettled have', () =>
   simulated(async (shared, _env, { leases }) => {
-    const held = await shared.lockAll(['a', 'b']).take();
+    const held = await shared.lockAll(['a', 'b']).acquire();
     const allSettled = Promise.allSettled.bind(Promise);
     using other = vi.spyOn(Promise, 'allSettled');
     other.mockImplementation(async (all) => (await allSettled(all)).map(() => ({}) as never));

@@ -34,13 +34,13 @@ export interface SharedStore<V = unknown> {
   describe(): string[];
 }
 
-export interface ListenedStore<V = unknown> extends SharedStore<V> {
+export interface WatchableStore<V = unknown> extends SharedStore<V> {
   /** Keys as they change, by whichever process. */
   changes(): AsyncIterableIterator<{ readonly key: string }>;
 }
 
 /** One value for each key. */
-export interface SharedRegister<T = Json> extends ListenedStore<T | undefined> {
+export interface SharedRegister<T = Json> extends WatchableStore<T | undefined> {
   /** All that were set at once, the latest first. */
   getAll(key: string, options?: SessionOption): Promise<T[]>;
   set(key: string, value: T, options?: SessionOption): Promise<void>;
@@ -49,26 +49,26 @@ export interface SharedRegister<T = Json> extends ListenedStore<T | undefined> {
 }
 
 /** One whole number for each key; 0 when it was never changed. */
-export interface SharedCounter extends ListenedStore<number> {
+export interface SharedCounter extends WatchableStore<number> {
   /** `by`: a whole number, below 0 to count down. Default 1. */
   add(key: string, by?: number, options?: SessionOption): Promise<void>;
 }
 
 /** Several texts for each key, which are read sorted. */
-export interface SharedSet extends ListenedStore<string[]> {
+export interface SharedSet extends WatchableStore<string[]> {
   has(key: string, item: string, options?: SessionOption): Promise<boolean>;
   add(key: string, item: string, options?: SessionOption): Promise<void>;
   remove(key: string, item: string, options?: SessionOption): Promise<void>;
 }
 
 /** Values by name for each key, which are read sorted by name. */
-export interface SharedMap<T = Json> extends ListenedStore<Record<string, T>> {
+export interface SharedMap<T = Json> extends WatchableStore<Record<string, T>> {
   set(key: string, name: string, value: T, options?: SessionOption): Promise<void>;
   remove(key: string, name: string, options?: SessionOption): Promise<void>;
 }
 
 /** A text for each key that many may edit at once: what two write at the same place stands one behind the other. */
-export interface SharedTexts extends ListenedStore<string> {
+export interface SharedTexts extends WatchableStore<string> {
   /** Before the character at `index`, counted as in strings; beyond the end counts as the end. */
   insert(key: string, index: number, inserted: string): Promise<void>;
   remove(key: string, index: number, count: number): Promise<void>;
@@ -80,18 +80,18 @@ export interface SharedTexts extends ListenedStore<string> {
   merge(key: string, received: Uint8Array): Promise<void>;
 }
 
-export interface EndOptions extends SessionOption {
+export interface ExpiryOptions extends SessionOption {
   /** From now on. Default: it does not end. */
   readonly ttlMs?: number | undefined;
 }
 
 /** One value for each key, for as long as it was given. */
-export interface SharedExpiring<T = Json> extends ListenedStore<T | undefined> {
-  set(key: string, value: T, options?: EndOptions): Promise<void>;
+export interface SharedExpiring<T = Json> extends WatchableStore<T | undefined> {
+  set(key: string, value: T, options?: ExpiryOptions): Promise<void>;
   /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
-  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: EndOptions): Promise<void>;
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiryOptions): Promise<void>;
   /** Gives what is there another end. False when nothing is. */
-  touch(key: string, options: EndOptions): Promise<boolean>;
+  touch(key: string, options: ExpiryOptions): Promise<boolean>;
   /** False when there was nothing. */
   delete(key: string, options?: SessionOption): Promise<boolean>;
 }

@@ -1,11 +1,11 @@
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from './coordinator.ts';
-import type { MemoryEngine } from './memory/index.ts';
+import type { MemoryBackend } from './memory/index.ts';
 import { simulated } from './simulated.fixture.ts';
 import { type EngineEnv, pause } from './world.ts';
 
 /** One that gets through a question in 50 ms; where it `pipelines`, through any number. */
-function behindPool(env: EngineEnv, engine: MemoryEngine, pipelines = false): Coordinator {
+function behindPool(env: EngineEnv, engine: MemoryBackend, pipelines = false): Coordinator {
   let line = Promise.resolve();
   const slow = <Port extends object>(port: Port, ...methods: (keyof Port)[]): void => {
     for (const method of methods) {
@@ -16,11 +16,11 @@ function behindPool(env: EngineEnv, engine: MemoryEngine, pipelines = false): Co
       });
     }
   };
-  slow(engine.leases, 'take', 'renew', 'release');
+  slow(engine.leases, 'acquire', 'renew', 'release');
   slow(engine.records, 'get', 'put');
   slow(engine.logs, 'append', 'read');
-  Object.assign(engine.leases, { takesMax: 16 });
-  Object.assign(engine.meters, { pool: { questionsMin: 16, connectionsMax: 2, questionsMax: () => 64 } });
+  Object.assign(engine.leases, { maxConcurrentAcquires: 16 });
+  Object.assign(engine.meters, { pool: { minInFlight: 16, connectionsMax: 2, maxInFlight: () => 64 } });
   return new Coordinator(engine, env);
 }
 
@@ -31,13 +31,13 @@ const kinds: Record<string, (shared: Coordinator, name: string) => (key: string)
     const sagas = shared.sagas(name, steps);
     return (id) => sagas.run(id, {});
   },
-  forgets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000 }).forget(key),
+  forgets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000 }).invalidate(key),
 };
 
 test.each(Object.keys(kinds))('%s of many names on a small pool all end, and cost no lock', (kind) =>
   simulated(async (_shared, env, engine) => {
     const shared = behindPool(env, engine);
-    const held = await shared.lock('other').take();
+    const held = await shared.lock('other').acquire();
     await Promise.all(names(6).flatMap((name) => names(60).map(kinds[kind]!(shared, name))));
     await pause(env, 10_000);
     expect(held.signal.aborted).toBe(false);
@@ -49,7 +49,7 @@ test.each(Object.keys(kinds))('%s of many names on a small pool all end, and cos
 test('a burst of claims is served as far as the pool gets in half a minute, and costs no lock', () =>
   simulated(async (_shared, env, engine) => {
     const shared = behindPool(env, engine);
-    const held = await shared.lock('other').take();
+    const held = await shared.lock('other').acquire();
     const ends = await Promise.allSettled(
       names(1000).map((key) =>
         shared.claim(key, '').then((claim) => (typeof claim === 'string' ? undefined : claim.keep('1'))),
@@ -93,7 +93,7 @@ test('steps that go on together take turns with their once', () =>
   simulated(async (_shared, env, engine) => {
     const [shared, back] = [behindPool(env, engine), pause(env, 200_000)];
     const sagas = shared.sagas('orders', [{ name: 'pay', run: (_, { once }) => back.then(() => once(() => 1)) }]);
-    const held = await shared.lock('other').take();
+    const held = await shared.lock('other').acquire();
     await Promise.all(names(300).map((id) => sagas.run(id, {})));
     expect(held.signal.aborted).toBe(false);
     await held.release();
@@ -132,8 +132,8 @@ test('on a pool without a bound, no step waits for the transactions of others', 
 test('a large pool that leads to a pooler with few connections costs no lock', () =>
   simulated(async (_shared, env, engine) => {
     const shared = behindPool(env, engine);
-    Object.assign(engine.leases, { takesMax: 400 });
-    const held = await shared.lock('other').take();
+    Object.assign(engine.leases, { maxConcurrentAcquires: 400 });
+    const held = await shared.lock('other').acquire();
     await Promise.all(names(6).flatMap((name) => names(60).map(kinds['sagas']!(shared, name))));
     expect(held.signal.aborted).toBe(false);
     await held.release();

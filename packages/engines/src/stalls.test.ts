@@ -8,21 +8,21 @@ const away = (outcome: 'unknown' | 'not-applied'): EngineError => new EngineErro
 
 test('a take whose answer was lost is given back, whatever the attempts after it have failed with', () =>
   simulated(async (shared, env, { leases }) => {
-    const take = leases.take.bind(leases);
-    leases.take = async (request) => {
-      await take(request);
-      leases.take = () => Promise.reject(away('not-applied'));
+    const acquire = leases.acquire.bind(leases);
+    leases.acquire = async (request) => {
+      await acquire(request);
+      leases.acquire = () => Promise.reject(away('not-applied'));
       throw away('unknown');
     };
-    await expect(shared.lock('x', { ttlMs: 600_000 }).take()).rejects.toThrow('away');
+    await expect(shared.lock('x', { ttlMs: 600_000 }).acquire()).rejects.toThrow('away');
     await pause(env, 10);
     expect(await shared.locks()).toEqual([]);
   }));
 
 test('the turn to fetch that a cache gets after it has given up is given back', () =>
   simulated(async (shared, env, { leases }) => {
-    const take = leases.take.bind(leases);
-    leases.take = (request) => pause(env, 3000).then(() => take(request));
+    const acquire = leases.acquire.bind(leases);
+    leases.acquire = (request) => pause(env, 3000).then(() => acquire(request));
     expect(await shared.cache('rates', () => 1, { freshMs: 100 }).get('EUR')).toBe(1);
     await pause(env, 1100);
     expect(await leases.held('cache/')).toEqual([]);
@@ -77,10 +77,10 @@ test('a job that is resumed stays so when a pause that has timed out arrives lat
 
 test('calls whose answer comes late are no nearer to those of the next window', () =>
   simulated(async (shared, env, { meters }) => {
-    const spend = meters.spendWithin!.bind(meters);
-    meters.spendWithin = (...asked) => {
-      meters.spendWithin = spend;
-      return spend(...asked).then((spent) => pause(env, 3000).then(() => spent));
+    const consume = meters.consumeWithin!.bind(meters);
+    meters.consumeWithin = (...asked) => {
+      meters.consumeWithin = consume;
+      return consume(...asked).then((spent) => pause(env, 3000).then(() => spent));
     };
     const limit = shared.limit('x', { max: 1, windowMs: 10_000 });
     const first = await limit.run(() => env.clock.monotonic());

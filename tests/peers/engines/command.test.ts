@@ -126,7 +126,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
   test('locks, jobs, messages and sagas, for people and for programs', async () => {
     const shared = postgres(pool);
     await shared.prepare();
-    const { token } = await shared.lock('door').take();
+    const { token } = await shared.lock('door').acquire();
     // At once, or the next run has begun.
     let stop = (): void => {};
     const job = await shared.job('report', { everyMs: 1000, attemptsMax: 1, onError: () => stop() }, () => {
@@ -160,7 +160,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     const messages = Array.from({ length: 101 }, (_, i) => ({ key: String(i), body: i }));
     await shared.once('hooks', (tx) => hooks.send(tx, ...messages));
     void hooks.relay(() => Promise.reject(new Error('gone')), { attemptsMax: 1 });
-    while ((await hooks.parked({ limit: 101 })).length < 101) await new Promise((wake) => setTimeout(wake, 50));
+    while ((await hooks.deadLetters({ limit: 101 })).length < 101) await new Promise((wake) => setTimeout(wake, 50));
     expect(objects(await ask('outbox', 'hooks', '--json'))).toHaveLength(101);
     await shared.close({ timeoutMs: 1 });
   });
@@ -196,7 +196,7 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     const client = new Redis({ host: server.host, port: server.port });
     try {
       const shared = redis(client);
-      const { token } = await shared.lock('door').take();
+      const { token } = await shared.lock('door').acquire();
       const address = `redis://${server.host}:${server.port}`;
       const shown = objects(await quorate(['locks', '--json', '--engine', address]));
       expect(shown).toMatchObject([{ name: 'door', token: String(token), since: expect.any(String) }]);
@@ -233,7 +233,7 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     const client = new Cluster([{ host: '127.0.0.1', port: cluster.port }], { keyPrefix, redisOptions: { db } });
     try {
       const shared = redis(client);
-      await shared.lock('door').take();
+      await shared.lock('door').acquire();
       for (const { host, port } of cluster.nodes) {
         const address = `redis://${host}:${port}/${db}?keyPrefix=${keyPrefix}`;
         const ended = await quorate(['locks', '--json', '--engine', address], { cwd });

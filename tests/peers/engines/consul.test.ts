@@ -30,33 +30,33 @@ describe.skipIf(path === undefined)('Consul', () => {
   });
 
   test('a lease keeps its time, which the server must allow', async () => {
-    const { leases } = consul({ endpoints: endpoints() }).engine;
+    const { leases } = consul({ endpoints: endpoints() }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };
-    await leases.take(request);
-    await expect(leases.take({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
-    await expect(leases.take({ ...request, name: 'short', ttlMs: 100 })).rejects.toThrow('session_ttl_min');
+    await leases.acquire(request);
+    await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
+    await expect(leases.acquire({ ...request, name: 'short', ttlMs: 100 })).rejects.toThrow('session_ttl_min');
     expect(() => consul({ endpoints: endpoints() }).lock('x', { ttlMs: 9000 })).toThrow('at least 10000 on consul');
   });
 
   test('a lease that Consul ends early, as when its agent leaves, goes to nobody before its holder has heard', async () => {
     const open = () => consul({ endpoints: endpoints(), ttlMinMs: 1000 }).lock('early', { ttlMs: 2500 });
-    const first = await open().take();
+    const first = await open().acquire();
     const [{ Session }] = (await (await fetch(`${endpoints()[0]}/v1/kv/quorate/lock/early`)).json()) as [
       { Session: string },
     ];
     await fetch(`${endpoints()[0]}/v1/session/destroy/${Session}`, { method: 'PUT' });
-    const second = await open().take();
+    const second = await open().acquire();
     expect(first.signal.aborted).toBe(true);
     // Tokens count all writes: who waits out the delay makes one session, however often he asks.
     expect(second.token - first.token).toBeLessThan(10);
     await second.release();
-    const third = await open().tryTake();
+    const third = await open().tryAcquire();
     expect(third).toBeDefined();
     await third?.release();
   });
 
   test('the key of a folder is no entry of a log', async () => {
-    const { logs } = consul({ endpoints: endpoints(server.port), prefix: 'folders' }).engine;
+    const { logs } = consul({ endpoints: endpoints(server.port), prefix: 'folders' }).backend;
     await logs.append('x', 0n, Uint8Array.of(1));
     await fetch(`${endpoints(server.port)[0]}/v1/kv/folders/log/x/`, { method: 'PUT' });
     expect(await logs.read('x', 0n, 9)).toEqual([Uint8Array.of(1)]);
@@ -64,7 +64,7 @@ describe.skipIf(path === undefined)('Consul', () => {
 
   test.each(['orders', 'ü %2F?#', '..'])('sagas named %s are listed without reading all records', async (name) => {
     const shared = consul({ endpoints: endpoints(), prefix: `listed${name.length}` });
-    const list = vi.spyOn(shared.engine.records, 'list');
+    const list = vi.spyOn(shared.backend.records, 'list');
     const mail = { name: 'mail', attemptsMax: 1, run: () => Promise.reject(new Error('down')) };
     await shared.sagas(name, [{ name: 'pay', run() {} }, mail]).run('a//b', {});
     list.mockClear();
@@ -88,7 +88,7 @@ describe.skipIf(path === undefined)('Consul', () => {
       const Rules = `key_prefix "quorate/" { policy = "${policy}" }`;
       await expect.poll(() => make('policy', { Name: policy, Rules }), { timeout: 20_000 }).toHaveProperty('ID');
       const token = (await make('token', { Policies: [{ Name: policy }] }))['SecretID']!;
-      return consul({ endpoints: endpoints(guarded.port), token }).engine;
+      return consul({ endpoints: endpoints(guarded.port), token }).backend;
     };
     const [writer, reader, blind] = [
       await engineThatMay('write'),
@@ -114,18 +114,18 @@ describe.skipIf(path === undefined)('Consul', () => {
     });
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
     await using shared = consul({ endpoints: [`127.0.0.1:${(proxy.address() as AddressInfo).port}`] });
-    await using held = await shared.lock('twice').take();
+    await using held = await shared.lock('twice').acquire();
     expect(await shared.locks('twice')).toMatchObject([{ token: held.token }]);
   });
 
   test('who meets a lock delay asks again soon, since nobody tells of its end', async () => {
-    const { leases } = consul({ endpoints: endpoints() }).engine;
+    const { leases } = consul({ endpoints: endpoints() }).backend;
     const request = { name: 'delayed', attempt: '1'.repeat(24), ttlMs: 30_000, waits: true };
-    await leases.take(request);
+    await leases.acquire(request);
     const key = await fetch(`${endpoints()[0]}/v1/kv/quorate/lock/delayed`);
     const [{ Session }] = (await key.json()) as [{ Session: string }];
     await fetch(`${endpoints()[0]}/v1/session/destroy/${Session}`, { method: 'PUT' });
-    expect(await leases.take({ ...request, attempt: '2'.repeat(24) })).toEqual({ kind: 'busy', retryAfterMs: 500 });
+    expect(await leases.acquire({ ...request, attempt: '2'.repeat(24) })).toEqual({ kind: 'busy', retryAfterMs: 500 });
   });
 
   test('a key that another program has written is no lock, and one that it overwrites is lost', async () => {
@@ -135,9 +135,9 @@ describe.skipIf(path === undefined)('Consul', () => {
         answer.json(),
       );
     await write();
-    const held = await shared.lock('theirs').take();
+    const held = await shared.lock('theirs').acquire();
     await write();
-    const written = shared.engine.records.put('x', new Uint8Array(1), 0n, held);
+    const written = shared.backend.records.put('x', new Uint8Array(1), 0n, held);
     await expect(written).rejects.toMatchObject({ code: 'lease-lost' });
     await held.release();
   });

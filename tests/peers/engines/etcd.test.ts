@@ -57,47 +57,47 @@ describe.skipIf(path === undefined)('etcd', () => {
   test('a holder hears that the server has lost its data, though the next one has his token', async () => {
     const own = await EtcdProcess.start(path!);
     onTestFinished(() => own.stop());
-    const take = () =>
+    const acquire = () =>
       etcd({ endpoints: [`127.0.0.1:${own.port}`] })
         .lock('emptied', { ttlMs: 20_000 })
-        .take();
-    await using former = await take();
+        .acquire();
+    await using former = await acquire();
     await own.beginEmpty();
-    await using present = await take();
+    await using present = await acquire();
     expect(present.token).toBe(former.token);
     await expect.poll(() => former.signal.aborted, { timeout: 30_000 }).toBe(true);
     expect(present.signal.aborted).toBe(false);
   });
 
   test('who has asked for the end of his lease does not win while that may still arrive', async () => {
-    const open = () => etcd({ endpoints: [`127.0.0.1:${server.port}`] }).engine.leases;
+    const open = () => etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend.leases;
     const [leases, others] = [open(), open()];
     const request = { name: 'race', attempt: '1'.repeat(24), ttlMs: 30_000, waits: false };
     const rival = { ...request, attempt: '2'.repeat(24) };
-    await others.take(rival);
+    await others.acquire(rival);
     // As after a race: its key is the second.
-    await leases.take({ ...request, waits: true });
+    await leases.acquire({ ...request, waits: true });
     vi.spyOn(leases, 'release').mockRejectedValueOnce(new Error('no answer'));
-    await expect(leases.take(request)).rejects.toThrow('no answer');
+    await expect(leases.acquire(request)).rejects.toThrow('no answer');
     await others.release('race', rival.attempt);
-    expect(await leases.take(request)).toMatchObject({ kind: 'busy' });
+    expect(await leases.acquire(request)).toMatchObject({ kind: 'busy' });
     expect(await leases.held!('race')).toEqual([]);
   });
 
   test('a revocation that the server repeats does not end the next lease of that waiter', async () => {
     const url = `http://127.0.0.1:${server.port}`;
-    const open = () => etcd({ endpoints: [url] }).engine.leases;
+    const open = () => etcd({ endpoints: [url] }).backend.leases;
     const post = (path: string, body: object) =>
       fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) }).then((answer) => answer.json());
     const leases = open();
     for (const [attempt, releasing] of Object.entries({ own: leases, other: open() })) {
       const request = { name: 'again', attempt, ttlMs: 60_000, waits: true };
-      await leases.take(request);
+      await leases.acquire(request);
       const { kvs } = (await post('kv/range', { key: btoa(`quorate/lock/again/${attempt}`) })) as {
         kvs: [{ lease: string }];
       };
       await post('lease/revoke', { ID: kvs[0].lease });
-      const taken = await leases.take(request);
+      const taken = await leases.acquire(request);
       await post('lease/revoke', { ID: kvs[0].lease });
       expect(taken).toEqual({ kind: 'taken', token: await leases.holder!('again') });
       expect(await releasing.release('again', attempt)).toBe(true);
@@ -110,7 +110,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     async (wanted) => {
       const options = { endpoints: [`127.0.0.1:${server.port}`] };
       await using shared = etcd(options);
-      await using _held = await shared.lock('queue').take();
+      await using _held = await shared.lock('queue').acquire();
       const program = `import { etcd } from '@quorate/engines/etcd';
         await etcd(${JSON.stringify(options)}).${wanted}.run(() => {}).catch(() => process.exit(1));`;
       const child = spawn(process.execPath, ['--input-type=module', '--eval', program], { cwd: import.meta.dirname });
@@ -129,12 +129,12 @@ describe.skipIf(path === undefined)('etcd', () => {
     ],
     [
       'a waiter only when his place is given up',
-      `await lock('kept').take(); await lock('inner').take().catch(() => process.exit(1));`,
+      `await lock('kept').acquire(); await lock('inner').acquire().catch(() => process.exit(1));`,
     ],
   ])('SIGTERM sends away %s', async (_whom, lines) => {
     const options = { endpoints: [`127.0.0.1:${server.port}`] };
     await using shared = etcd(options);
-    await using _held = await shared.lock('inner').take();
+    await using _held = await shared.lock('inner').acquire();
     const program = `import { etcd } from '@quorate/engines/etcd';
       const lock = (name) => etcd(${JSON.stringify(options)}).lock(name);
       ${lines}`;
@@ -148,15 +148,15 @@ describe.skipIf(path === undefined)('etcd', () => {
   });
 
   test('a lease keeps its time', async () => {
-    const { leases } = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).engine;
+    const { leases } = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };
-    await leases.take(request);
-    await expect(leases.take({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
+    await leases.acquire(request);
+    await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
   });
 
   test('the records of an instance expire, however often they were written', async () => {
     const shared = etcd({ endpoints: [`127.0.0.1:${server.port}`], prefix: 'expiring' });
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     const registration = await shared.register('web', 'before', { id: 'a' });
     registration.update('after');
     while (!Buffer.from((await records.get('instances/web/value/a'))!.value).includes('after'));
@@ -170,8 +170,8 @@ describe.skipIf(path === undefined)('etcd', () => {
 
   test('history that is gone costs a watch nothing but the steps in between', async () => {
     const link = await TcpLink.open(server);
-    const { records } = etcd({ endpoints: [`127.0.0.1:${link.port}`] }).engine;
-    const direct = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).engine.records;
+    const { records } = etcd({ endpoints: [`127.0.0.1:${link.port}`] }).backend;
+    const direct = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend.records;
     const value = new Uint8Array(1);
     const old = await direct.put('gone/old', value, 0n);
     const changes = records.watch!('gone/', new AbortController().signal)[Symbol.asyncIterator]();
@@ -195,13 +195,13 @@ describe.skipIf(path === undefined)('etcd', () => {
     await ask('/v3/auth/user/add', { name: 'root', password: 'secret' });
     await ask('/v3/auth/user/grant', { user: 'root', role: 'root' });
     await ask('/v3/auth/enable', {});
-    const take = (options: object): Promise<string> =>
+    const acquire = (options: object): Promise<string> =>
       etcd({ endpoints, ...options })
         .lock('closed')
         .run(() => 'taken');
-    expect(await take({ username: 'root', password: 'secret' })).toBe('taken');
-    await expect(take({})).rejects.toThrow('give the username and password');
-    await expect(take({ username: 'root', password: 'wrong' })).rejects.toThrow('that etcd knows');
+    expect(await acquire({ username: 'root', password: 'secret' })).toBe('taken');
+    await expect(acquire({})).rejects.toThrow('give the username and password');
+    await expect(acquire({ username: 'root', password: 'wrong' })).rejects.toThrow('that etcd knows');
   });
 
   async function ask(path: string, request: object): Promise<void> {

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Coordinator, Held } from '@quorate/engines';
+import type { Coordinator, LockHandle } from '@quorate/engines';
 import { TcpLink } from '@quorate/engines/conformance';
 import { consul } from '@quorate/engines/consul';
 import { etcd } from '@quorate/engines/etcd';
@@ -78,11 +78,11 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
       async () => {
         const [holder, waiting, other] = processes() as [Coordinator, Coordinator, Coordinator];
         const options = { ttlMs: TTL_MS, timeoutMs: 60_000 };
-        const held = await holder.lock('kept', options).take();
-        let next: Held<never> | undefined;
+        const held = await holder.lock('kept', options).acquire();
+        let next: LockHandle<never> | undefined;
         const turn = waiting
           .lock('kept', options)
-          .take()
+          .acquire()
           .then((taken) => {
             next = taken;
             return taken;
@@ -99,7 +99,7 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
         await cluster!.kill();
         await cluster!.begin();
         expect(isOneAtMost()).toBe(true);
-        expect(held.signal.aborted || (await other.lock('kept', options).tryTake()) === undefined).toBe(true);
+        expect(held.signal.aborted || (await other.lock('kept', options).tryAcquire()) === undefined).toBe(true);
         await held.release();
         expect((await turn).token).toBeGreaterThan(held.token);
         await next!.release();
@@ -113,14 +113,14 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
       async () => {
         const all = processes();
         const options = { ttlMs: TTL_MS, timeoutMs: 60_000 };
-        const ended = new WeakSet<Held<never>>();
+        const ended = new WeakSet<LockHandle<never>>();
         const turns = all.map(() => 0);
         const faults: string[] = [];
-        let last: Held<never> | undefined;
+        let last: LockHandle<never> | undefined;
         let isOver = false;
         const working = all.map(async (shared, i) => {
           while (!isOver) {
-            const work = async (held: Held<never>): Promise<void> => {
+            const work = async (held: LockHandle<never>): Promise<void> => {
               if (last !== undefined && !ended.has(last) && !last.signal.aborted)
                 faults.push(`${held.token}: not alone`);
               if (last !== undefined && held.token <= last.token) faults.push(`${held.token} after ${last.token}`);
@@ -178,7 +178,7 @@ test.skipIf(zookeeperClasses() === undefined)(
     await holder.lock('before', options).run(() => {});
     // The leader is about to end that session.
     await pause(0.75 * TTL_MS);
-    const held = await holder.lock('late', options).take();
+    const held = await holder.lock('late', options).acquire();
     await follower.kill();
     expect(await other.lock('late', options).run(() => held.signal.aborted)).toBe(true);
     await closed(holder, other);

@@ -27,7 +27,7 @@ test('the manual has what each engine says of itself', async () => {
     consul({ endpoints }),
     zookeeper({ endpoints }),
   ];
-  const rows = all.map(({ engine: { name }, guarantees: { guard, afterFailover, waiters, watch, ttlMinMs } }) =>
+  const rows = all.map(({ backend: { name }, guarantees: { guard, afterFailover, waiters, watch, ttlMinMs } }) =>
     ['', name, guard, afterFailover, waiters, watch, ttlMinMs, ''].join(' | ').trim(),
   );
   const manual = await readFile(new URL('../../../docs/integrations/backends.md', import.meta.url), 'utf8');

@@ -4,21 +4,21 @@ import { expect, test } from 'vitest';
 
 /** For engines whose client would send all that it is given, before any renewal. */
 export async function expectFewLeavers(shared: Coordinator): Promise<void> {
-  const { leases } = shared.engine;
-  const take = leases.take.bind(leases);
+  const { leases } = shared.backend;
+  const acquire = leases.acquire.bind(leases);
   let [underWay, most] = [0, 0];
-  leases.take = async (request) => {
+  leases.acquire = async (request) => {
     most = Math.max(most, ++underWay);
     await setTimeout(500);
-    return take(request).finally(() => underWay--);
+    return acquire(request).finally(() => underWay--);
   };
   const impatience = new AbortController();
-  const takes = Array.from({ length: 1000 }, (_, i) => shared.lock(`left ${i}`).take({ signal: impatience.signal }));
+  const takes = Array.from({ length: 1000 }, (_, i) => shared.lock(`left ${i}`).acquire({ signal: impatience.signal }));
   await setTimeout(0);
   impatience.abort();
   await Promise.allSettled(takes);
   await shared.lock('patient').run(() => {});
-  expect(most).toBe(leases.takesMax);
+  expect(most).toBe(leases.maxConcurrentAcquires);
   await expect.poll(() => shared.locks('left '), { timeout: 20_000 }).toEqual([]);
 }
 
@@ -31,9 +31,9 @@ export function testNoHerd(open: () => Coordinator | Promise<Coordinator>): void
 
   test('a lock that is given back wakes the next in line alone, also behind one who has left', async () => {
     await using shared = await open();
-    const { leases } = shared.engine;
+    const { leases } = shared.backend;
     const attempts = [0, 1, 2, 3, 4].map((at) => String(at).repeat(24));
-    for (const attempt of attempts) await leases.take({ name: 'herd', attempt, ttlMs: 10_000, waits: true });
+    for (const attempt of attempts) await leases.acquire({ name: 'herd', attempt, ttlMs: 10_000, waits: true });
     const stop = new AbortController();
     const woken = new Set<number>();
     const listening = Promise.allSettled(

@@ -252,7 +252,7 @@ test.each(['throws', 'destroys'])(
   'in Express, an answer that is being kept arrives though its handler then %s',
   async (how) => {
     const shared = memory();
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     const put = records.put.bind(records);
     records.put = (...given) => new Promise((resolve) => setTimeout(resolve, 50)).then(() => put(...given));
     const app = express().set('env', 'test').use(idempotency(shared));

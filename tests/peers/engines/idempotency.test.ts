@@ -187,21 +187,21 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
 
   test('503 when the engine does not answer: nothing was done', async () => {
     const shared = memory();
-    const { get } = shared.engine.records;
-    shared.engine.records.get = () => Promise.reject(new EngineError('unavailable', 'away'));
+    const { get } = shared.backend.records;
+    shared.backend.records.get = () => Promise.reject(new EngineError('unavailable', 'away'));
     let paid = 0;
     const ask = await serve(shared, {}, async () => [201, ++paid]);
     const headers = { 'content-type': 'application/json', 'idempotency-key': 'a' };
     const post = { method: 'POST', headers, body: '{"amount":5}' };
     const away = await ask('/payments', post);
     expect([away.status, away.headers.get('retry-after'), paid]).toEqual([503, '1', 0]);
-    shared.engine.records.get = get;
+    shared.backend.records.get = get;
     expect((await ask('/payments', post)).status).toBe(201);
   });
 
   test('what was carried out is not carried out again because its answer was too large to be kept', async () => {
     const shared = memory();
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     const { put } = records;
     records.put = async (...parameters) => {
       if (Buffer.from(parameters[1]!).includes('201')) throw new EngineError('refused', 'request is too large');
@@ -216,7 +216,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
   });
 
   test('500 after the process of the first has vanished, and its answer should that still come', async () => {
-    const engine = memory().engine;
+    const engine = memory().backend;
     const link = new PortLink();
     const env = createNodeEnv({ log: { level: 'silent' } });
     open.push(async () => env[Symbol.dispose]());

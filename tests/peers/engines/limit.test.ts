@@ -53,7 +53,7 @@ test.each<[string, (limit: ReturnType<typeof limited>) => () => Promise<string>]
 test('a request that may not wait is refused, and one whose signal aborts waits no more; neither is sent', async () => {
   asked.length = 0;
   const limit = limited();
-  await limit.take({ amount: 2 });
+  await limit.acquire({ amount: 2 });
   const impatient = new Agent().compose(limitDispatch(limit, { waitMaxMs: 10 }));
   await expect(request(url, { dispatcher: impatient })).rejects.toMatchObject({ code: 'rate-limited' });
   const patient = new Agent().compose(limitDispatch(limit));

@@ -25,7 +25,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
     // As when its last place was taken while the others were removed.
     await pool.query(`delete from limits.quorate_quota where place < 2`);
     const quota = open().limit('daily', { max: 3, windowMs: 86_400_000 });
-    expect(await quota.tryTake({ amount: 2 })).toMatchObject({ taken: true });
+    expect(await quota.tryAcquire({ amount: 2 })).toMatchObject({ taken: true });
   });
 
   test('of several who want most of a quota at once, one has it', async () => {
@@ -33,10 +33,10 @@ export function testLimitRows(settings: () => PoolOptions): void {
     const quotas = Array.from({ length: 6 }, () =>
       open().limit('x', { max: 5000, windowMs: HOUR_MS, timeoutMs: 60_000 }),
     );
-    await quotas[0]!.tryTake({ amount: 5000 });
+    await quotas[0]!.tryAcquire({ amount: 5000 });
     await quotas[0]!.reset();
-    const answers = await Promise.all(quotas.map((quota) => quota.tryTake({ amount: 3000 })));
-    expect([answers.filter(({ taken }) => taken).length, await quotas[0]!.left()]).toEqual([1, 2000]);
+    const answers = await Promise.all(quotas.map((quota) => quota.tryAcquire({ amount: 3000 })));
+    expect([answers.filter(({ taken }) => taken).length, await quotas[0]!.remaining()]).toEqual([1, 2000]);
   });
 
   test('a quota whose rows are just being removed as unused refuses nobody', async () => {
@@ -45,7 +45,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
     await sweeper.query(`insert into swept.quorate_quota values ('x', 0, 0), ('x', 1, 0), ('x', 2, 0)`);
     await sweeper.beginTransaction();
     await sweeper.query('delete from swept.quorate_quota');
-    const trying = open().limit('x', { max: 3, windowMs: HOUR_MS }).tryTake({ amount: 2 });
+    const trying = open().limit('x', { max: 3, windowMs: HOUR_MS }).tryAcquire({ amount: 2 });
     await sweeper.query('do sleep(0.3)');
     await sweeper.commit();
     expect(await trying).toMatchObject({ taken: true });
@@ -55,10 +55,10 @@ export function testLimitRows(settings: () => PoolOptions): void {
     const { pool } = await prepared('resets');
     const quota = (name: string, client: MysqlClient = pool) =>
       mysql(client, { database: 'resets' }).limit(name, { max: 2, windowMs: HOUR_MS });
-    for (const name of ['ann', 'bob']) await quota(name).take();
+    for (const name of ['ann', 'bob']) await quota(name).acquire();
     const slow = await pool.getConnection();
     const resetting = quota('ann', slow);
-    await resetting.left();
+    await resetting.remaining();
     await slow.beginTransaction();
     await resetting.reset();
     const other = await pool.getConnection();
@@ -71,7 +71,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
       expect((await other.query(unlocked, [name]))[0]).toHaveLength(free);
     }
     for (const each of [other, slow]) await each.commit();
-    expect(await quota('ann').left()).toBe(2);
+    expect(await quota('ann').remaining()).toBe(2);
   });
 
   test('resets and takers of one quota do not deadlock', async () => {
@@ -80,9 +80,9 @@ export function testLimitRows(settings: () => PoolOptions): void {
     const repeat = async (call: () => Promise<unknown>): Promise<void> => {
       for (let i = 0; i < 100; i++) await call();
     };
-    const takers = Array.from({ length: 4 }, quota).map((each) => repeat(() => each.take({ amount: 7 })));
+    const takers = Array.from({ length: 4 }, quota).map((each) => repeat(() => each.acquire({ amount: 7 })));
     await Promise.all([...takers, ...[quota(), quota()].map((each) => repeat(() => each.reset()))]);
     await quota().reset();
-    expect(await quota().left()).toBe(5000);
+    expect(await quota().remaining()).toBe(5000);
   });
 }

@@ -26,10 +26,10 @@ export function testSessions(port: () => number): void {
     const { pool, shared } = await opened('left_open');
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await shared.once('a', () => 1);
-    await shared.engine.records.put('a', Uint8Array.of(1), 0n);
+    await shared.backend.records.put('a', Uint8Array.of(1), 0n);
     expect(warn).not.toHaveBeenCalled();
     await pool.query('begin');
-    for (const key of ['b', 'c']) await shared.engine.records.put(key, Uint8Array.of(1), 0n);
+    for (const key of ['b', 'c']) await shared.backend.records.put(key, Uint8Array.of(1), 0n);
     expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within a transaction'), {
       code: 'QUORATE_POOL',
     });
@@ -60,20 +60,20 @@ export function testSessions(port: () => number): void {
   test.each(['lease', 'fence'])('who does not wait gets a free name whose %s is locked for a moment', async (table) => {
     const { pool, tx, shared } = await opened('passing');
     const request = { name: table, attempt: 'first', ttlMs: 50_000, waits: false };
-    await shared.engine.leases.take(request);
-    await shared.engine.leases.release(table, 'first');
+    await shared.backend.leases.acquire(request);
+    await shared.backend.leases.release(table, 'first');
     // As the `insert ignore` of another does, to whom the name is new.
     await tx.query(`select 1 from quorate_${table} where name = ? lock in share mode`, [table]);
-    expect(await shared.engine.leases.take(request)).toMatchObject({ kind: 'busy' });
+    expect(await shared.backend.leases.acquire(request)).toMatchObject({ kind: 'busy' });
     const query = (...given: Parameters<typeof pool.query>) => pool.query(...given).finally(() => tx.rollback());
-    const { leases } = mysql(Object.assign(Object.create(pool), { query }) as typeof pool).engine;
-    expect(await leases.take(request)).toMatchObject({ kind: 'taken' });
+    const { leases } = mysql(Object.assign(Object.create(pool), { query }) as typeof pool).backend;
+    expect(await leases.acquire(request)).toMatchObject({ kind: 'taken' });
   });
 
   test('a write that kill query has ended without an error is not taken for refused', async () => {
     const { pool, shared } = await opened('killed');
-    await using held = await shared.lock('x').take();
-    const { logs, records } = shared.engine;
+    await using held = await shared.lock('x').acquire();
+    const { logs, records } = shared.backend;
     const kill = () => vi.spyOn(pool, 'query').mockImplementationOnce(() => pool.query('do 0'));
     kill();
     expect(await logs.append('log', 0n, Uint8Array.of(1), held)).toBe(true);
@@ -85,14 +85,14 @@ export function testSessions(port: () => number): void {
   });
 
   test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
-    const { leases } = (await opened('stale')).shared.engine;
+    const { leases } = (await opened('stale')).shared.backend;
     // Its statements began a minute ago.
-    const late = (await opened('stale', 'timestamp = unix_timestamp() - 60')).shared.engine.leases;
+    const late = (await opened('stale', 'timestamp = unix_timestamp() - 60')).shared.backend.leases;
     const request = { name: 'x', attempt: 'first', ttlMs: 50_000, waits: false };
-    const { token } = (await leases.take(request)) as { token: bigint };
-    expect(await late.take(request)).toEqual({ kind: 'taken', token });
+    const { token } = (await leases.acquire(request)) as { token: bigint };
+    expect(await late.acquire(request)).toEqual({ kind: 'taken', token });
     expect(await late.renew('x', token, 50_000, false)).toBe(true);
-    expect(await leases.take({ ...request, attempt: 'second' })).toMatchObject({ kind: 'busy' });
+    expect(await leases.acquire({ ...request, attempt: 'second' })).toMatchObject({ kind: 'busy' });
   });
 
   test('work sees all that was committed before its own first read, as in a transaction without us', async () => {
@@ -103,7 +103,7 @@ export function testSessions(port: () => number): void {
       return (await own.query<RowDataPacket[]>('select * from ledger'))[0].length;
     };
     expect(await shared.once('a', count)).toBe(1);
-    const held = await shared.lock('x').take();
+    const held = await shared.lock('x').acquire();
     await held.guard(tx);
     await shared.outbox().send(tx, { key: 'k', body: 1 });
     for (const key of ['a', 'b']) await shared.once(key, () => {}, { tx });
@@ -150,7 +150,9 @@ export function testSessions(port: () => number): void {
   test('an index that was dropped is named, with where to find it', async () => {
     const { pool, shared } = await opened('without_index');
     await pool.query('alter table quorate_quota drop index free');
-    await expect(shared.limit('x', { max: 1, windowMs: 1000 }).tryTake()).rejects.toThrow(/'free'.*text of migration/);
+    await expect(shared.limit('x', { max: 1, windowMs: 1000 }).tryAcquire()).rejects.toThrow(
+      /'free'.*text of migration/,
+    );
   });
 
   test('tables may have a further column, but not lose their auto_increment', async () => {
@@ -160,7 +162,7 @@ export function testSessions(port: () => number): void {
     for (const table of ['lease', 'fence', 'meter'])
       await pool.query(`alter table quorate_${table} add made int default 0`);
     await shared.prepare();
-    expect(await shared.lock('new').run(() => shared.limit('new', { perSecond: 1 }).tryTake())).toMatchObject({
+    expect(await shared.lock('new').run(() => shared.limit('new', { perSecond: 1 }).tryAcquire())).toMatchObject({
       taken: true,
     });
     await pool.query('alter table quorate_outbox modify seq bigint not null');
@@ -169,20 +171,20 @@ export function testSessions(port: () => number): void {
 
   test('a quota works with sql_safe_updates', async () => {
     const limit = (await opened('safe', 'sql_safe_updates = 1')).shared.limit('x', { max: 20, windowMs: 60_000 });
-    for (let i = 0; i < 10; i++) await limit.take();
-    expect(await limit.left()).toBe(10);
+    for (let i = 0; i < 10; i++) await limit.acquire();
+    expect(await limit.remaining()).toBe(10);
     await limit.reset();
-    expect(await limit.left()).toBe(20);
+    expect(await limit.remaining()).toBe(20);
   });
 
   test('lists are whole with sql_select_limit', async () => {
     const { shared, tx } = await opened('few', 'sql_select_limit = 1');
     for (const name of 'ab') {
-      await shared.lock(name).take();
+      await shared.lock(name).acquire();
       await shared.once(name, () => shared.outbox(name).send(tx, { key: 'k', body: 1 }));
     }
     await tx.commit();
-    const lists = [await shared.locks(), await shared.outboxes(), await shared.engine.records.list('once/')];
+    const lists = [await shared.locks(), await shared.outboxes(), await shared.backend.records.list('once/')];
     await shared.close({ timeoutMs: 0 });
     expect(lists.map(({ length }) => length)).toEqual([2, 2, 2]);
   });
@@ -251,15 +253,15 @@ export function testSessions(port: () => number): void {
 
   test('a trigger, which hides what was written, is named, and no message is lost to it', async () => {
     const { pool, tx, shared } = await opened('triggers');
-    const { leases, records, meters } = shared.engine;
+    const { leases, records, meters } = shared.backend;
     await shared.outbox('o').send(tx, { key: 'k', body: 1 });
     await tx.commit();
-    const held = await shared.lock('relay').take();
+    const held = await shared.lock('relay').acquire();
     const read = () => outboxStoreOf(shared).read('o', 0, 10, held);
     const calls = {
-      'update on quorate_lease': () => leases.take({ name: 'x', attempt: 'a', ttlMs: 1000, waits: false }),
+      'update on quorate_lease': () => leases.acquire({ name: 'x', attempt: 'a', ttlMs: 1000, waits: false }),
       'insert on quorate_record': () => records.put('k', Uint8Array.of(1), 0n),
-      'update on quorate_meter': () => meters!.spend('m', 1, { perSecond: 1, burst: 1 }),
+      'update on quorate_meter': () => meters!.consume('m', 1, { perSecond: 1, burst: 1 }),
     };
     await pool.query('create table audit (i int)');
     for (const [event, call] of Object.entries(calls)) {

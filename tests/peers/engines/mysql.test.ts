@@ -124,14 +124,14 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   test('a pool with callbacks does as well, and what is missing is said', async () => {
     const pool = createPool(settings(server.port));
     const shared = mysql(pool, { database: 'callbacks' });
-    await expect(shared.lock('x').take()).rejects.toMatchObject({ code: 'not-prepared' });
+    await expect(shared.lock('x').acquire()).rejects.toMatchObject({ code: 'not-prepared' });
     await shared.prepare();
     expect(await shared.once('x', () => 'done')).toBe('done');
     await pool.promise().query('truncate callbacks.quorate_claim');
     await expect(shared.once('y', () => 'done')).rejects.toMatchObject({ code: 'not-prepared' });
     await shared.prepare();
     expect(await shared.once('y', () => 'done')).toBe('done');
-    const guard = (): Promise<void> => shared.engine.joined!.guard(pool, 'x', 1n);
+    const guard = (): Promise<void> => shared.backend.joined!.guard(pool, 'x', 1n);
     await expect((async () => guard())()).rejects.toThrow('tx must be a connection within a transaction');
     expect(() => mysql({} as never)).toThrow('client must be a pool of mysql2 or mysql2/promise');
     await pool.promise().end();
@@ -293,7 +293,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       return (rows as { Value: string }[]).reduce((sum, { Value }) => sum + Number(Value), 0);
     };
     const before = await read();
-    expect(await shared.engine.records.list('job/')).toEqual([]);
+    expect(await shared.backend.records.list('job/')).toEqual([]);
     expect(await shared.outbox('x').retry('7')).toBe(0);
     expect((await read()) - before).toBeLessThan(1000);
     await pool.end();
@@ -383,9 +383,9 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await shared.prepare();
     await pool.query('set completion_type = 1');
     await shared.once('x', () => 1);
-    await shared.engine.records.put('later', new Uint8Array(1), 0n);
+    await shared.backend.records.put('later', new Uint8Array(1), 0n);
     await pool.query('rollback');
-    expect(await shared.engine.records.get('later')).toBeDefined();
+    expect(await shared.backend.records.get('later')).toBeDefined();
     await pool.end();
   });
 
@@ -393,11 +393,11 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 8 });
     const shared = mysql(pool, { database: 'newcomers' });
     await shared.prepare();
-    const { leases } = shared.engine;
+    const { leases } = shared.backend;
     for (let round = 0; round < 100; round++) {
       const asking = Array.from({ length: 8 }, (_, i) => {
         const attempt = `${round}-${i}`.padStart(24, '0');
-        return leases.take({
+        return leases.acquire({
           name: `new ${String(round).padStart(3, '0')}.${i % 2}`,
           attempt,
           ttlMs: 60_000,
@@ -415,11 +415,11 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const shared = mysql(pool, { database: 'clock' });
     await shared.prepare();
     const limit = shared.limit('x', { max: 2, windowMs: 2000 });
-    await limit.take({ amount: 2 });
+    await limit.acquire({ amount: 2 });
     await pool.query('update clock.quorate_quota set free_at = free_at + 86400000000');
-    const { taken, retryAfterMs } = await limit.tryTake();
+    const { taken, retryAfterMs } = await limit.tryAcquire();
     expect([taken, retryAfterMs <= 2000]).toEqual([false, true]);
-    await limit.take();
+    await limit.acquire();
     await pool.end();
   });
 
@@ -427,8 +427,8 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'clock' });
     await shared.prepare();
-    const spend = () => shared.engine.meters!.spend('ahead', 1, { perSecond: 0.001, burst: 1 }, true);
-    const answers = [await spend(), await spend(), await spend()];
+    const consume = () => shared.backend.meters!.consume('ahead', 1, { perSecond: 0.001, burst: 1 }, true);
+    const answers = [await consume(), await consume(), await consume()];
     expect(answers.map(({ waitMs, isAhead }) => [Math.round(waitMs / 1_000_000), isAhead])).toEqual([
       [0, undefined],
       [1, true],
@@ -455,7 +455,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const own = createPromisePool({ ...settings(server.port), user: 'app' });
     const shared = mysql(own, { database: 'owned' });
     const refusal = { code: 'refused', message: expect.stringContaining('grant this user select, insert') };
-    await expect(shared.lock('x').take()).rejects.toMatchObject(refusal);
+    await expect(shared.lock('x').acquire()).rejects.toMatchObject(refusal);
     await pool.query('grant select on owned.* to app');
     let mails = 0;
     await expect(shared.once('x', () => ++mails)).rejects.toMatchObject(refusal);
@@ -468,7 +468,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await shared.prepare();
     expect(await shared.lock('x').run(() => 'done')).toBe('done');
     const quota = shared.limit('x', { max: 1, windowMs: 1000 });
-    await expect(quota.take()).rejects.toMatchObject({ code: 'not-prepared' });
+    await expect(quota.acquire()).rejects.toMatchObject({ code: 'not-prepared' });
     await Promise.all([own.end(), pool.end()]);
   });
 

@@ -61,7 +61,7 @@ describe.skipIf(programs === undefined)('an outbox on PostgreSQL', () => {
       ends.push(code ?? signal);
     }
     expect(new Set(ends)).toEqual(new Set(['SIGKILL', 0]));
-    expect(await outbox.parked()).toMatchObject([{ body: KILLER }]);
+    expect(await outbox.deadLetters()).toMatchObject([{ body: KILLER }]);
     const { rows } = await pool.query('select distinct body from taken order by body');
     expect(rows.map(({ body }) => body)).toEqual(bodies.filter((body) => body !== KILLER));
   }, 240_000);

@@ -1,6 +1,6 @@
 import type { Coordinator } from '@quorate/engines';
-import { type MysqlClient, MysqlEngine, mysql } from '@quorate/engines/mysql';
-import { PostgresEngine, postgres } from '@quorate/engines/postgres';
+import { MysqlBackend, type MysqlClient, mysql } from '@quorate/engines/mysql';
+import { PostgresBackend, postgres } from '@quorate/engines/postgres';
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ const bodiesOf = (found: readonly { body: string }[]): unknown[] => found.map(({
 async function opened<Tx>(shared: Coordinator<Tx>, name: string, bodies: readonly unknown[]) {
   const messages = bodies.map((body) => ({ key: 'k', body }));
   await shared.once(name, (tx) => shared.outbox(name).send(tx as never, ...messages));
-  return { store: (shared.engine as unknown as MysqlEngine).outboxes, held: await shared.lock(name).take() };
+  return { store: (shared.backend as unknown as MysqlBackend).outboxes, held: await shared.lock(name).acquire() };
 }
 
 function testReads<Tx>(open: () => Coordinator<Tx>): void {
@@ -67,7 +67,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
   test('writes that are repeated do not keep their connections for as long as a row is locked', async () => {
     const plain = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     const shared = postgres(plain);
-    const { records, joined } = shared.engine;
+    const { records, joined } = shared.backend;
     const { store, held } = await opened(shared, 'locked', [1]);
     const [message] = await store.read('locked', 0, 1, held, undefined);
     const { revision } = await records.put('locked', Uint8Array.of(1), 0n);
@@ -95,7 +95,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     const [first] = await store.read('late', 0, 1, held, undefined);
     const late = await pool.connect();
     await late.query('begin');
-    await new PostgresEngine(late).outboxes.read('late', 0, 2, held, undefined);
+    await new PostgresBackend(late).outboxes.read('late', 0, 2, held, undefined);
     const meanwhile = [
       await store.read('late', 0, 4, held, undefined).catch(String),
       await store.park('late', first!.position, true, 'no', held).catch(String),
@@ -123,12 +123,12 @@ describe.each(mysqlPrograms())('$name', (program) => {
   });
 
   /** One that can open no transaction, and stands still before each change of messages. */
-  function halting(meanwhile: () => Promise<unknown>): MysqlEngine['outboxes'] {
+  function halting(meanwhile: () => Promise<unknown>): MysqlBackend['outboxes'] {
     const query = async (asked: { sql: string }): Promise<unknown> => {
       if (asked.sql.includes('update (')) await meanwhile();
       return pool.query(asked);
     };
-    return new MysqlEngine({ query, getConnection: expect.unreachable } as unknown as MysqlClient, options).outboxes;
+    return new MysqlBackend({ query, getConnection: expect.unreachable } as unknown as MysqlClient, options).outboxes;
   }
 
   testReads(() => mysql(pool, options));

@@ -8,8 +8,8 @@ interface Store {
 }
 
 /** What a relay asks, so that a test can choose the moments. */
-export const outboxStoreOf = ({ engine }: { readonly engine: object }): Store =>
-  (engine as { outboxes: Store }).outboxes;
+export const outboxStoreOf = ({ backend }: { readonly backend: object }): Store =>
+  (backend as { outboxes: Store }).outboxes;
 
 /** `setBack`: empties the outbox, and lets its numbers begin anew, as a failover to a standby that is behind does. One delivery ends only after that. */
 export async function expectAllAfterFailover<Tx>(
@@ -50,8 +50,8 @@ export async function expectRestAfterDeletion<Tx>(
     seen.push(body);
   };
   const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, attemptsMax: 1 });
-  await expect.poll(() => outbox.parked(), { timeout: 20_000 }).toHaveLength(1);
-  expect(await outbox.parked({ limit: Number.MAX_SAFE_INTEGER })).toHaveLength(1);
+  await expect.poll(() => outbox.deadLetters(), { timeout: 20_000 }).toHaveLength(1);
+  expect(await outbox.deadLetters({ limit: Number.MAX_SAFE_INTEGER })).toHaveLength(1);
   await deleteParked();
   await expect.poll(() => seen, { timeout: 20_000 }).toEqual([2, 3]);
   controller.abort();

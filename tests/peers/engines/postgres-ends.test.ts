@@ -24,7 +24,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
 
   /** `a` and `b` are over, and the transaction of a sweep has `a`. */
   async function sweeping(): Promise<pg.PoolClient> {
-    for (const key of 'ab') await postgres(pool).engine.records.put(key, Uint8Array.of(1), 0n);
+    for (const key of 'ab') await postgres(pool).backend.records.put(key, Uint8Array.of(1), 0n);
     await pool.query("insert into quorate_expiry (key, until) values ('a', 'epoch'), ('b', 'epoch')");
     const tx = await pool.connect();
     onTestFinished(() => tx.release(true));
@@ -34,7 +34,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
 
   test('who waits for the end of his own has locked those of no others', async () => {
     const tx = await sweeping();
-    const expiring = postgres(pool).engine.records.expire!('a', 60_000);
+    const expiring = postgres(pool).backend.records.expire!('a', 60_000);
     const waiters = async () => (await pool.query('select from pg_locks where not granted')).rowCount;
     await expect.poll(waiters, { timeout: 20_000 }).toBe(1);
     expect((await tx.query("select from quorate_expiry where key = 'b' for update skip locked")).rowCount).toBe(1);
@@ -44,7 +44,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
 
   test('one that a sweep has is not taken for one that still counts', async () => {
     const tx = await sweeping();
-    const { records } = postgres(pool).engine;
+    const { records } = postgres(pool).backend;
     await expect(records.removeIfOver!('a')).rejects.toMatchObject({ code: 'in-progress' });
     await tx.query('rollback');
     expect(await records.removeIfOver!('a')).toBe(true);

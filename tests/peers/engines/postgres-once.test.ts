@@ -62,12 +62,12 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await shared.prepare();
     await pool.query('alter table restored.quorate_lease drop constraint quorate_lease_pkey');
     await expect(shared.prepare()).rejects.toThrow('no primary key on "restored".quorate_lease, as after');
-    await expect(shared.lock('x').tryTake()).rejects.toThrow('lacks its primary key');
+    await expect(shared.lock('x').tryAcquire()).rejects.toThrow('lacks its primary key');
     for (const table of ['quorate_record', 'quorate_meter', 'quorate_quota'])
       await pool.query(`alter table restored.${table} drop constraint ${table}_pkey`);
-    await expect(shared.engine.records.put('x', Uint8Array.of(1), 0n)).rejects.toThrow('lacks its primary key');
+    await expect(shared.backend.records.put('x', Uint8Array.of(1), 0n)).rejects.toThrow('lacks its primary key');
     for (const limit of [{ perSecond: 1 }, { max: 1, windowMs: 1000 }])
-      await expect(shared.limit('x', limit).tryTake()).rejects.toThrow('lacks its primary key');
+      await expect(shared.limit('x', limit).tryAcquire()).rejects.toThrow('lacks its primary key');
   });
 
   test.each([
@@ -120,11 +120,11 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     const shared = postgres(sql);
     await standbys('*');
     const doubt = { outcome: 'unknown', message: expect.stringContaining('synchronous standby') };
-    const { leases } = shared.engine;
+    const { leases } = shared.backend;
     let n = 0;
     for (const ask of [
       () => shared.once(`pay ${n++}`, () => 'receipt'),
-      () => leases.take({ name: `doubt ${n++}`, attempt: 'a', ttlMs: 1000 } as never),
+      () => leases.acquire({ name: `doubt ${n++}`, attempt: 'a', ttlMs: 1000 } as never),
     ])
       await expect.poll(() => ask().catch((error) => error), { timeout: 30_000 }).toMatchObject(doubt);
   });
@@ -170,7 +170,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await pause(20);
     const work = async () => {
       await shared.once('ben', () => 1, month);
-      await expect.poll(() => shared.engine.records.get('once/yesterday'), { timeout: 30_000 }).toBeUndefined();
+      await expect.poll(() => shared.backend.records.get('once/yesterday'), { timeout: 30_000 }).toBeUndefined();
       return 'done';
     };
     expect(await shared.once('ann', work, month)).toBe('done');
@@ -201,7 +201,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     onTestFinished(() => tx.release(true));
     await tx.query('begin');
     await shared.once('import', () => 1, { tx, keepMs: 60_000 });
-    await expect.poll(() => shared.engine.records.get('once/stale'), { timeout: 30_000 }).toBeUndefined();
+    await expect.poll(() => shared.backend.records.get('once/stale'), { timeout: 30_000 }).toBeUndefined();
     expect(await shared.once('stale', () => 'new', { keepMs: 1 })).toBe('new');
   });
 
@@ -375,7 +375,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
 
     test('is waited for by a close that began before it', async () => {
       const shared = postgres(sql);
-      const held = await shared.lock('report').take();
+      const held = await shared.lock('report').acquire();
       const ends: string[] = [];
       const closed = shared.close().then(() => ends.push('closed'));
       const released = held.release();

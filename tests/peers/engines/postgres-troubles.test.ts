@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type PgClient, PostgresEngine, postgres } from '@quorate/engines/postgres';
+import { type PgClient, PostgresBackend, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { pauseHolders } from './paused-holders.fixture.ts';
@@ -35,7 +35,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     const outbox = shared.outbox('bills');
     await shared.once('send', (tx) => outbox.send(tx, { key: 'ann', body: 1 }));
     const relaying = outbox.relay(() => Promise.reject(Object.assign(new Error('over 5 €'), { retryable: false })));
-    await expect.poll(() => outbox.parked(), { timeout: 20_000 }).toMatchObject([{ why: 'over 5 ?' }]);
+    await expect.poll(() => outbox.deadLetters(), { timeout: 20_000 }).toMatchObject([{ why: 'over 5 ?' }]);
     await shared.close();
     await relaying;
   });
@@ -45,7 +45,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     const shared = postgres(client);
     const warned = once(process, 'warning');
     await client.query('begin');
-    await shared.limit('within', { perSecond: 10 }).take();
+    await shared.limit('within', { perSecond: 10 }).acquire();
     await shared.lock('within').run(() => {});
     const { rows } = await client.query('show synchronous_commit');
     client.release(true);
@@ -59,7 +59,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await pool.query(`insert into quorate_record select 'once/' || i, '', 1 from generate_series(1, 20000) i;
       insert into quorate_expiry select key, now() + random() * interval '1 day' + '1 hour' from quorate_record; analyze`);
     const client = await open({ database: 'kept', options: '-c plan_cache_mode=force_generic_plan' }).connect();
-    const { records } = new PostgresEngine(client, { prepares: true });
+    const { records } = new PostgresBackend(client, { prepares: true });
     await client.query('begin');
     await records.expire!('once/new', 1000);
     expect([await records.list('cache/ü'), (await records.list('once/1999')).length]).toEqual([[], 11]);
@@ -80,9 +80,9 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await pool.query('delete from quorate_record; delete from quorate_expiry; delete from quorate_outbox');
     await pool.query('analyze');
     await fill(10_000);
-    await using held = await postgres(pool).lock('reader').take();
+    await using held = await postgres(pool).lock('reader').acquire();
     const client = await open({ database: 'emptied' }).connect();
-    const { records, outboxes } = new PostgresEngine(client, { prepares: true });
+    const { records, outboxes } = new PostgresBackend(client, { prepares: true });
     await client.query('begin');
     await records.put('once/new', Uint8Array.of(1), 0n);
     await records.expire!('once/new', 1000);
@@ -102,13 +102,13 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
       await postgres(pool)
         .cache('ever', () => ++loads, { freshMs: ever, staleIfErrorMs: ever })
         .get('a');
-    await using _held = await postgres(pool).lock('cache/rebuild').take();
+    await using _held = await postgres(pool).lock('cache/rebuild').acquire();
     expect([loads, await postgres(pool).locks('cache/')]).toMatchObject([1, [{ name: 'cache/rebuild' }]]);
   });
 
   test('the time is exact where floats are rounded', async () => {
     const before = Date.now();
-    const now = await new PostgresEngine(open({ options: '-c extra_float_digits=-10' })).now();
+    const now = await new PostgresBackend(open({ options: '-c extra_float_digits=-10' })).now();
     expect(now).toBeGreaterThanOrEqual(before);
     expect(now).toBeLessThan(Date.now() + 1);
   });
@@ -145,7 +145,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
   test('a conflict among rows of the application is no lost lease', async () => {
     const pool = open();
     await pool.query('create table seats (i int)');
-    await using held = await postgres(pool).lock('seats').take();
+    await using held = await postgres(pool).lock('seats').acquire();
     const [mine, other] = [await pool.connect(), await pool.connect()];
     for (const tx of [mine, other])
       await tx.query('begin isolation level serializable; insert into seats select count(*) from seats');
@@ -173,7 +173,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
       select 'o', i, 'k' || i % 500, to_json(i), i from generate_series(1, 60000) i`);
     const client = await pool.connect();
     await client.query('begin');
-    const { outboxes } = new PostgresEngine(client);
+    const { outboxes } = new PostgresBackend(client);
     expect(await outboxes.readOf!('o', 0, 4, ['k1', 'k2'])).toHaveLength(4);
     expect(await outboxes.read('o', 0, 2, { name: 'relay', token: 1n }, 'k1')).toHaveLength(2);
     const { rows } = await client.query(
@@ -263,7 +263,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await admin.query('create role app login');
     const shared = postgres(open({ user: 'app', database: 'postgres' }));
     const refusal = { code: 'refused', message: expect.stringContaining('grant this user select, insert') };
-    await expect(shared.lock('x').take()).rejects.toMatchObject(refusal);
+    await expect(shared.lock('x').acquire()).rejects.toMatchObject(refusal);
     await admin.query('grant select on all tables in schema public to app');
     let mails = 0;
     await expect(shared.once('x', () => ++mails)).rejects.toMatchObject(refusal);
@@ -320,14 +320,14 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     const shared = postgres(pool);
     const client = await pool.connect();
     const limit = { timeoutMs: 300 };
-    await expect(shared.lock('full', limit).take()).rejects.toMatchObject({ code: 'timed-out' });
+    await expect(shared.lock('full', limit).acquire()).rejects.toMatchObject({ code: 'timed-out' });
     const late = shared.once('full', () => 'late', limit);
     await expect(late).rejects.toMatchObject({ code: 'timed-out', outcome: 'not-applied' });
     client.release();
     expect(await shared.once('full', () => 'first')).toBe('first');
     const inner = (): Promise<string> => shared.once('inner', () => 'never', limit);
     await expect(shared.once('outer', inner)).rejects.toThrow('use only tx within once()');
-    expect(await shared.lock('full').tryTake()).toBeDefined();
+    expect(await shared.lock('full').tryAcquire()).toBeDefined();
   });
 
   test('who loses a lock to a transaction on the only connection is warned and told of it, and a guard keeps others out until its end', async () => {
@@ -457,7 +457,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await fill('busy', 2000, 'null');
     await shared.lock('reader').run(async (held) => {
       await pool.query('begin');
-      const found = await new PostgresEngine(pool).outboxes.read('busy', 0, 100, held, undefined);
+      const found = await new PostgresBackend(pool).outboxes.read('busy', 0, 100, held, undefined);
       expect(found).toHaveLength(100);
       const looked = `select sum(pg_stat_get_xact_tuples_returned(oid)) as count
         from pg_class where relname like 'quorate_outbox%'`;

@@ -65,7 +65,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
       const begun = connection.query('begin');
       if (state === 'answered') await begun;
       connection.release();
-      await using held = await shared.lock(state).take();
+      await using held = await shared.lock(state).acquire();
       await pool.query('rollback');
       expect(await shared.locks(state)).toMatchObject([{ token: held.token }]);
     },

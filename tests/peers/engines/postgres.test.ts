@@ -69,7 +69,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       isBegun = true;
     };
     const late = transaction(async (tx) => {
-      await shared.engine.joined!.records(tx).get('customer');
+      await shared.backend.joined!.records(tx).get('customer');
       await shared.once('order', () => 'done');
       await shared.once('order', begin, { tx });
     });
@@ -161,7 +161,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
           const sql = postgresJs({ host: server.host, port: server.port, user: 'postgres', onnotice: () => {} });
           const own = { schema, subscriber };
           await postgres(client, own).prepare();
-          const held = await postgres(client, own).lock('x').take();
+          const held = await postgres(client, own).lock('x').acquire();
           const order: number[] = [];
           const turns: Promise<unknown>[] = [];
           for (const i of [0, 1, 2, 3]) {
@@ -194,12 +194,12 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const standing = async (count: number): Promise<void> => {
           while ((await client.query(`select from "${schema}".quorate_waiting`)).rowCount !== count);
         };
-        const first = await second.take();
-        const turn = counted.take();
+        const first = await second.acquire();
+        const turn = counted.acquire();
         await standing(1);
         await first.release();
         const held = await turn;
-        const next = second.take();
+        const next = second.acquire();
         await standing(1);
         const order: string[] = [];
         const turns = [third.run(() => order.push('third'))];
@@ -223,7 +223,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const options = { schema: 'guarded', subscriber: client };
         const [first, second] = [postgres(client, options), postgres(client, options)];
         await first.prepare();
-        const held = await first.lock('x').take();
+        const held = await first.lock('x').acquire();
         await tx.query('begin');
         await held.guard(tx);
         const order: string[] = [];
@@ -252,8 +252,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const [first, second] = [postgres(client, options), postgres(client, options)];
       await first.prepare();
       for (const count of [1, 2]) {
-        const held = await first.lock('x').take();
-        const next = second.lock('x').take();
+        const held = await first.lock('x').acquire();
+        const next = second.lock('x').acquire();
         while (subscribers.length < count) await pause(10);
         // It connects first.
         const end = `select pg_terminate_backend(pid) from pg_stat_activity where query like 'listen %'`;
@@ -270,7 +270,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
       const shared = postgres(client, { schema: 'ending', subscriber: () => pool.connect() });
       await shared.prepare();
-      const held = await postgres(client, { schema: 'ending' }).lock('x').take();
+      const held = await postgres(client, { schema: 'ending' }).lock('x').acquire();
       const next = shared.lock('x').run(() => {});
       await new Promise((resolve) => pool.once('acquire', resolve));
       await held.release();
@@ -284,7 +284,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     asked(async (client) => {
       const shared = postgres(client, { schema: 'deaf', subscriber: { listen: async () => {} } });
       await shared.prepare();
-      await expectToAskWithinTurn(shared.engine.leases);
+      await expectToAskWithinTurn(shared.backend.leases);
     }));
 
   test('a limit survives that the clock of the server is set back', () =>
@@ -293,13 +293,13 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await shared.prepare();
       const rate = shared.limit('x', { perSecond: 1, burst: 2 });
       const quota = shared.limit('x', { max: 2, windowMs: 3000 });
-      for (const limit of [rate, quota]) await limit.take({ amount: 2 });
+      for (const limit of [rate, quota]) await limit.acquire({ amount: 2 });
       await client.query(`update clock.quorate_meter set tat = now() + interval '1 day'`);
       await client.query(`update clock.quorate_quota set free_at = now() + interval '1 day'`);
       for (const limit of [rate, quota]) {
-        const { taken, retryAfterMs } = await limit.tryTake();
+        const { taken, retryAfterMs } = await limit.tryAcquire();
         expect([taken, retryAfterMs <= 3000]).toEqual([false, true]);
-        await limit.take();
+        await limit.acquire();
       }
     }));
 
@@ -316,9 +316,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const shared = postgres(explaining, { schema: 'unknown' });
       await shared.prepare();
       const options = { max: 1000, windowMs: 60_000 };
-      await shared.limit('old', options).take();
+      await shared.limit('old', options).acquire();
       await client.query('analyze unknown.quorate_quota');
-      await shared.limit('new', options).take({ amount: 100 });
+      await shared.limit('new', options).acquire({ amount: 100 });
       expect(JSON.stringify(plan)).toMatch(/ModifyTable/);
       expect(JSON.stringify(plan)).not.toMatch(/Nested Loop/);
     }));
@@ -329,12 +329,12 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const shared = postgres(client, { schema: 'busy' });
         await shared.prepare();
         const limit = shared.limit('x', { max: 5, windowMs: 60_000 });
-        await limit.take();
+        await limit.acquire();
         await other.query('begin');
         await other.query('select from busy.quorate_quota for update');
-        expect(await limit.tryTake({ amount: 2 })).toEqual({ taken: false, retryAfterMs: 1 });
+        expect(await limit.tryAcquire({ amount: 2 })).toEqual({ taken: false, retryAfterMs: 1 });
         await other.query('commit');
-        await limit.take({ amount: 4 });
+        await limit.acquire({ amount: 4 });
       }),
     ));
 
@@ -345,11 +345,11 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const [one, two] = [client, other].map((each) =>
           postgres(each, { schema: 'greedy' }).limit('x', { max: 5, windowMs: 60_000 }),
         );
-        await one!.take();
+        await one!.acquire();
         // So that what it locks stays locked.
         await client.query('begin');
-        expect((await one!.tryTake({ amount: 5 })).taken).toBe(false);
-        expect((await two!.tryTake({ amount: 2 })).taken).toBe(true);
+        expect((await one!.tryAcquire({ amount: 5 })).taken).toBe(false);
+        expect((await two!.tryAcquire({ amount: 2 })).taken).toBe(true);
         await client.query('commit');
       }),
     ));
@@ -363,7 +363,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         await shared.prepare();
         await rival.query(`insert into rivals.quorate_quota select 'x', generate_series(0, 2), now()`);
         await rival.query('begin; select from rivals.quorate_quota limit 2 for update');
-        expect(await shared.limit('x', { max: 3, windowMs: 60_000 }).tryTake({ amount: 2 })).toMatchObject({
+        expect(await shared.limit('x', { max: 3, windowMs: 60_000 }).tryAcquire({ amount: 2 })).toMatchObject({
           taken: true,
         });
       }),
@@ -387,13 +387,13 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         await open(client).prepare();
         const [one, two] = [slow, client].map((each) => open(each).limit('x', { perSecond: 0.001, burst: 3 }));
         await slow.query('begin');
-        await one!.take({ amount: 2 });
-        const second = two!.tryTake({ amount: 2 });
+        await one!.acquire({ amount: 2 });
+        const second = two!.tryAcquire({ amount: 2 });
         const blocked = 'select from pg_locks where not granted and pg_backend_pid() = any (pg_blocking_pids(pid))';
         await expect.poll(async () => (await slow.query(blocked)).rows, { timeout: 4000 }).toHaveLength(1);
         await slow.query('commit');
         expect(await second).toMatchObject({ taken: false });
-        expect(await two!.left()).toBe(1);
+        expect(await two!.remaining()).toBe(1);
       }),
     ));
 
@@ -404,12 +404,12 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const [one, two] = [slow, client].map((each) =>
           postgres(each, { schema: 'resets' }).limit('x', { max: 5, windowMs: 60_000 }),
         );
-        await one!.take();
+        await one!.acquire();
         await slow.query('begin');
         await one!.reset();
-        expect(await two!.tryTake({ amount: 4 })).toMatchObject({ taken: true });
+        expect(await two!.tryAcquire({ amount: 4 })).toMatchObject({ taken: true });
         await slow.query('commit');
-        expect(await two!.left()).toBe(1);
+        expect(await two!.remaining()).toBe(1);
       }),
     ));
 
@@ -422,7 +422,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
           `insert into swept.quorate_quota select 'x', generate_series(0, 2), now() - interval '1 day'`,
         );
         await sweeper.query('begin; delete from swept.quorate_quota');
-        const trying = shared.limit('x', { max: 3, windowMs: 3_600_000 }).tryTake({ amount: 2 });
+        const trying = shared.limit('x', { max: 3, windowMs: 3_600_000 }).tryAcquire({ amount: 2 });
         await sweeper.query('select pg_sleep(0.2); commit');
         expect(await trying).toMatchObject({ taken: true });
       }),
@@ -448,11 +448,11 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const shared = postgres(client, { schema: 'floor' });
       await shared.prepare();
       const tomorrow = BigInt(Date.now() + 86_400_000) * 1000n;
-      await (await shared.lock('first').take()).release();
+      await (await shared.lock('first').acquire()).release();
       const floor = `length(name) > 600`;
       while ((await client.query(`select from "floor".quorate_lease where ${floor}`)).rowCount === 0);
       await client.query(`update "floor".quorate_lease set token = $1 where ${floor}`, [String(tomorrow)]);
-      const held = await shared.lock('again').take();
+      const held = await shared.lock('again').acquire();
       expect(held.token).toBe(tomorrow + 1n);
       expect((await shared.locks()).map(({ name }) => name)).toEqual(['again']);
       await held.release();
@@ -461,15 +461,15 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
   test('without its tables it says how to get them', () =>
     asked(async (client) => {
       const shared = postgres(client, { schema: 'elsewhere' });
-      await expect(shared.lock('x').take()).rejects.toThrow(/call prepare\(\) once/);
+      await expect(shared.lock('x').acquire()).rejects.toThrow(/call prepare\(\) once/);
       await client.query(shared.migration);
-      await (await shared.lock('x').take()).release();
+      await (await shared.lock('x').acquire()).release();
     }));
 
   test('answers are kept in tables that have no place for their end, and outlive it once they have', () =>
     asked(async (client) => {
       const shared = postgres(client, { schema: 'older' });
-      const { records } = shared.engine;
+      const { records } = shared.backend;
       await shared.prepare();
       await client.query('drop table older.quorate_expiry');
       expect((await records.put('a', Uint8Array.of(1), 0n)).stored).toBe(true);

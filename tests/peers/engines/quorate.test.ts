@@ -53,7 +53,7 @@ describe('a node of Quorate', () => {
 
   test('a log that is larger than one answer may be is read whole', async () => {
     await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 });
-    const { logs } = quorate(client).engine;
+    const { logs } = quorate(client).backend;
     const numbers = Array.from({ length: 19 }, (_, at) => at);
     for (const at of numbers) await logs.append('large', BigInt(at), new Uint8Array(900_000).fill(at));
     expect((await logs.read('large', 0n, 100)).map(([first]) => first)).toEqual(numbers);
@@ -63,7 +63,7 @@ describe('a node of Quorate', () => {
     const client = await connect({ env, endpoints: cluster.endpoints });
     const shared = quorate(client);
     await client.close();
-    await expect(shared.lock('x').take()).rejects.toThrow('connect again');
+    await expect(shared.lock('x').acquire()).rejects.toThrow('connect again');
     expect(() => quorate({} as never)).toThrow('client must be what connect() or node.client() gives');
   });
 });
@@ -74,15 +74,15 @@ test('a lock outlives the leader that gave it, by both ways', async () => {
   const client = await connect({ env, endpoints: cluster.endpoints });
   const endpoints = cluster.nodes.map(({ etcdPort }) => `127.0.0.1:${etcdPort}`);
   const ways = [quorate(client), etcd({ endpoints })];
-  const held = await Promise.all(ways.map((shared, i) => shared.lock(`lock ${i}`, { ttlMs: 20_000 }).take()));
+  const held = await Promise.all(ways.map((shared, i) => shared.lock(`lock ${i}`, { ttlMs: 20_000 }).acquire()));
   // A founder that has nothing yet has no vote.
   const applied = () => Promise.all(cluster.nodes.map(async (node) => (await cluster.status(node))?.appliedIndex ?? 0));
   await expect.poll(async () => new Set(await applied()).size, { timeout: 20_000 }).toBe(1);
   await cluster.kill(await cluster.untilLeader());
   for (const [i, shared] of ways.entries()) {
     // Held by the one, as the other sees it.
-    expect(await ways[1 - i]!.lock(`lock ${i}`).tryTake()).toBeUndefined();
-    const { records } = shared.engine;
+    expect(await ways[1 - i]!.lock(`lock ${i}`).tryAcquire()).toBeUndefined();
+    const { records } = shared.backend;
     expect(await records.put(`written ${i}`, new Uint8Array(1), 0n, held[i]!)).toMatchObject({ stored: true });
     await held[i]!.release();
     expect(await ways[1 - i]!.lock(`lock ${i}`).run(({ token }) => token)).toBeGreaterThan(held[i]!.token);

@@ -25,7 +25,7 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       for (const client of clients) client.on('error', () => {});
       const [a, b] = clients.map((client) => redis(client)) as [ReturnType<typeof redis>, ReturnType<typeof redis>];
 
-      const early = await a.lock('early').take();
+      const early = await a.lock('early').acquire();
       await a.once('early', () => 'once');
       while (!(await replica.ask('hexists', '{quorate}:values', 'once/early')).startsWith(':1')) await pause(20);
       const astray = new Redis(replica.port, replica.host);
@@ -33,20 +33,20 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       astray.disconnect();
       // As when a master is cut off from those who elect another: it goes on for a while.
       await replica.ask('replicaof', 'no', 'one');
-      const late = await a.lock('late', { ttlMs: 2000 }).take();
+      const late = await a.lock('late', { ttlMs: 2000 }).acquire();
       await a.once('late', () => 'once');
       await first.kill();
       master.port = replica.port;
 
-      expect(await b.lock('early').tryTake()).toBeUndefined();
+      expect(await b.lock('early').tryAcquire()).toBeUndefined();
       expect(await b.once('early', () => 'twice')).toBe('once');
       // Lost: another has the lock at once, and the work is done again.
-      const next = await b.lock('late').take();
+      const next = await b.lock('late').acquire();
       expect(next.token).toBeGreaterThan(late.token);
       expect(await b.once('late', () => 'twice')).toBe('twice');
 
       const write = (text: string, under: typeof late): Promise<unknown> =>
-        a.engine.records.put(text, bytes(text), 0n, under);
+        a.backend.records.put(text, bytes(text), 0n, under);
       await expect(write('stale', late)).rejects.toMatchObject({ code: 'lease-lost' });
       await write('early', early);
       await write('next', next);

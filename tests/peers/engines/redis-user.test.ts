@@ -20,13 +20,13 @@ test.skipIf(program === undefined)('a user of Redis with the rights that the man
   await using shared = redis(client, { subscriber });
   await using other = redis(client, { subscriber });
   await shared.prepare();
-  const held = await shared.lock('x').take();
+  const held = await shared.lock('x').acquire();
   const waiting = other.lock('x').run(() => 'had it');
   await expect.poll(() => client.pubsub('CHANNELS')).toEqual(['{quorate}:turns']);
   await held.release();
   expect(await waiting).toBe('had it');
-  await shared.limit('rate', { perSecond: 1, burst: 1 }).take();
-  await shared.limit('quota', { max: 1, windowMs: 1000 }).take();
+  await shared.limit('rate', { perSecond: 1, burst: 1 }).acquire();
+  await shared.limit('quota', { max: 1, windowMs: 1000 }).acquire();
   await shared.store('carts', { type: 'set' }).add('ann', 'tea');
   await shared.presence('room').join('ann', 1);
   await shared.channel('prices').publish(3);

@@ -122,7 +122,7 @@ function testServer(program: string): void {
 
     test('values are any bytes, and a key of another program stays as it is', async () => {
       const { client, close } = await open(server.port);
-      const { records, logs } = redis(client, { prefix: `${driver} bytes` }).engine;
+      const { records, logs } = redis(client, { prefix: `${driver} bytes` }).backend;
       const values = [new Uint8Array(0), Uint8Array.of(0xff, 0, 0xfe), bytes('\ufeffü🎈 '), bytes('b'), bytes('1 2')];
       for (const [i, value] of values.entries()) {
         await records.put(`${i}`, value, 0n);
@@ -135,7 +135,7 @@ function testServer(program: string): void {
       await expect(
         redis(client, { prefix: `${driver} bytes` })
           .lock('other')
-          .take(),
+          .acquire(),
       ).rejects.toThrow('WRONGTYPE');
       close();
     });
@@ -143,11 +143,11 @@ function testServer(program: string): void {
 
   test('the line of waiters lasts for as long as one of them asks', async () => {
     const { close, ...clients } = await drivers['node-redis']!(server.port);
-    const { leases } = sharedBy(clients, { prefix: 'line' }).engine;
-    const take = (attempt: string) => leases.take({ name: 'x', attempt, ttlMs: 600_000, waits: true });
-    for (const attempt of ['holder', 'waiter']) await take(attempt);
+    const { leases } = sharedBy(clients, { prefix: 'line' }).backend;
+    const acquire = (attempt: string) => leases.acquire({ name: 'x', attempt, ttlMs: 600_000, waits: true });
+    for (const attempt of ['holder', 'waiter']) await acquire(attempt);
     await server.ask('pexpire', '{line}:waiting:x', '60000');
-    await take('waiter');
+    await acquire('waiter');
     expect(Number((await server.ask('pttl', '{line}:waiting:x')).slice(1))).toBeGreaterThan(60_000);
     close();
   });
@@ -165,7 +165,7 @@ function testServer(program: string): void {
   test('what is held is listed by its name, also by a client that puts something of its own before all keys', async () => {
     const client = new Redis({ host: server.host, port: server.port, keyPrefix: 'shop [*]:' });
     const shared = redis(client, { prefix: 'listed' });
-    for (const name of ['a*', 'ab', 'a\\b']) await shared.lock(name).take();
+    for (const name of ['a*', 'ab', 'a\\b']) await shared.lock(name).acquire();
     expect((await shared.locks()).map(({ name }) => name)).toEqual(['a*', 'a\\b', 'ab']);
     expect((await shared.locks('a*')).map(({ name }) => name)).toEqual(['a*']);
     expect((await shared.locks('a\\')).map(({ name }) => name)).toEqual(['a\\b']);
@@ -183,7 +183,7 @@ function testServer(program: string): void {
       await Promise.all([second.connect(), subscribers[1].connect()]);
       const lockOf = (client: RedisClient, subscriber: RedisSubscriber): Lock =>
         redis(client, { prefix, subscriber }).lock('x');
-      const held = await redis(first, { prefix }).lock('x').take();
+      const held = await redis(first, { prefix }).lock('x').acquire();
       const order: number[] = [];
       const turns: Promise<unknown>[] = [];
       for (const i of [0, 1, 2, 3]) {
@@ -218,7 +218,7 @@ function testServer(program: string): void {
   test('who has missed a turn asks often enough for the next', async () => {
     const { client, close } = await drivers['ioredis']!(server.port);
     const shared = redis(client, { prefix: 'deaf', subscriber: { subscribe: async () => {} } });
-    await expectToAskWithinTurn(shared.engine.leases);
+    await expectToAskWithinTurn(shared.backend.leases);
     close();
   });
 
@@ -241,14 +241,14 @@ function testServer(program: string): void {
     const shared = redis(client, { prefix: 'clock' });
     const rate = shared.limit('x', { perSecond: 1, burst: 2 });
     const quota = shared.limit('x', { max: 2, windowMs: 3000 });
-    for (const limit of [rate, quota]) await limit.take({ amount: 2 });
+    for (const limit of [rate, quota]) await limit.acquire({ amount: 2 });
     const tomorrow = String((Date.now() + 86_400_000) * 1000);
     await server.ask('set', 'clock:meter:x', tomorrow);
     for (const index of ['0', '1']) await server.ask('lset', 'clock:quota:x', index, tomorrow);
     for (const limit of [rate, quota]) {
-      const { taken, retryAfterMs } = await limit.tryTake();
+      const { taken, retryAfterMs } = await limit.tryAcquire();
       expect([taken, retryAfterMs <= 3000]).toEqual([false, true]);
-      await limit.take();
+      await limit.acquire();
     }
     close();
   });
@@ -259,7 +259,7 @@ function testServer(program: string): void {
   ])('with the policy %s a lock on a server of little memory is %s', async (policy, expected) => {
     const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', policy);
     const { client, close } = await drivers['ioredis']!(small.port);
-    const taken = redis(client).lock('x').tryTake();
+    const taken = redis(client).lock('x').tryAcquire();
     expect(
       await taken.then(
         () => 'given',
@@ -278,7 +278,7 @@ function testServer(program: string): void {
       for (let i = 0; i < 10; i++) await shared.once(`k${i}`, () => 'x'.repeat(1_000_000), { keepMs: 600_000 });
       for (let i = 0; i < 10; i++) await client.zadd('{quorate}:expiry', 'XX', 1, `once/k${i}`);
       await client.config('SET', 'maxmemory', '8mb');
-      await using held = await shared.lock('x').take();
+      await using held = await shared.lock('x').acquire();
       expect(
         await redis(client)
           .lock('x')
@@ -297,7 +297,7 @@ function testServer(program: string): void {
     try {
       const shared = redis(client);
       expect(await shared.once('k', () => client.config('SET', 'maxmemory', '1'))).toBe('OK');
-      await expect(shared.engine.records.put('new', Uint8Array.of(1), 0n)).rejects.toThrow('OOM');
+      await expect(shared.backend.records.put('new', Uint8Array.of(1), 0n)).rejects.toThrow('OOM');
     } finally {
       client.disconnect();
       await small.stop();
@@ -326,18 +326,18 @@ function testServer(program: string): void {
       for (const name of ['', '}x', '{a}b', 'ü🎈\n', ...Array.from({ length: 20 }, (_, i) => `name ${i}`)]) {
         await shared.lock(name).run(async (held) => {
           // A lease of one name guards what is written under another.
-          expect((await shared.engine.records.put(`of ${name}`, bytes(name), 0n, held)).stored).toBe(true);
-          expect(await shared.engine.logs.append(`of ${name}`, 0n, bytes(name), held)).toBe(true);
+          expect((await shared.backend.records.put(`of ${name}`, bytes(name), 0n, held)).stored).toBe(true);
+          expect(await shared.backend.logs.append(`of ${name}`, 0n, bytes(name), held)).toBe(true);
         });
-        expect(await shared.engine.meters!.spend(name, 1, { perSecond: 1, burst: 1 })).toEqual({ waitMs: 0 });
+        expect(await shared.backend.meters!.consume(name, 1, { perSecond: 1, burst: 1 })).toEqual({ waitMs: 0 });
       }
-      expect(await shared.engine.records.list('of name 1')).toHaveLength(11);
+      expect(await shared.backend.records.list('of name 1')).toHaveLength(11);
       close();
     });
 
     test('a list of several pages is whole', async () => {
       const { client, close } = await clusterDrivers['ioredis']!(cluster.nodes[0]!.port);
-      const { records } = redis(client, { prefix: 'pages' }).engine;
+      const { records } = redis(client, { prefix: 'pages' }).backend;
       const keys = Array.from({ length: 5001 }, (_, i) => `k${i}`).sort();
       await Promise.all(keys.map((key) => records.put(key, bytes('1'), 0n)));
       expect((await records.list('k')).map(({ key }) => key)).toEqual(keys);
@@ -349,7 +349,7 @@ function testServer(program: string): void {
         const { client, close } = await drivers['ioredis']!(node.port);
         const code = await redis(client)
           .lock('x')
-          .tryTake()
+          .tryAcquire()
           .then(
             () => 'given',
             (error: Error) => error.message,

@@ -58,7 +58,7 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     const program = `
       const { setTimeout } = globalThis;
       globalThis.setTimeout = (call, ms, ...rest) => setTimeout(call, ms === 2000 ? 600_000 : ms, ...rest);
-      const slow = await lock('slow').take();
+      const slow = await lock('slow').acquire();
       slow.signal.onabort = () => sleep(100).then(() => slow.release());
       await lock().run(work);`;
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
@@ -68,13 +68,13 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     const program = `await shared.cache('rates', (_, load) => work(load), { freshMs: 1000, loadMs: 600_000 }).get('EUR');`;
     expect(await terminated(program)).toMatchObject({ end: 'SIGTERM', said: '' });
     const request = { name: 'cache/rates/EUR', attempt: 'next', ttlMs: 1000, waits: false };
-    expect(await postgres(pool).engine.leases.take(request)).toMatchObject({ kind: 'taken' });
+    expect(await postgres(pool).backend.leases.acquire(request)).toMatchObject({ kind: 'taken' });
   });
 
   test('stopped work that nobody awaits does not reach a handler for crashes', async () => {
     const program = `
       process.on('uncaughtException', () => process.exit(1));
-      const slow = await lock('slow').take();
+      const slow = await lock('slow').acquire();
       slow.signal.onabort = () => sleep(100).then(() => slow.release());
       void lock().run(work);`;
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
@@ -82,7 +82,7 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
 
   test('a signal that comes twice, as under npm, leaves holders their time', async () => {
     const program = `
-      const slow = await lock('slow').take();
+      const slow = await lock('slow').acquire();
       slow.signal.onabort = () => [process.kill(process.pid), sleep(100).then(() => slow.release())];
       await lock().run(work);`;
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
@@ -105,7 +105,7 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     ['a relay', `shared.outbox('again').relay(() => {})`],
     ['a lock', `lock('other').run(() => sleep(5)).catch(() => {})`],
     ['a lock by its token', `lock('other').run(() => {}, { token: 1n }).catch(() => {})`],
-    ['a limit', `shared.limit('again', { perSecond: 10 }).take().catch(() => {})`],
+    ['a limit', `shared.limit('again', { perSecond: 10 }).acquire().catch(() => {})`],
   ])('also when %s is asked for in a loop', async (_what, call) => {
     const program = `void lock().run(() => work({})); for (;;) await ${call};`;
     expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
@@ -120,11 +120,11 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
   });
 
   test.each([
-    ['tries a lock that this process has', 'await lock().take();', 'await lock().tryTake();'],
-    ['tries a semaphore that this process has', 'await permits.take();', 'await permits.tryTake();'],
+    ['tries a lock that this process has', 'await lock().acquire();', 'await lock().tryAcquire();'],
+    ['tries a semaphore that this process has', 'await permits.acquire();', 'await permits.tryAcquire();'],
     [
       'enters a lock that is being given back',
-      'const held = await lock().take(); void held.release();',
+      'const held = await lock().acquire(); void held.release();',
       'await lock().run(() => {}, { token: held.token }).catch(() => {});',
     ],
   ])('is heard beside a loop that %s', async (_what, before, call) => {
@@ -145,15 +145,15 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     expect(await terminated(program)).toEqual({ end: 0, said: '', held: 0 });
   });
 
-  const take = 'const held = await lock().take();';
+  const acquire = 'const held = await lock().acquire();';
   const handle = `process.once('SIGTERM', async () => {
     await sleep(50);
     console.log(held.signal.aborted, process.listenerCount('SIGTERM'));
     ready();
   });`;
   test.each([
-    ['before', handle + take],
-    ['after', take + handle],
+    ['before', handle + acquire],
+    ['after', acquire + handle],
   ])('is left to a handler that was added %s the lock was taken, and so is a second one', async (_when, program) => {
     expect(await terminated(`${program} await work({});`)).toEqual({ end: 'SIGTERM', said: 'false 0', held: 1 });
   });

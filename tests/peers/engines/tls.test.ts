@@ -51,7 +51,7 @@ describe('over TLS', () => {
   /** Until the server listens. */
   async function ready(shared: Coordinator<never>): Promise<void> {
     for (;;) {
-      const code = await shared.engine.records.get('x').then(
+      const code = await shared.backend.records.get('x').then(
         () => undefined,
         (error) => error.code,
       );
@@ -122,7 +122,7 @@ describe('over TLS', () => {
       member.begin();
       const { ca } = authority;
       const shared = open({ ca, cert: client.cert, key: client.key });
-      const told = (): Promise<string> => shared.engine.records.get('x').then(String, (error) => error.message);
+      const told = (): Promise<string> => shared.backend.records.get('x').then(String, (error) => error.message);
       while (!(await told()).includes('has expired: renew it')) await pause(50);
     },
   );
@@ -172,7 +172,7 @@ describe('over TLS', () => {
     await shared.prepare();
     expect(await shared.lock('x').run(() => 'done')).toBe('done');
     const refusal = { code: 'refused', message: expect.stringContaining('give that CA as ssl.ca') };
-    await expect(postgres(stranger).engine.records.get('x')).rejects.toMatchObject(refusal);
+    await expect(postgres(stranger).backend.records.get('x')).rejects.toMatchObject(refusal);
     for (const each of [pool, stranger]) await each.end();
   });
 

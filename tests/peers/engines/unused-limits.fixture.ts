@@ -19,16 +19,16 @@ export async function testUnusedLimits<Tx>(open: () => Coordinator<Tx>, { age, n
     limitsOf('daily', 86_400_000),
     limitsOf('forgiven', 86_400_000),
   ];
-  for (const limit of [...gone, ...daily, ...reset]) await limit.take();
+  for (const limit of [...gone, ...daily, ...reset]) await limit.acquire();
   await age('quorate_quota', 'free_at');
   await age('quorate_meter', 'tat');
   for (const limit of reset) await limit.reset();
   // Who adds a name has those after it looked at.
-  for (const limit of limitsOf('another', 1000)) await limit.take();
+  for (const limit of limitsOf('another', 1000)) await limit.acquire();
   for (const table of ['quorate_quota', 'quorate_meter'])
     await expect.poll(() => names(table), { timeout: 20_000 }).toHaveLength(3);
-  for (const limit of daily) expect(await limit.left()).toBe(2);
-  for (const limit of gone) expect(await limit.tryTake({ amount: 3 })).toMatchObject({ taken: true });
+  for (const limit of daily) expect(await limit.remaining()).toBe(2);
+  for (const limit of gone) expect(await limit.tryAcquire({ amount: 3 })).toMatchObject({ taken: true });
 }
 
 /** A large quota begins with few rows, and gives just its `max` to instances that make it grow together. */
@@ -37,11 +37,11 @@ export async function testGrowingQuota<Tx>(
   rows: (where: string) => Promise<readonly unknown[]>,
 ): Promise<void> {
   const quota = () => open().limit('large', { max: 2001, windowMs: 3_600_000, timeoutMs: 60_000 });
-  await quota().take();
+  await quota().acquire();
   expect(await rows(`quorate_quota where name = 'large'`)).toHaveLength(100);
   const takeQuarter = async (limit = quota()): Promise<void> => {
-    for (let i = 0; i < 10; i++) await limit.take({ amount: 50 });
+    for (let i = 0; i < 10; i++) await limit.acquire({ amount: 50 });
   };
   await Promise.all(Array.from({ length: 4 }, () => takeQuarter()));
-  expect(await quota().tryTake()).toMatchObject({ taken: false });
+  expect(await quota().tryAcquire()).toMatchObject({ taken: false });
 }

@@ -47,7 +47,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
   const value = new Uint8Array(1);
 
   test('a late write to a record that was removed and created anew is refused', async () => {
-    const { records } = zookeeper({ endpoints: endpoints() }).engine;
+    const { records } = zookeeper({ endpoints: endpoints() }).backend;
     const first = await records.put('anew', value, 0n);
     await records.put('anew', undefined, first.revision);
     const second = await records.put('anew', value, 0n);
@@ -59,8 +59,8 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
   test('a lease that nobody renews ends although others of its process live on', async () => {
     const [mine, other] = [1, 2].map(() => zookeeper({ endpoints: endpoints(), ttlMinMs: 1000 }));
     const options = { ttlMs: 1500 };
-    await using _held = await mine!.lock('living', options).take();
-    await mine!.engine.leases.take({ name: 'left', attempt: '0'.repeat(24), ttlMs: 1500, waits: false });
+    await using _held = await mine!.lock('living', options).acquire();
+    await mine!.backend.leases.acquire({ name: 'left', attempt: '0'.repeat(24), ttlMs: 1500, waits: false });
     expect(await other!.lock('left').run(() => 'taken')).toBe('taken');
   });
 
@@ -68,7 +68,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     const link = await TcpLink.open(server);
     const shared = zookeeper({ endpoints: [`127.0.0.1:${link.port}`] });
     const lock = shared.lock('owed', { ttlMs: 30_000 });
-    const held = await lock.take();
+    const held = await lock.acquire();
     link.set('cut');
     await expect(held.release()).rejects.toMatchObject({ code: 'unavailable' });
     link.set('pass');
@@ -99,13 +99,15 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     link.set('hold');
     const shared = zookeeper({ endpoints: [`127.0.0.1:${link.port}`, ...endpoints()] });
     expect(await shared.lock('several').run(() => 'taken')).toBe('taken');
-    await expect(shared.lock('long', { ttlMs: 200_000 }).take()).rejects.toThrow('its sessions last at most 120000 ms');
+    await expect(shared.lock('long', { ttlMs: 200_000 }).acquire()).rejects.toThrow(
+      'its sessions last at most 120000 ms',
+    );
     await link.close();
   });
 
   test('a list that comes in many pieces is whole, and open sagas are found without revisions', async () => {
     await using shared = zookeeper({ endpoints: endpoints(), prefix: '/many' });
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     const keys = Array.from({ length: 600 }, (_, i) => `saga/orders/ended/${1000 + i}${'ü.'.repeat(60)}`);
     await records.put('other', value, 0n);
     await Promise.all(keys.map((key) => records.put(key, value, 0n)));
@@ -115,7 +117,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
   });
 
   test('a record that is too large fails alone', async () => {
-    const { records } = zookeeper({ endpoints: endpoints() }).engine;
+    const { records } = zookeeper({ endpoints: endpoints() }).backend;
     const large = records.put('large', new Uint8Array(1_200_000), 0n);
     const small = records.put('beside large', value, 0n);
     await expect(large).rejects.toThrow('more than 1048575 bytes');
@@ -123,7 +125,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
   });
 
   test('a log that is too large to be removed fails alone', async () => {
-    const [{ logs, records }, log] = [zookeeper({ endpoints: endpoints() }).engine, 'x'.repeat(50_000)];
+    const [{ logs, records }, log] = [zookeeper({ endpoints: endpoints() }).backend, 'x'.repeat(50_000)];
     for (let position = 0n; position < 22n; position++) await logs.append(log, position, value);
     let end: unknown;
     void Promise.allSettled([logs.remove!(log)]).then(([only]) => {
@@ -137,7 +139,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     const narrow = await ZooKeeperServer.start(classes!, {}, '-Djute.maxbuffer=200000');
     onTestFinished(() => narrow.stop());
     const recordsOf = (requestMaxBytes: number) =>
-      zookeeper({ endpoints: [`127.0.0.1:${narrow.port}`], requestMaxBytes }).engine.records;
+      zookeeper({ endpoints: [`127.0.0.1:${narrow.port}`], requestMaxBytes }).backend.records;
     const records = recordsOf(200_000);
     const ends = await Promise.allSettled([records.put('a', new Uint8Array(300_000), 0n), records.put('b', value, 0n)]);
     expect(ends).toMatchObject([{ reason: { code: 'refused' } }, { value: { stored: true } }]);
@@ -147,9 +149,9 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
 
   test('what was made with a digest is closed to others', async () => {
     const options = { endpoints: endpoints(), prefix: '/closed' };
-    const revision = (await zookeeper({ ...options, digest: 'app:secret' }).engine.records.put('x', value, 0n))
+    const revision = (await zookeeper({ ...options, digest: 'app:secret' }).backend.records.put('x', value, 0n))
       .revision;
-    expect((await zookeeper({ ...options, digest: 'app:secret' }).engine.records.get('x'))?.revision).toBe(revision);
-    await expect(zookeeper(options).engine.records.get('x')).rejects.toThrow('give the digest (name:password)');
+    expect((await zookeeper({ ...options, digest: 'app:secret' }).backend.records.get('x'))?.revision).toBe(revision);
+    await expect(zookeeper(options).backend.records.get('x')).rejects.toThrow('give the digest (name:password)');
   });
 });

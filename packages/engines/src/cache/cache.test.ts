@@ -3,7 +3,7 @@ import { WallTime } from '@quorate/patterns/base';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine, memory } from '../memory/index.ts';
+import { MemoryBackend, memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 import { simulated } from './instances.fixture.ts';
 import { cacheInTrouble } from './stampede.fixture.ts';
@@ -11,7 +11,7 @@ import { cacheInTrouble } from './stampede.fixture.ts';
 describe('a cache', () => {
   test('keeps nobody waiting for a fresh value that was read before its lease had its full time', () =>
     simulated(0, async (env) => {
-      const engine = new MemoryEngine(env);
+      const engine = new MemoryBackend(env);
       const renew = engine.leases.renew.bind(engine.leases);
       engine.leases.renew = (...lease) => pause(env, 100).then(() => renew(...lease));
       const [a, b] = [1, 2].map((n) => new Coordinator(engine, env).cache('c', () => n, { freshMs: 18_000 }));
@@ -25,7 +25,7 @@ describe('a cache', () => {
     simulated(0, async (env) => {
       let aheadMs = 3_600_000;
       const [wall, monotonic] = [() => env.clock.wall() + aheadMs, () => env.clock.monotonic() + aheadMs];
-      const engine = new MemoryEngine({ ...env, clock: { wall, monotonic } as Env['clock'] });
+      const engine = new MemoryBackend({ ...env, clock: { wall, monotonic } as Env['clock'] });
       const get = (value: string) => new Coordinator(engine, env).cache('c', () => value, { freshMs: 500 }).get('a');
       expect(await get('old')).toBe('old');
       await pause(env, 100);
@@ -62,7 +62,7 @@ describe('a cache', () => {
 
   test('stays fresh for all though the connection breaks once while it says for how long', () =>
     simulated(0, async (env) => {
-      const engine = new MemoryEngine(env);
+      const engine = new MemoryBackend(env);
       const { leases } = engine;
       const renew = leases.renew.bind(leases);
       leases.renew = () => {
@@ -143,7 +143,7 @@ describe('a cache', () => {
 
   test('is shared also when it is fresh for longer than a lease may last, as on Consul', () =>
     simulated(1, async (env, { shared }) => {
-      const { leases } = shared.engine;
+      const { leases } = shared.backend;
       Object.assign(leases, { isTimeFixed: true });
       leases.renew = () => Promise.reject(new EngineError('unsupported', 'its time is fixed'));
       let loads = 0;
@@ -155,26 +155,26 @@ describe('a cache', () => {
 
   test('is fetched once where leases have a fixed time that is shorter than the load, and holds none afterwards', () =>
     simulated(1, async (env, { shared }) => {
-      Object.assign(shared.engine.leases, { isTimeFixed: true });
+      Object.assign(shared.backend.leases, { isTimeFixed: true });
       let loads = 0;
       const load = (): Promise<number> => pause(env, 45_000).then(() => ++loads);
       const get = () => shared.cache('x', load, { freshMs: 600_000, loadMs: 60_000 }).get('a');
       expect(await Promise.all([get(), get(), get()])).toEqual([1, 1, 1]);
       await pause(env, 500_000);
-      expect([await get(), await shared.engine.leases.held!('')]).toEqual([1, []]);
+      expect([await get(), await shared.backend.leases.held!('')]).toEqual([1, []]);
       await pause(env, 101_000);
       expect(await get()).toBe(2);
     }));
 
   test('keeps nobody waiting for a value that could not be stored', () =>
     simulated(1, async (env, { shared }) => {
-      const { records } = shared.engine;
+      const { records } = shared.backend;
       const put = records.put.bind(records);
       records.put = () => {
         records.put = put;
         return Promise.reject(new EngineError('unavailable', 'the connection broke'));
       };
-      const { leases } = shared.engine;
+      const { leases } = shared.backend;
       const [release, backAt] = [leases.release.bind(leases), env.clock.monotonic() + 100];
       leases.release = (name, attempt) =>
         env.clock.monotonic() < backAt
@@ -193,7 +193,7 @@ describe('a cache', () => {
       const caches = instances.map(({ shared }) => shared.cache('x', load, { freshMs: 60_000 }));
       const other = instances[0]!.shared.cache('x', load, { freshMs: 60_000 });
       const values = Promise.all(caches.map((cache) => cache.get('a')));
-      for (let left = 15; left > 0; left--) await pause(env, 2000).then(() => other.forget('a'));
+      for (let left = 15; left > 0; left--) await pause(env, 2000).then(() => other.invalidate('a'));
       expect(await values).toEqual(Array(10).fill(1));
     }));
 
@@ -209,7 +209,7 @@ describe('a cache', () => {
       const load = async (): Promise<number> => ++loads;
       const at = (aheadMs: number) => {
         const clock = { monotonic: () => env.clock.monotonic(), wall: () => WallTime.of(env.clock.wall() + aheadMs) };
-        return new Coordinator(shared.engine, { ...env, clock }).cache('x', load, { freshMs: 1000 });
+        return new Coordinator(shared.backend, { ...env, clock }).cache('x', load, { freshMs: 1000 });
       };
       const [right, slow, fast] = [at(0), at(-3_600_000), at(3_600_000)];
       expect(await right.get('a')).toBe(1);
@@ -246,7 +246,7 @@ describe('a cache', () => {
   test('what somebody has written by hand is no value, and a listener that fails harms nobody', () =>
     simulated(1, async (_env, first) => {
       const { shared } = first!;
-      await shared.engine.records.put('cache/a/x', new TextEncoder().encode('by hand'), 0n);
+      await shared.backend.records.put('cache/a/x', new TextEncoder().encode('by hand'), 0n);
       const onError = (): Promise<never> => Promise.reject(new Error('broken listener'));
       const cache = shared.cache('a', () => 1, { freshMs: 1000, onError });
       expect(await cache.get('x')).toBe(1);
@@ -261,7 +261,7 @@ describe('a cache', () => {
       first!.link.set('cut');
       expect([await caches[0]!.get('x'), await caches[0]!.get('x'), await caches[1]!.get('x')]).toEqual([1, 1, 2]);
       first!.link.set('pass');
-      await caches[1]!.forget('x');
+      await caches[1]!.invalidate('x');
       expect([await caches[1]!.get('x'), await caches[0]!.get('x')]).toEqual([3, 1]);
     }));
 
@@ -289,13 +289,13 @@ describe('a cache', () => {
           const fetching = own!.get(key);
           await pause(env, 50);
           price = 'new';
-          await forgetting.forget(key);
+          await forgetting.invalidate(key);
           expect(await forgetting.get(key)).toBe('new');
           expect(await fetching).toBe('old');
           await pause(env, 1000);
           expect(await forgetting.get(key)).toBe('new');
         }
-        expect(await first!.shared.engine.records.list('cache/')).toHaveLength(2);
+        expect(await first!.shared.backend.records.list('cache/')).toHaveLength(2);
       }),
   );
 
@@ -305,7 +305,7 @@ describe('a cache', () => {
       const cache = first!.shared.cache('prices', () => price, { freshMs: 60_000 });
       await cache.get('tea');
       price = 'new';
-      const forgetting = cache.forget('tea');
+      const forgetting = cache.invalidate('tea');
       await Promise.all([cache.get('tea'), forgetting]);
       expect(await cache.get('tea')).toBe('new');
     }));
@@ -313,8 +313,8 @@ describe('a cache', () => {
   test('a key that nobody has fetched leaves nothing behind when it is forgotten', () =>
     simulated(1, async (_env, first) => {
       const { shared } = first!;
-      await shared.cache('a', () => 1, { freshMs: 1000 }).forget('x');
-      expect([await shared.engine.records.list(''), await shared.engine.leases.held!('')]).toEqual([[], []]);
+      await shared.cache('a', () => 1, { freshMs: 1000 }).invalidate('x');
+      expect([await shared.backend.records.list(''), await shared.backend.leases.held!('')]).toEqual([[], []]);
     }));
 
   test.each([100, 500, 10_000])(
@@ -371,7 +371,7 @@ test('a key that does not say as text what it is, is refused', async () => {
   const cache = memory().cache('c', (key) => `${key}`, { freshMs: 1000 });
   for (const key of [{ user: 1 }, [{ user: 1 }], new Date(0), 'a\0b'] as unknown as string[]) {
     await expect(cache.get(key)).rejects.toMatchObject({ code: 'invalid-argument' });
-    await expect(cache.forget(key)).rejects.toMatchObject({ code: 'invalid-argument' });
+    await expect(cache.invalidate(key)).rejects.toMatchObject({ code: 'invalid-argument' });
   }
   expect(await cache.get(7 as unknown as string)).toBe('7');
 });

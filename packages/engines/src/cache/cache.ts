@@ -13,7 +13,7 @@ import { checkResult, warnOfResponse } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { Pace } from '../pace.ts';
-import type { Leases, Records, Stored, Taken } from '../ports.ts';
+import type { AcquireResult, LeaseStore, RecordStore, StoredRecord } from '../ports.ts';
 import { endOf } from '../settled.ts';
 import { whileQueued } from '../termination.ts';
 import { drawId, limited, orAborted, rest } from '../world.ts';
@@ -22,7 +22,7 @@ import { Forgotten } from './forgotten.ts';
 import { decode, errorOf, failureOf, leftOf } from './kept.ts';
 import { copyOfKey, textOfKey } from './key.ts';
 import { joinNamesakes, type Namesakes } from './namesakes.ts';
-import type { CacheGetOptions, CacheOptions, Load } from './options.ts';
+import type { CacheGetOptions, CacheLoader, CacheOptions } from './options.ts';
 import { Silence } from './silence.ts';
 import { Source } from './source.ts';
 import { tellingErrors } from './unseen-errors.ts';
@@ -49,14 +49,14 @@ interface Known<V> {
 }
 
 interface Look {
-  readonly taken: Taken;
-  readonly stored: Stored | undefined;
+  readonly taken: AcquireResult;
+  readonly stored: StoredRecord | undefined;
   /** For the lease of another: what is left of it may count from then. */
   readonly askedAt?: number;
 }
 
 /** A slow answer must not make a value last longer. */
-function asOf(now: number, { taken, askedAt }: Look): Taken {
+function asOf(now: number, { taken, askedAt }: Look): AcquireResult {
   if (taken.kind === 'taken' || askedAt === undefined) return taken;
   return { ...taken, retryAfterMs: Math.max(0, taken.retryAfterMs - (now - askedAt)) };
 }
@@ -66,7 +66,7 @@ const LOOK_MAX_MS = 250;
 /** No look takes so long: the process has stood still. */
 const STILL_MS = 4 * ENGINE_MS;
 /** Stands for the lease, where the age says that nobody is to fetch. */
-const NOT_YET: Taken = { kind: 'busy', retryAfterMs: RETRY_MS };
+const NOT_YET: AcquireResult = { kind: 'busy', retryAfterMs: RETRY_MS };
 /** When a fetch fails with an `AbortError`, `StaleWhileRevalidate` lets those who still wait begin anew. */
 const GIVEN_UP = Object.assign(new Error('who was to fetch it has given up'), { name: 'AbortError' });
 /** Around an error that all who wait are to get: a `load` with a time limit of its own fails with an `AbortError` too. */
@@ -76,8 +76,8 @@ const unwrapped = (error: unknown): unknown => (error instanceof ForAll ? error.
 export class Cache<V> {
   readonly name: string;
   readonly #place: Place<unknown>;
-  readonly #records: Records;
-  readonly #leases: Leases;
+  readonly #records: RecordStore;
+  readonly #leases: LeaseStore;
   readonly #fetchers: FetchLeases;
   readonly #source: Source<V>;
   readonly #options: Times;
@@ -91,7 +91,7 @@ export class Cache<V> {
   readonly #waiting = new Waiting<Known<V>>();
   readonly #writer: Writer;
 
-  constructor(place: Place<never>, name: string, load: Load<V>, options: CacheOptions) {
+  constructor(place: Place<never>, name: string, load: CacheLoader<V>, options: CacheOptions) {
     this.name = checkName(name);
     if (name.includes('/')) throw invalid(`name must not contain "/", as ${name} does`);
     checkFunction('load', load);
@@ -173,7 +173,7 @@ export class Cache<V> {
   }
 
   /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
-  async forget(key: string): Promise<void> {
+  async invalidate(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
     const { lines } = this.#place;
     const record = this.#record(text);
@@ -185,6 +185,11 @@ export class Cache<V> {
     };
     const inTurn = () => Calls.at(this.#place, 'cache').run(`forgetting ${record}`, ENGINE_MS, remove);
     await lines.leaves(this.#namesakes.removals.join(record, inTurn));
+  }
+
+  /** @deprecated Use {@link Cache.invalidate}. */
+  forget(key: string): Promise<void> {
+    return this.invalidate(key);
   }
 
   #record(key: string): string {
@@ -367,7 +372,7 @@ export class Cache<V> {
 
   /** Whether this one is to fetch, and what is there. `known`: the revision that is fresh here no more. */
   async #look(name: string, attempt: string, known: bigint | undefined): Promise<Look> {
-    const isTooEarly = (stored: Stored | undefined): boolean => {
+    const isTooEarly = (stored: StoredRecord | undefined): boolean => {
       if (stored === undefined || !this.#fetchers.goesByAge) return false;
       const { at, failedAt, isFailing, isForgotten } = decode<V>(stored);
       const now = this.#time.now();
@@ -377,7 +382,7 @@ export class Cache<V> {
     const before = this.#fetchers.goesByAge ? await this.#records.get(name) : undefined;
     if (isTooEarly(before)) return { taken: NOT_YET, stored: before };
     const askedAt = this.#place.env.clock.monotonic();
-    const taken = await this.#fetchers.take(name, attempt, this.#place.lines.closing);
+    const taken = await this.#fetchers.acquire(name, attempt, this.#place.lines.closing);
     try {
       const stored = await this.#records.get(name);
       if (taken.kind === 'busy') return { taken, stored, askedAt };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import type { TakeRequest } from '../ports.ts';
+import type { AcquireRequest } from '../ports.ts';
 import { pause } from '../world.ts';
 import { type Instance, simulated } from './instances.fixture.ts';
 
@@ -111,10 +111,10 @@ describe('a cache', () => {
 
   test('a source that has failed is asked again as soon on an engine whose leases cannot be made shorter', () =>
     simulated(1, async (env, first) => {
-      const { engine } = first!.shared;
+      const engine = first!.shared.backend;
       const { leases } = engine;
       const long = {
-        take: (request: TakeRequest) => leases.take({ ...request, ttlMs: Math.max(request.ttlMs, 10_000) }),
+        acquire: (request: AcquireRequest) => leases.acquire({ ...request, ttlMs: Math.max(request.ttlMs, 10_000) }),
         renew: async () => true,
         release: (name: string, attempt: string) => leases.release(name, attempt),
       };

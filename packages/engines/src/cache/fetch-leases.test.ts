@@ -9,11 +9,11 @@ test.each(['arrived', 'was lost'])(
   'nobody waits for the lease of one whom the engine left just after it gave that, whose answer %s',
   (end) =>
     simulated(async (shared, env, engine) => {
-      const [link, take] = [new PortLink(), engine.leases.take.bind(engine.leases)];
+      const [link, acquire] = [new PortLink(), engine.leases.acquire.bind(engine.leases)];
       const cut = new Coordinator(link.before<never>(engine), env);
-      engine.leases.take = (request) => {
-        engine.leases.take = take;
-        return take(request).finally(() => {
+      engine.leases.acquire = (request) => {
+        engine.leases.acquire = acquire;
+        return acquire(request).finally(() => {
           link.set('cut');
           if (end === 'was lost')
             throw new EngineError('unavailable', 'the connection was reset', { outcome: 'unknown' });

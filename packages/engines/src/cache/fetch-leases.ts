@@ -6,7 +6,7 @@ import { withinReach } from '../arguments.ts';
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
-import type { Engine, Fence, Leases, Taken } from '../ports.ts';
+import type { AcquireResult, Backend, Fence, LeaseStore } from '../ports.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
 
 /** Who fetches. */
@@ -23,9 +23,9 @@ const AGAIN_MS = 200;
 
 export class FetchLeases {
   readonly #env: EngineEnv;
-  readonly #leases: Leases;
+  readonly #leases: LeaseStore;
   /** The same without a time limit. */
-  readonly #patient: Leases;
+  readonly #patient: LeaseStore;
   readonly #loadMs: number;
   readonly #ttlMinMs: number;
   #goesByAge: boolean;
@@ -33,7 +33,7 @@ export class FetchLeases {
   /** `shortestMs`: for which nobody is to fetch. */
   constructor(
     env: EngineEnv,
-    { guarantees, leases }: Pick<Engine, 'guarantees' | 'leases'>,
+    { guarantees, leases }: Pick<Backend, 'guarantees' | 'leases'>,
     loadMs: number,
     shortestMs: number,
   ) {
@@ -66,9 +66,14 @@ export class FetchLeases {
   }
 
   /** When it rejects, what the engine gives all the same is given back, however late. */
-  async take(name: string, attempt: string, closing: AbortSignal, ttlMs: number = this.ttlMs): Promise<Taken> {
+  async acquire(
+    name: string,
+    attempt: string,
+    closing: AbortSignal,
+    ttlMs: number = this.ttlMs,
+  ): Promise<AcquireResult> {
     const [env, leases] = [this.#env, this.#patient];
-    const taking = leases.take({ name, attempt, ttlMs, waits: false, mayOverlap: true });
+    const taking = leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true });
     try {
       const taken = await limited(env, ENGINE_MS, `asking for ${name}`, () => taking);
       releaseOwed(env, leases);

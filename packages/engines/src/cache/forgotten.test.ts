@@ -10,7 +10,7 @@ test.each(['staleMs', 'staleIfErrorMs'])('what another instance has forgotten do
     const options = { freshMs: 500, [option]: 3_600_000 };
     const users = shared.cache('users', load, options);
     await users.get('7');
-    await other.cache('users', load, options).forget('7');
+    await other.cache('users', load, options).invalidate('7');
     await pause(env, 1000);
     await users.get('7').catch(() => {});
     await pause(env, 2000);
@@ -31,7 +31,7 @@ test('where the engine may lose a value, the copy stands in until it is forgotte
     await engine.records.put('cache/users/7', undefined, revision);
     await pause(env, 1000);
     expect(await users.get('7')).toBe('ada');
-    await other.cache('users', load, options).forget('7');
+    await other.cache('users', load, options).invalidate('7');
     await pause(env, 5000);
     await expect(users.get('7')).rejects.toThrow('down');
   }));
@@ -44,7 +44,7 @@ test('nor does one stand in that was forgotten while it was fetched', () =>
     load.mockImplementationOnce(() =>
       other
         .cache('users', load, options)
-        .forget('7')
+        .invalidate('7')
         .then(() => 'ada'),
     );
     const users = shared.cache('users', load, options);
@@ -61,6 +61,6 @@ test('what one module forgets, another that has declared the same cache has forg
     );
     await Promise.all([same!.get('eur'), other!.get('eur')]);
     rate = 2;
-    await one!.forget('eur');
+    await one!.invalidate('eur');
     expect([await same!.get('eur'), await other!.get('eur')]).toEqual([2, 1]);
   }));

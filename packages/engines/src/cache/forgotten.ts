@@ -1,14 +1,14 @@
 /** A copy must not stand in for a value that was forgotten, and must for one that the engine has lost. Where it may lose one, a note tells the two apart. */
-import type { Records } from '../ports.ts';
+import type { RecordStore } from '../ports.ts';
 
 /** No cache has an empty name. */
 const noteOf = (record: string): string => `cache//${record}`;
 
 export class Forgotten {
-  readonly #records: Records;
+  readonly #records: RecordStore;
   readonly #needsNotes: boolean;
 
-  constructor(records: Records, copiesStandIn: boolean) {
+  constructor(records: RecordStore, copiesStandIn: boolean) {
     this.#records = records;
     this.#needsNotes = copiesStandIn && records.isVolatile === true;
   }

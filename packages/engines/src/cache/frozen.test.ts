@@ -28,7 +28,7 @@ function freezing({ clock, timers, random }: EngineEnv) {
 test('a value grows old while its process is frozen in storing it', () =>
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
-    const { records } = shared.engine;
+    const { records } = shared.backend;
     const put = records.put.bind(records);
     vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => freeze(25_000)));
     let loads = 0;
@@ -64,7 +64,7 @@ test.each(['loading', 'reading', 'asking for the time'])('no value is fresh for 
     const open = () =>
       shared.cache('c', load, { freshMs: 20_000, staleIfErrorMs: 600_000, loadMs: 1000, onError() {} });
     if (when !== 'loading') await open().get('k');
-    const { engine } = shared;
+    const engine = shared.backend;
     const [get, now] = [engine.records.get.bind(engine.records), engine.now!.bind(engine)];
     const stall = (): void => freeze(25_000);
     if (when === 'reading') vi.spyOn(engine.records, 'get').mockImplementationOnce((key) => get(key).finally(stall));
@@ -82,14 +82,14 @@ test.each([
 ])('who was frozen while he waited for another is given no old %s', (_what, staleIfErrorMs, kept) =>
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
-    const { leases, records } = shared.engine;
-    const take = vi.spyOn(leases, 'take').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
+    const { leases, records } = shared.backend;
+    const acquire = vi.spyOn(leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
     const given = shared.cache('c', () => 'new', { freshMs: 1000, staleIfErrorMs }).get('k');
     await pause(env, 500);
     await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
     freeze(25_000);
     await pause(env, 500);
-    take.mockRestore();
+    acquire.mockRestore();
     expect(await given).toBe('new');
   }),
 );
@@ -97,11 +97,13 @@ test.each([
 test('who stands still for good within a forget keeps others from fetching for two seconds, not for loadMs', () =>
   simulated(async (shared, env, engine) => {
     const slow = { ...options, loadMs: 60_000 };
-    const { take } = engine.leases;
-    vi.spyOn(engine.leases, 'take').mockImplementationOnce((request) =>
-      take.call(engine.leases, request).then(() => new Promise(() => {})),
+    const { acquire } = engine.leases;
+    vi.spyOn(engine.leases, 'acquire').mockImplementationOnce((request) =>
+      acquire.call(engine.leases, request).then(() => new Promise(() => {})),
     );
-    const failed = expect(shared.cache('c', () => 1, slow).forget('k')).rejects.toMatchObject({ code: 'timed-out' });
+    const failed = expect(shared.cache('c', () => 1, slow).invalidate('k')).rejects.toMatchObject({
+      code: 'timed-out',
+    });
     await pause(env, 10);
     const since = env.clock.monotonic();
     expect(await new Coordinator(engine, env).cache('c', () => 2, slow).get('k')).toBe(2);

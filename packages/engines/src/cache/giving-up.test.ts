@@ -64,7 +64,7 @@ test('a refresh that nobody waits for does not begin after close', () =>
 
 test('who has waited in vain for others fetches for himself', () =>
   simulated(async (shared, _env, engine) => {
-    vi.spyOn(engine.leases, 'take').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
+    vi.spyOn(engine.leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
     const onError = vi.fn();
     expect(await shared.cache('users', async () => 'ada', { freshMs: 500, onError }).get('7')).toBe('ada');
     expect(onError).toHaveBeenCalledOnce();

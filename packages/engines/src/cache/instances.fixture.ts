@@ -2,7 +2,7 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 
 export interface Instance {
   readonly shared: Coordinator;
@@ -18,7 +18,7 @@ export async function simulated(
   const node = world.node('a');
   node.start(() => {});
   const called = node.call((env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const instances = Array.from({ length: count }, () => {
       const link = new PortLink();
       return { link, shared: new Coordinator(link.before<never>(engine), env) };

@@ -1,6 +1,6 @@
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { cutTo, nameOf } from '../engine-error.ts';
-import type { Stored, Taken } from '../ports.ts';
+import type { AcquireResult, StoredRecord } from '../ports.ts';
 
 /** As the engine has it. `at`: by the clock of who fetched it, which decides nothing but whether it may be given while a new one is on its way. */
 export interface Kept<V> {
@@ -30,7 +30,7 @@ export interface Failure {
 /** For how long it is fresh by the engine's clock, as far as the lease says so: that may be of somebody who fetches anew, or has just failed to. */
 export function leftOf(
   { token, isFailing }: Kept<unknown>,
-  { retryAfterMs, holder }: Taken & { kind: 'busy' },
+  { retryAfterMs, holder }: AcquireResult & { kind: 'busy' },
 ): number {
   const isAnothers = holder !== undefined && token !== undefined && String(holder) !== token;
   return isAnothers || isFailing === true ? 0 : retryAfterMs;
@@ -39,7 +39,7 @@ export function leftOf(
 export const encode = (kept: Kept<unknown>): Uint8Array => new TextEncoder().encode(JSON.stringify(kept));
 
 /** What somebody has written by hand is no value. */
-export function decode<V>({ value }: Stored): Kept<V> {
+export function decode<V>({ value }: StoredRecord): Kept<V> {
   try {
     return JSON.parse(new TextDecoder().decode(value)) as Kept<V>;
   } catch {

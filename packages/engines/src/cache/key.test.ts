@@ -14,7 +14,7 @@ test('a number is the same key as its text', () =>
     let loads = 0;
     const users = shared.cache('c', () => ++loads, { freshMs: 60_000 });
     await users.get(7 as never);
-    await users.forget('7');
+    await users.invalidate('7');
     expect(await users.get(7 as never)).toBe(2);
   }));
 

@@ -16,7 +16,7 @@ test.each([
     const put = vi.spyOn(engine.records, 'put');
     await times(instances, () => {
       const each = new Coordinator(engine, env);
-      return times(100, () => each.cache('c', () => '', options).forget('k'));
+      return times(100, () => each.cache('c', () => '', options).invalidate('k'));
     });
     expect(put.mock.calls.length).toBeLessThanOrEqual(writesMax);
     expect(await shared.cache('c', () => 'new', options).get('k')).toBe('new');
@@ -30,7 +30,7 @@ test('thousands of keys are forgotten in turns, so that none times out', () =>
       queue = queue.then(() => pause(env, 5)).then(() => undefined);
       return queue;
     });
-    const forget = (i: number) => shared.cache(`c${i % 60}`, () => 1, options).forget(`k${i}`);
+    const forget = (i: number) => shared.cache(`c${i % 60}`, () => 1, options).invalidate(`k${i}`);
     await expect(times(2000, forget)).resolves.toHaveLength(2000);
   }));
 
@@ -46,7 +46,7 @@ test('who reads a key that is forgotten all the time gets the first load that be
     await times(50, async (i) => {
       await pause(env, i * 150);
       written = i;
-      await cache.forget('k');
+      await cache.invalidate('k');
       expect([0, 1, 2, 3]).toContain((await cache.get('k')) - i);
     });
   }));
@@ -57,7 +57,7 @@ test('close waits a moment for what is being forgotten', () =>
     await cache.get('k');
     const get = records.get.bind(records);
     vi.spyOn(records, 'get').mockImplementationOnce((key) => pause(env, 100).then(() => get(key)));
-    void cache.forget('k');
+    void cache.invalidate('k');
     await shared.close();
     expect(await get('cache/c/k')).toBeUndefined();
   }));
@@ -69,10 +69,10 @@ test.each([0, 10_000])('a namesake fetches anew after a forget that is not await
     const [reader, writer] = [open(), open()];
     await Promise.all([reader.get('0'), reader.get('kept')]);
     value = 'new';
-    const forgetting = times(1 + others, (i) => writer.forget(`${i}`));
+    const forgetting = times(1 + others, (i) => writer.invalidate(`${i}`));
     expect(await reader.get('0')).toBe('new');
     await forgetting;
-    const get = vi.spyOn(shared.engine.records, 'get');
+    const get = vi.spyOn(shared.backend.records, 'get');
     expect([await reader.get('0'), await reader.get('kept')]).toEqual(['new', 'old']);
     expect(get).not.toHaveBeenCalled();
   }),

@@ -18,4 +18,4 @@ export interface CacheGetOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export type Load<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;
+export type CacheLoader<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;

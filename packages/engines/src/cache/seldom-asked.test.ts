@@ -25,7 +25,7 @@ test('but not when he has forgotten the key meanwhile', () =>
     await pause(env, 2000);
     const rates = second!.shared.cache('rates', load, TIMES);
     expect(await rates.get('EUR')).toBe(1);
-    await rates.forget('EUR');
+    await rates.invalidate('EUR');
     await pause(env, 700);
     expect(await rates.get('EUR')).toBe(3);
   }));

@@ -1,10 +1,10 @@
 /** A client keeps all that it is given while its server is silent, and sends that afterwards, ahead of the application's own work. */
 import { EngineError } from '../engine-error.ts';
-import type { Leases } from '../ports.ts';
+import type { LeaseStore } from '../ports.ts';
 
 const UNANSWERED_MAX = 64;
 
-const known = new WeakMap<Leases, Silence>();
+const known = new WeakMap<LeaseStore, Silence>();
 
 /** After many questions without an answer, one is asked at a time. Not a `CircuitBreaker`, which would send the others away though that one succeeds. */
 export class Silence {
@@ -12,7 +12,7 @@ export class Silence {
   #probe: Promise<void> | undefined;
 
   /** The same for all caches. */
-  static of(leases: Leases): Silence {
+  static of(leases: LeaseStore): Silence {
     if (!known.has(leases)) known.set(leases, new Silence());
     return known.get(leases)!;
   }

@@ -10,9 +10,9 @@ test('while the engine is silent each refresh is given, and afterwards no value 
     const load = () => pause(env, 300).then(() => ++loads);
     const cache = shared.cache('c', load, { freshMs: 1000, staleMs: 600_000, loadMs: 400, onError() {} });
     const given = [await cache.get('k')];
-    const take = vi.spyOn(leases, 'take').mockReturnValue(new Promise(() => {}));
+    const acquire = vi.spyOn(leases, 'acquire').mockReturnValue(new Promise(() => {}));
     for (let i = 0; i < 300; i++) {
-      if (i === 200) take.mockRestore();
+      if (i === 200) acquire.mockRestore();
       await pause(env, 100);
       const value = await cache.get('k');
       if (value !== given.at(-1)) given.push(value);
@@ -36,7 +36,7 @@ test('a failure is told to all who wait, though the old record has ended during 
 
 test('who has seen the value of another too late, and fails to fetch its own, is given that one', () =>
   simulated(async (shared, env, { leases, records }) => {
-    vi.spyOn(leases, 'take').mockResolvedValue({ kind: 'busy', retryAfterMs: 0 });
+    vi.spyOn(leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 0 });
     const load = vi.fn().mockRejectedValue(new Error('down'));
     const given = shared
       .cache('c', load, { freshMs: 200, staleIfErrorMs: 60_000, loadMs: 1000, onError() {} })
@@ -59,11 +59,11 @@ test('a value that was stored slowly is fetched again without a wait', () =>
 
 test('little piles up in the client of a silent engine, and values are shared again afterwards', () =>
   simulated(async (shared, env, { leases, records }) => {
-    const take = vi.spyOn(leases, 'take').mockReturnValue(new Promise(() => {}));
+    const acquire = vi.spyOn(leases, 'acquire').mockReturnValue(new Promise(() => {}));
     const cache = shared.cache('c', (key) => key, { freshMs: 60_000, onError() {} });
     await Promise.all(Array.from({ length: 2000 }, (_, i) => pause(env, i * 30).then(() => cache.get(`k${i}`))));
-    expect(take.mock.calls.length).toBeLessThan(200);
-    take.mockRestore();
+    expect(acquire.mock.calls.length).toBeLessThan(200);
+    acquire.mockRestore();
     await pause(env, 2000);
     await Promise.all([cache.get('a'), cache.get('b')]);
     expect(await records.list('cache/')).toHaveLength(2);
@@ -76,7 +76,7 @@ test('a failure of before an outage brings back no value that is older than one 
     const open = () => shared.cache('c', load, { freshMs: 1000, staleIfErrorMs: 600_000, onError() {} });
     const [cache, given] = [open(), [] as string[]];
     for (let i = 0; i < 3; i++) {
-      if (i === 2) vi.spyOn(leases, 'take').mockRejectedValueOnce(new Error('away'));
+      if (i === 2) vi.spyOn(leases, 'acquire').mockRejectedValueOnce(new Error('away'));
       given.push(await cache.get('k'));
       await pause(env, 2000);
     }
@@ -89,9 +89,9 @@ test.each([300, 1700])('an answer that takes %d ms makes no value last longer', 
   simulated(async (shared, env, engine) => {
     const open = (each: Coordinator) => each.cache('c', () => env.clock.monotonic(), { freshMs: 3000 });
     const bornAt = await open(new Coordinator(engine, env)).get('k');
-    const take = engine.leases.take.bind(engine.leases);
-    vi.spyOn(engine.leases, 'take').mockImplementationOnce((request) =>
-      take(request).finally(() => pause(env, lateMs)),
+    const acquire = engine.leases.acquire.bind(engine.leases);
+    vi.spyOn(engine.leases, 'acquire').mockImplementationOnce((request) =>
+      acquire(request).finally(() => pause(env, lateMs)),
     );
     const cache = open(shared);
     expect(await cache.get('k')).toBe(bornAt);
@@ -106,8 +106,10 @@ test('nor one that was still being fetched when the lease was asked for', () =>
     const open = (each: Coordinator) => each.cache('c', load, { freshMs: 3000 });
     const fetching = open(new Coordinator(engine, env)).get('k');
     await pause(env, 100);
-    const take = engine.leases.take.bind(engine.leases);
-    vi.spyOn(engine.leases, 'take').mockImplementationOnce((request) => take(request).finally(() => pause(env, 1700)));
+    const acquire = engine.leases.acquire.bind(engine.leases);
+    vi.spyOn(engine.leases, 'acquire').mockImplementationOnce((request) =>
+      acquire(request).finally(() => pause(env, 1700)),
+    );
     const cache = open(shared);
     const [bornAt, given] = await Promise.all([fetching, cache.get('k')]);
     expect(given).toBe(bornAt);

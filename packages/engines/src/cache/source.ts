@@ -3,7 +3,7 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { Place } from '../lock/lock.ts';
 import { Operation } from '../operations/operation.ts';
 import { limited } from '../world.ts';
-import type { Load } from './options.ts';
+import type { CacheLoader } from './options.ts';
 
 const FILL = new Operation('cache.fill');
 const TELLING_MS = 500;
@@ -18,12 +18,12 @@ export interface Fetched<V> {
 export class Source<V> {
   readonly #place: Place<unknown>;
   readonly #name: string;
-  readonly #load: Load<V>;
+  readonly #load: CacheLoader<V>;
   readonly #loadMs: number;
   /** By the errors of loads. */
   readonly #deadlines = new WeakMap<object, number>();
 
-  constructor(place: Place<unknown>, name: string, load: Load<V>, loadMs: number) {
+  constructor(place: Place<unknown>, name: string, load: CacheLoader<V>, loadMs: number) {
     this.#place = place;
     this.#name = name;
     this.#load = load;

@@ -7,7 +7,7 @@ test.each(['not-prepared', 'invalid-argument'] as const)(
   (code) =>
     simulated(async (shared, _env, engine) => {
       using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-      engine.leases.take = () => Promise.reject(new EngineError(code, 'call prepare()'));
+      engine.leases.acquire = () => Promise.reject(new EngineError(code, 'call prepare()'));
       const open = () => shared.cache('rates', (key) => key, { freshMs: 1000 });
       expect([await open().get('a'), await open().get('b')]).toEqual(['a', 'b']);
       expect(warn.mock.calls).toEqual([[expect.stringContaining('call prepare()'), { code: 'QUORATE_CACHE' }]]);

@@ -3,7 +3,7 @@ import type { EngineClock } from '../engine-clock.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
 import { Pace } from '../pace.ts';
-import type { Leases, Records, Stored } from '../ports.ts';
+import type { LeaseStore, RecordStore, StoredRecord } from '../ports.ts';
 import { prolong } from '../prolong.ts';
 import { drawId, rest } from '../world.ts';
 import { ENGINE_MS, type FetchLeases, type Filler } from './fetch-leases.ts';
@@ -23,8 +23,8 @@ export class Writer {
   /** For so long a value may be of use. */
   readonly keptMs: number;
   readonly #place: Place<unknown>;
-  readonly #records: Records;
-  readonly #leases: Leases;
+  readonly #records: RecordStore;
+  readonly #leases: LeaseStore;
   readonly #fetchers: FetchLeases;
   readonly #time: EngineClock;
   readonly #times: Times;
@@ -56,14 +56,14 @@ export class Writer {
   }
 
   /** False when it has changed meanwhile. */
-  async #remove(name: string, stored: Stored | undefined): Promise<boolean> {
+  async #remove(name: string, stored: StoredRecord | undefined): Promise<boolean> {
     const [records, leases] = [this.#records, this.#leases];
     const { loadMs } = this.#times;
     const { closing } = this.#place.lines;
     const attempt = drawId(this.#place.env);
     if (stored !== undefined) await leases.release(name, decode(stored).attempt);
     try {
-      const isFetched = (await this.#fetchers.take(name, attempt, closing, this.#fetchers.briefMs)).kind === 'busy';
+      const isFetched = (await this.#fetchers.acquire(name, attempt, closing, this.#fetchers.briefMs)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
       if (isFetched) await prolong(records, name, stored?.revision ?? 0n, this.keptMs);
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);

@@ -2,13 +2,13 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import type { MemoryEngine } from '../memory/index.ts';
+import type { MemoryBackend } from '../memory/index.ts';
 import { MemorySubject } from '../memory/subject.fixture.ts';
-import type { Engine, Fence, Leases, Records, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, Backend, Fence, LeaseStore, RecordStore } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import { engineConformance } from './index.ts';
 
-type Spoil = (engine: MemoryEngine, env: EngineEnv) => Engine;
+type Spoil = (engine: MemoryBackend, env: EngineEnv) => Backend;
 
 /** Writes as if no lease had been named. */
 const guardSaysYes: Spoil = (engine) => fencedBy(engine, engine.leases, () => undefined);
@@ -19,9 +19,9 @@ const reusedTokens = (): Spoil => {
   const real = (name: string): bigint => present.get(name) ?? 0n;
   return (engine) => {
     const { leases } = engine;
-    const reusing: Leases = {
-      async take(request) {
-        const taken = await leases.take(request);
+    const reusing: LeaseStore = {
+      async acquire(request) {
+        const taken = await leases.acquire(request);
         if (taken.kind === 'busy') return taken;
         present.set(request.name, taken.token);
         return { kind: 'taken', token: 1n };
@@ -38,27 +38,27 @@ const callersClock = (): Spoil => {
   const held = new Map<string, { attempt: string; until: number }>();
   return (engine, { clock }) => {
     const { leases } = engine;
-    const take = async (request: TakeRequest): Promise<Taken> => {
+    const acquire = async (request: AcquireRequest): Promise<AcquireResult> => {
       const present = held.get(request.name);
       const leftMs = (present?.until ?? 0) - clock.wall();
       if (leftMs > 0 && present?.attempt !== request.attempt) return { kind: 'busy', retryAfterMs: leftMs };
       held.set(request.name, { attempt: request.attempt, until: clock.wall() + request.ttlMs });
-      return leases.take(request);
+      return leases.acquire(request);
     };
     return fencedBy(
       engine,
-      { take, renew: leases.renew.bind(leases), release: leases.release.bind(leases) },
+      { acquire, renew: leases.renew.bind(leases), release: leases.release.bind(leases) },
       (under) => under,
     );
   };
 };
 
 function fencedBy(
-  engine: MemoryEngine,
-  leases: Leases,
+  engine: MemoryBackend,
+  leases: LeaseStore,
   fence: (under: Fence | undefined) => Fence | undefined,
-): Engine {
-  const records: Records = {
+): Backend {
+  const records: RecordStore = {
     get: (key) => engine.records.get(key),
     list: (prefix) => engine.records.list(prefix),
     put: (key, value, ifRevision, under) => engine.records.put(key, value, ifRevision, fence(under)),

@@ -11,7 +11,7 @@ export const jobCases: readonly EngineCase[] = [
       const begun: number[] = [];
       try {
         clients.push(await subject.open());
-        const { engine } = clients[0]!.shared;
+        const engine = clients[0]!.shared.backend;
         // Where the engine has no clock, theirs decide.
         for (const hours of engine.now === undefined ? [0, 0] : [-6, 6])
           clients.push(await subject.open({ wallAheadMs: hours * 3_600_000 }));
@@ -39,7 +39,7 @@ export const jobCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { everyMs: 3_600_000, ttlMs: subject.ttlMs, timeoutMs: 2 * subject.ttlMs, onError: () => {} };
-        const { records } = second!.shared.engine;
+        const { records } = second!.shared.backend;
         const attempts: string[] = [];
         const job = await second!.shared.job('taken over', options, ({ attempt }) =>
           attempts.push(`second ${attempt}`),

@@ -13,7 +13,7 @@ export const listCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared, transaction } = client!;
-        if ((shared.engine as OutboxEngine<unknown>).outboxes === undefined)
+        if ((shared.backend as OutboxEngine<unknown>).outboxes === undefined)
           return expectCode(() => shared.outboxes(), 'unsupported', 'a list of outboxes');
         const send = (tx: unknown): Promise<void> =>
           shared.outbox('listed').send(tx, { key: 'a', body: 1 }, { key: 'b', body: 2 });
@@ -28,7 +28,7 @@ export const listCases: readonly EngineCase[] = [
       withClients(subject, 2, async (first, second) => {
         const { ttlMs, env } = subject;
         const held = [];
-        for (const name of NAMES) held.push(await first!.shared.lock(name, { ttlMs }).take());
+        for (const name of NAMES) held.push(await first!.shared.lock(name, { ttlMs }).acquire());
         const locks = await second!.shared.locks('lists/');
         const seen = locks.map(({ name, token }) => [name, token]).sort();
         expectEqual(seen, held.map(({ name, token }) => [name, token]).sort(), 'what is held');

@@ -1,14 +1,14 @@
 /** Work that is done once, and whose answer everybody gets. */
 import type { Claim } from '../once/claims.ts';
-import type { Records } from '../ports.ts';
+import type { RecordStore } from '../ports.ts';
 import { drawId, pause } from '../world.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 
 /** An effect in the same store, and in the same transaction where there is one. Gives how often it is there now. */
 async function charge({ shared }: EngineClient, tx: unknown, account: string): Promise<number> {
-  const { joined, records } = shared.engine;
-  const within: Records = joined === undefined ? records : joined.records(tx);
+  const { joined, records } = shared.backend;
+  const within: RecordStore = joined === undefined ? records : joined.records(tx);
   const present = await within.get(account);
   const count = (present?.value[0] ?? 0) + 1;
   await within.put(account, Uint8Array.of(count), present?.revision ?? 0n);
@@ -16,7 +16,7 @@ async function charge({ shared }: EngineClient, tx: unknown, account: string): P
 }
 
 const charged = async ({ shared }: EngineClient, account: string): Promise<number> =>
-  (await shared.engine.records.get(account))?.value[0] ?? 0;
+  (await shared.backend.records.get(account))?.value[0] ?? 0;
 
 /** Asks again for as long as the work is in progress. */
 async function answered({ env }: EngineSubject, ask: () => Promise<unknown>): Promise<unknown> {
@@ -67,7 +67,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const fail = async (tx: unknown): Promise<never> => {
-          if (first!.shared.engine.joined !== undefined) await charge(first!, tx, 'account 3');
+          if (first!.shared.backend.joined !== undefined) await charge(first!, tx, 'account 3');
           throw Object.assign(new Error('no money'), { code: 'no money' });
         };
         await expectCode(() => first!.shared.once('order 3', fail), 'no money', 'the first');
@@ -124,7 +124,7 @@ export const onceCases: readonly EngineCase[] = [
         const { shared, transaction } = first!;
         if (transaction === undefined) return;
         await transaction(async (tx) => {
-          await shared.engine.joined!.records(tx).get('customer 6');
+          await shared.backend.joined!.records(tx).get('customer 6');
           await second!.shared.once('order 6', () => 'done');
           const again = (): never => {
             throw new Error('done again');
@@ -142,13 +142,13 @@ export const onceCases: readonly EngineCase[] = [
         const { shared, transaction } = client!;
         if (transaction === undefined) return;
         await transaction(async (tx) => {
-          await shared.engine.joined!.records(tx).get('customer 8');
-          const held = await shared.lock('new to it').take();
+          await shared.backend.joined!.records(tx).get('customer 8');
+          const held = await shared.lock('new to it').acquire();
           await held.guard(tx);
           await held.release();
-          expectEqual(await other!.shared.lock('new to it').tryTake(), undefined, 'who else gets it');
+          expectEqual(await other!.shared.lock('new to it').tryAcquire(), undefined, 'who else gets it');
         });
-        await (await other!.shared.lock('new to it').take()).release();
+        await (await other!.shared.lock('new to it').acquire()).release();
       }),
   },
   {
@@ -156,7 +156,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
-        const { records } = shared.engine;
+        const { records } = shared.backend;
         if (records.expire === undefined)
           return expectCode(() => shared.once('kept', () => 1, { keepMs: 1 }), 'unsupported', 'keepMs');
         expectEqual(await shared.once('kept 1', () => 1, { keepMs: 1 }), 1, 'the answer');
@@ -176,7 +176,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
-        if (shared.engine.records.expire === undefined) return;
+        if (shared.backend.records.expire === undefined) return;
         const options = { keepMs: subject.ttlMs };
         let id = '';
         let count = 0;
@@ -206,7 +206,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
-        const { records } = shared.engine;
+        const { records } = shared.backend;
         if (records.expire === undefined) return;
         const key = `payment ${drawId(subject.env)}`;
         let count = 0;
@@ -227,15 +227,15 @@ export const onceCases: readonly EngineCase[] = [
     name: 'an end that is written with a record is that of this write, and of none that fails',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        const { records } = client!.shared.engine;
+        const { records } = client!.shared.backend;
         const [brief, lasting, value] = [drawId(subject.env), drawId(subject.env), Uint8Array.of(1)];
-        const { revision, setsEnd } = await records.put(brief, value, 0n, undefined, 3_600_000);
-        if (setsEnd === undefined) return;
+        const { revision, ttlApplied } = await records.put(brief, value, 0n, undefined, 3_600_000);
+        if (ttlApplied === undefined) return;
         await records.put(lasting, value, 0n, undefined, 3_600_000);
         const late = await records.put(lasting, value, 0n, undefined, subject.ttlMs);
         expectEqual(late.stored, false, 'the answer to a write that comes late');
         const written = await records.put(brief, value, revision, undefined, subject.ttlMs);
-        if (written.setsEnd === undefined) await records.expire?.(brief, subject.ttlMs);
+        if (written.ttlApplied === undefined) await records.expire?.(brief, subject.ttlMs);
         const isThere = async (key: string): Promise<boolean> =>
           (await records.removeIfOver?.(key)) !== true && (await records.get(key)) !== undefined;
         const until = subject.env.clock.monotonic() + 4 * subject.ttlMs;
@@ -247,7 +247,7 @@ export const onceCases: readonly EngineCase[] = [
     name: 'of several who come together when the time of an answer is up, none gets it',
     run: (subject) =>
       withClients(subject, 2, async (...clients) => {
-        if (clients[0]!.shared.engine.records.removeIfOver === undefined) return;
+        if (clients[0]!.shared.backend.records.removeIfOver === undefined) return;
         const key = `report ${drawId(subject.env)}`;
         await clients[0]!.shared.once(key, () => 'old', { keepMs: 1 });
         await pause(subject.env, 50);
@@ -262,7 +262,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
-        if (shared.engine.records.expire === undefined) return;
+        if (shared.backend.records.expire === undefined) return;
         const [key, options] = [`deed ${drawId(subject.env)}`, { keepMs: Number.MAX_SAFE_INTEGER }];
         for (const answer of [1, 2]) expectEqual(await shared.once(key, () => answer, options), 1, 'the answer');
       }),

@@ -21,7 +21,7 @@ const outboxCase = (
   run: (subject) =>
     withClients(subject, clients, async (...opened) => {
       const [first] = opened;
-      if ((first!.shared.engine as OutboxEngine<unknown>).outboxes === undefined)
+      if ((first!.shared.backend as OutboxEngine<unknown>).outboxes === undefined)
         return expectCode(async () => first!.shared.outbox('x'), 'unsupported', 'an outbox');
       count += 1;
       const open = ({ shared }: EngineClient): Sent => shared.outbox<number>(`${name} ${count}`);
@@ -109,7 +109,7 @@ export const outboxCases: readonly EngineCase[] = [
       await pause(subject.env, 200);
       rest.abort();
       await again;
-      expectEqual(await outbox.parked(), [], 'what was not taken');
+      expectEqual(await outbox.deadLetters(), [], 'what was not taken');
     },
   ),
   outboxCase(
@@ -156,10 +156,10 @@ export const outboxCases: readonly EngineCase[] = [
       const relaying = outbox.relay(deliver, options);
       await send(client!, outbox, 'a1', 'a2', 'b1', 'c1');
       await until(subject, 'the third key', () => seen.length === 1);
-      for (let parked = 0; parked < 2; parked = (await outbox.parked()).length) await pause(subject.env, 10);
+      for (let parked = 0; parked < 2; parked = (await outbox.deadLetters()).length) await pause(subject.env, 10);
       await send(client!, outbox, 'a3', 'b2', 'c2');
       await until(subject, 'the third key again', () => seen.length === 2);
-      const parked = await outbox.parked();
+      const parked = await outbox.deadLetters();
       expectEqual(
         parked.map((each) => [shown(each), each.why, each.holdsKey]).sort(),
         [
@@ -175,14 +175,14 @@ export const outboxCases: readonly EngineCase[] = [
       await relaying;
       const of = (key: string): string[] => seen.filter((each) => each[0] === key);
       expectEqual([of('a'), of('b'), of('c')], [['a1', 'a2', 'a3'], ['b2'], ['c1', 'c2']], 'deliveries');
-      expectEqual(await outbox.parked(), [], 'what is left');
+      expectEqual(await outbox.deadLetters(), [], 'what is left');
     },
   ),
   outboxCase(
     'however many messages wait behind a parked one, those of other keys are read',
     1,
     async ({ outbox }, client) => {
-      const store = (client!.shared.engine as OutboxEngine<unknown>).outboxes!;
+      const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
       await send(client!, outbox, 'a1', 'a2', 'a3', 'b1');
       await client!.shared.lock(outbox.name).run(async (held) => {
         const [first] = await store.read(outbox.name, 0, 4, held, undefined);
@@ -235,7 +235,7 @@ export const outboxCases: readonly EngineCase[] = [
       `a former relay that removes a message ${when} it is set aside strands none behind it`,
       1,
       async ({ subject, outbox }, client) => {
-        const store = (client!.shared.engine as OutboxEngine<unknown>).outboxes!;
+        const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
         for (const message of ['a1', 'a2']) await send(client!, outbox, message);
         const seen: string[] = [];
         let refused: number | undefined;
@@ -248,7 +248,7 @@ export const outboxCases: readonly EngineCase[] = [
         const controller = new AbortController();
         const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50 });
         if (when === 'after') {
-          for (let i = 0; i < 400 && (await outbox.parked()).length === 0; i++) await pause(subject.env, 50);
+          for (let i = 0; i < 400 && (await outbox.deadLetters()).length === 0; i++) await pause(subject.env, 50);
           await store.remove(outbox.name, [refused!]);
           expectEqual(await outbox.drop('a'), 1, 'what was set aside');
         }

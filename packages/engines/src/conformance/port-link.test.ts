@@ -6,10 +6,10 @@ import { PortLink } from './port-link.ts';
 
 test('what a port knows without asking is no promise behind a link or a time limit', () =>
   simulated(async (_shared, env, engine) => {
-    const leases = Object.assign(engine.leases, { awaited: () => true, unheardMs: () => 7 });
+    const leases = Object.assign(engine.leases, { hadWaiters: () => true, renewalLagMs: () => 7 });
     const linked = new PortLink().before<never>(engine);
     for (const port of [linked.leases, inTime(env, leases)])
-      expect([port.awaited?.('a'), port.unheardMs?.(1n)]).toEqual([true, 7]);
+      expect([port.hadWaiters?.('a'), port.renewalLagMs?.(1n)]).toEqual([true, 7]);
     const shared = new Coordinator(linked, env);
     expect(await shared.lock('a').run(({ signal }) => signal.aborted)).toBe(false);
     await shared.close();

@@ -1,8 +1,9 @@
 import { Bells } from '../bells.ts';
+import { type Engine, withCurrentNames, withFormerNames } from '../deprecated-ports.ts';
 import { EngineError } from '../engine-error.ts';
 import { AT_ONCE } from '../in-time.ts';
 import type { OutboxEngine } from '../outbox/outbox-store.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import type { Link, LinkMode } from './subject.ts';
 
 /** A link without a network: before the ports of an engine that lives in the same process, as in simulation. */
@@ -16,7 +17,15 @@ export class PortLink implements Link {
   }
 
   /** The engine, seen through this link. */
-  before<Tx>(engine: Engine<Tx>): Engine<Tx> {
+  before<Tx>(backend: Backend<Tx>): Backend<Tx>;
+  /** @deprecated Pass a {@link Backend}. */
+  before<Tx>(engine: Engine<Tx>): Engine<Tx>;
+  before<Tx>(given: Backend<Tx> | Engine<Tx>): Backend<Tx> | Engine<Tx> {
+    const backend = withCurrentNames(given);
+    return backend === given ? this.#wrap(backend) : withFormerNames(this.#wrap(backend));
+  }
+
+  #wrap<Tx>(engine: Backend<Tx>): Backend<Tx> {
     const { leases, records, logs, meters, outboxes } = engine as OutboxEngine<Tx>;
     const through = <Port extends object>(port: Port): Port => this.#through(port);
     return {

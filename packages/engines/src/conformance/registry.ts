@@ -43,13 +43,13 @@ export const registryCases: readonly EngineCase[] = [
         first!.link.set('pass');
         await until(subject, 'its return', () => instances.all.length === 1);
         const hasId = async (): Promise<boolean> =>
-          (await second!.shared.engine.leases.held?.('instances/registry/'))?.length !== 0;
+          (await second!.shared.backend.leases.held?.('instances/registry/'))?.length !== 0;
         // The engine may still have its old lease, which ends between two looks, a moment before it takes the next.
         for (let left = 100; !((await hasId()) && (await hasId())); left--) {
           expectThat(left > 0, 'it keeps others from its id again');
           await pause(subject.env, subject.ttlMs / 10);
         }
-        await registration.end();
+        await registration.deregister();
         await until(subject, 'its farewell', () => instances.all.length === 0);
         instances.close();
       }),
@@ -64,11 +64,11 @@ export const registryCases: readonly EngineCase[] = [
         expectThat(here.worker !== there.worker, 'the numbers differ');
         const { worker } = here;
         const last = BigInt(here.next());
-        await here.end();
+        await here.close();
         const next = await first!.shared.ids('conformance', options);
         expectEqual(next.worker, worker, 'the number that is free');
         expectThat(BigInt(next.next()) > last, 'later ids are greater');
-        await Promise.all([next.end(), there.end()]);
+        await Promise.all([next.close(), there.close()]);
       }),
   },
 ];

@@ -1,15 +1,15 @@
 /** Work in several steps that survives its instance. */
 import type { Step } from '../saga/steps.ts';
-import type { Ended } from '../saga/worker.ts';
+import type { SagaResult } from '../saga/worker.ts';
 import { pause } from '../world.ts';
 import { expectEqual } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 
-const shown = (end: Ended<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end.kind);
+const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end.kind);
 
 /** A counter in the same store, and in the same transaction where there is one. */
 async function add({ shared }: EngineClient, tx: unknown, account: string, amount: number): Promise<number> {
-  const { joined, records } = shared.engine;
+  const { joined, records } = shared.backend;
   const within = joined === undefined ? records : joined.records(tx);
   const present = await within.get(account);
   const sum = (present?.value[0] ?? 0) + amount;
@@ -57,8 +57,8 @@ export const sagaCases: readonly EngineCase[] = [
         expectEqual(log.splice(0), ['note'], 'what was done');
         expectEqual(shown(await there!.run('2', 'poor')), 'compensated', 'the second saga');
         expectEqual(log, ['note', 'unnote', 'untake'], 'what was done and undone');
-        expectEqual((await first!.shared.engine.records.get('saga stock'))?.value[0], 1, 'what is taken');
-        expectEqual(await first!.shared.engine.records.list('saga/orders/open/'), [], 'what is open');
+        expectEqual((await first!.shared.backend.records.get('saga stock'))?.value[0], 1, 'what is taken');
+        expectEqual(await first!.shared.backend.records.list('saga/orders/open/'), [], 'what is open');
         await Promise.all([first!, second!].map(({ shared }) => shared.close()));
       }),
   },
@@ -86,7 +86,7 @@ export const sagaCases: readonly EngineCase[] = [
         const recovering = there!.recover({ pollMs: subject.ttlMs / 4 });
         const ends = await Promise.all([here!.run('1', 0), there!.run('1', 0)]);
         expectEqual(ends.map(shown), Array(2).fill([['pay', 1]]), 'the ends');
-        expectEqual((await second!.shared.engine.records.get('saga account'))?.value[0], 1, 'how often it was paid');
+        expectEqual((await second!.shared.backend.records.get('saga account'))?.value[0], 1, 'how often it was paid');
         await Promise.all([first!, second!].map(({ shared }) => shared.close()));
         await recovering;
       }),

@@ -19,8 +19,8 @@ export const shareCases: readonly EngineCase[] = [
         const semaphores = clients.map(({ shared }) => shared.semaphore('three', { size: 3, timeoutMs: 20_000 }));
         await Promise.all(Array.from({ length: 18 }, (_, i) => semaphores[i % 3]!.run(work)));
         expectThat(most <= 3, `${most} at a time`);
-        const held = await Promise.all(semaphores.map((semaphore) => semaphore.take()));
-        expectEqual(await semaphores[0]!.tryTake(), undefined, 'a fourth permit');
+        const held = await Promise.all(semaphores.map((semaphore) => semaphore.acquire()));
+        expectEqual(await semaphores[0]!.tryAcquire(), undefined, 'a fourth permit');
         await Promise.all(held.map((each) => each.release()));
       }),
   },
@@ -29,14 +29,14 @@ export const shareCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { size: 2, ttlMs: subject.ttlMs };
-        const held = [1, 2].map(() => first!.shared.semaphore('gone', options).take());
+        const held = [1, 2].map(() => first!.shared.semaphore('gone', options).acquire());
         const [former, other] = await Promise.all(held);
-        expectEqual(await second!.shared.semaphore('gone', options).tryTake(), undefined, 'a third permit');
+        expectEqual(await second!.shared.semaphore('gone', options).tryAcquire(), undefined, 'a third permit');
         first!.link.set('hold');
-        const next = await second!.shared.semaphore('gone', options).take();
-        const last = await second!.shared.semaphore('gone', options).take();
+        const next = await second!.shared.semaphore('gone', options).acquire();
+        const last = await second!.shared.semaphore('gone', options).acquire();
         first!.link.set('pass');
-        const put = (): Promise<unknown> => first!.shared.engine.records.put('gone', Uint8Array.of(1), 0n, former);
+        const put = (): Promise<unknown> => first!.shared.backend.records.put('gone', Uint8Array.of(1), 0n, former);
         await expectCode(put, 'lease-lost', 'the former holder writes');
         await Promise.all([former!, other!, next, last].map((each) => each.release()));
       }),
@@ -45,14 +45,14 @@ export const shareCases: readonly EngineCase[] = [
     name: 'who gives up waiting for a permit leaves none taken',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const held = await first!.shared.semaphore('given up permit', { size: 1 }).take();
+        const held = await first!.shared.semaphore('given up permit', { size: 1 }).acquire();
         const controller = new AbortController();
-        const waiting = second!.shared.semaphore('given up permit', { size: 1 }).take({ signal: controller.signal });
+        const waiting = second!.shared.semaphore('given up permit', { size: 1 }).acquire({ signal: controller.signal });
         await pause(subject.env, 100);
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
         await expectCode(() => waiting, 'enough', 'the rejection');
         await held.release();
-        await (await first!.shared.semaphore('given up permit', { size: 1 }).take()).release();
+        await (await first!.shared.semaphore('given up permit', { size: 1 }).acquire()).release();
       }),
   },
   {
@@ -85,9 +85,9 @@ export const shareCases: readonly EngineCase[] = [
           tokens.every((token, i) => i === 0 || token > tokens[i - 1]!),
           `tokens of writers grow: ${tokens}`,
         );
-        const held = await Promise.all(locks.map((lock) => lock.read.take()));
+        const held = await Promise.all(locks.map((lock) => lock.read.acquire()));
         const controller = new AbortController();
-        const waiting = locks[1]!.write.take({ signal: controller.signal });
+        const waiting = locks[1]!.write.acquire({ signal: controller.signal });
         await pause(subject.env, 100);
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
         await expectCode(() => waiting, 'enough', 'who gives up writing');
@@ -100,18 +100,18 @@ export const shareCases: readonly EngineCase[] = [
     name: 'a limit holds for all clients together, and those who wait get through',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        if (first!.shared.engine.meters === undefined)
+        if (first!.shared.backend.meters === undefined)
           return expectCode(async () => first!.shared.limit('calls', { perSecond: 20 }), 'unsupported', 'a limit');
         const limits = [first!, second!].map(({ shared }) => shared.limit('calls', { perSecond: 20, burst: 5 }));
         const before = subject.env.clock.monotonic();
-        await Promise.all(Array.from({ length: 20 }, (_, i) => limits[i % 2]!.take()));
+        await Promise.all(Array.from({ length: 20 }, (_, i) => limits[i % 2]!.acquire()));
         const tookMs = subject.env.clock.monotonic() - before;
         expectThat(tookMs >= 740, `15 beyond the burst take 750 ms at 20 a second, not ${tookMs}`);
         for (const [i, options] of [
           { perSecond: 0.01, burst: 8 },
           { max: 8, windowMs: 600_000 },
         ].entries()) {
-          const ask = (j: number) => [first!, second!][j % 2]!.shared.limit(`new ${i}`, options).tryTake();
+          const ask = (j: number) => [first!, second!][j % 2]!.shared.limit(`new ${i}`, options).tryAcquire();
           const verdicts = await Promise.all([0, 1, 2, 3, 4, 5].map(ask));
           expectThat(
             verdicts.every(({ taken }) => taken),
@@ -120,26 +120,26 @@ export const shareCases: readonly EngineCase[] = [
         }
         // However slow the machine is, nothing comes back meanwhile.
         const slow = limits.map((_, i) => [first!, second!][i]!.shared.limit('slow', { perSecond: 0.01, burst: 5 }));
-        await slow[0]!.take({ amount: 5 });
-        const { taken, retryAfterMs } = await slow[1]!.tryTake();
+        await slow[0]!.acquire({ amount: 5 });
+        const { taken, retryAfterMs } = await slow[1]!.tryAcquire();
         expectThat(!taken && retryAfterMs > 0 && retryAfterMs <= 100_000, `refused for 100 s, not ${retryAfterMs} ms`);
-        await expectCode(() => slow[1]!.take({ waitMaxMs: 1000 }), 'rate-limited', 'who may not wait as long');
+        await expectCode(() => slow[1]!.acquire({ waitMaxMs: 1000 }), 'rate-limited', 'who may not wait as long');
         const controller = new AbortController();
-        const waiting = slow[1]!.take({ signal: controller.signal });
+        const waiting = slow[1]!.acquire({ signal: controller.signal });
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
         await expectCode(() => waiting, 'enough', 'who gives up');
-        await expectCode(() => limits[0]!.take({ amount: 6 }), 'invalid-argument', 'more than the burst');
+        await expectCode(() => limits[0]!.acquire({ amount: 6 }), 'invalid-argument', 'more than the burst');
       }),
   },
   {
     name: 'the whole burst of a new limit can be taken, whatever its rate',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        if (client!.shared.engine.meters === undefined) return;
+        if (client!.shared.backend.meters === undefined) return;
         // Of these, one call costs no whole number of microseconds.
         for (const perSecond of [6, 7, 15, 17, 19, 22, 24, 26, 34, 36, 60, 1500]) {
           const limit = client!.shared.limit(`whole ${perSecond}`, { perSecond, burst: 1 });
-          expectEqual(await limit.tryTake(), { taken: true, retryAfterMs: 0 }, `the first of ${perSecond} a second`);
+          expectEqual(await limit.tryAcquire(), { taken: true, retryAfterMs: 0 }, `the first of ${perSecond} a second`);
         }
       }),
   },
@@ -147,9 +147,9 @@ export const shareCases: readonly EngineCase[] = [
     name: 'a rate that was raised is not held up by what was spent under the one before',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        if (client!.shared.engine.meters === undefined) return;
-        await client!.shared.limit('raised', { perSecond: 0.0001, burst: 1 }).take();
-        const { retryAfterMs } = await client!.shared.limit('raised', { perSecond: 1, burst: 1 }).tryTake();
+        if (client!.shared.backend.meters === undefined) return;
+        await client!.shared.limit('raised', { perSecond: 0.0001, burst: 1 }).acquire();
+        const { retryAfterMs } = await client!.shared.limit('raised', { perSecond: 1, burst: 1 }).tryAcquire();
         expectThat(retryAfterMs <= 1001, `one a second is there within a second, not in ${retryAfterMs} ms`);
       }),
   },
@@ -157,34 +157,34 @@ export const shareCases: readonly EngineCase[] = [
     name: 'a quota whose window was shortened is not held up by what was spent in the one before',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        const { meters } = client!.shared.engine;
-        if (meters?.spendWithin === undefined) return;
-        await meters.spendWithin('shortened', 9, { max: 10, windowMs: 86_400_000 });
+        const { meters } = client!.shared.backend;
+        if (meters?.consumeWithin === undefined) return;
+        await meters.consumeWithin('shortened', 9, { max: 10, windowMs: 86_400_000 });
         const quota = { max: 10, windowMs: 500 };
-        for (let i = 0; i < 20; i++) if ((await meters.spendWithin('shortened', 1, quota)).waitMs > 0) break;
+        for (let i = 0; i < 20; i++) if ((await meters.consumeWithin('shortened', 1, quota)).waitMs > 0) break;
         await pause(subject.env, 700);
-        expectEqual((await meters.spendWithin('shortened', 10, quota)).waitMs, 0, 'the wait for all of it');
+        expectEqual((await meters.consumeWithin('shortened', 10, quota)).waitMs, 0, 'the wait for all of it');
       }),
   },
   {
     name: 'who needs the whole burst gets it while others take one at a time',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const { meters } = first!.shared.engine;
+        const { meters } = first!.shared.backend;
         const once = { perSecond: 0.001, burst: 1 };
-        await meters?.spend('ahead', 1, once);
+        await meters?.consume('ahead', 1, once);
         // Who cannot spend ahead is served by chance.
-        if ((await meters?.spend('ahead', 1, once, true))?.isAhead !== true) return;
+        if ((await meters?.consume('ahead', 1, once, true))?.isAhead !== true) return;
         const [greedy, small] = [first!, second!].map(({ shared }) =>
           shared.limit('large', { perSecond: 50, burst: 10 }),
         );
         let isServed = false;
         const others = [1, 2, 3].map(async () => {
-          while (!isServed) await small!.take();
+          while (!isServed) await small!.acquire();
         });
         await pause(subject.env, 300);
         const before = subject.env.clock.monotonic();
-        await greedy!.take({ amount: 10 });
+        await greedy!.acquire({ amount: 10 });
         const tookMs = subject.env.clock.monotonic() - before;
         isServed = true;
         await Promise.all(others);
@@ -196,20 +196,28 @@ export const shareCases: readonly EngineCase[] = [
     name: 'what is left of a limit can be seen, and is all of it once it was reset',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const { meters } = first!.shared.engine;
+        const { meters } = first!.shared.backend;
         if (meters?.left === undefined || meters.reset === undefined) return;
         const quota = { max: 10, windowMs: 600_000 };
-        for (const rule of [{ perSecond: 0.001, burst: 10 }, ...(meters.spendWithin === undefined ? [] : [quota])]) {
+        for (const rule of [{ perSecond: 0.001, burst: 10 }, ...(meters.consumeWithin === undefined ? [] : [quota])]) {
           const [here, there] = [first!, second!].map(({ shared }) => shared.limit(`left ${'max' in rule}`, rule));
-          expectEqual(await here!.left(), 10, 'what is left before anybody came');
-          await here!.take({ amount: 7 });
-          expectEqual(await there!.left(), 3, 'what is left of 10 after 7');
-          await here!.take({ amount: 3 });
-          expectEqual([(await there!.tryTake()).taken, await there!.left()], [false, 0], 'one more, and what is left');
+          expectEqual(await here!.remaining(), 10, 'what is left before anybody came');
+          await here!.acquire({ amount: 7 });
+          expectEqual(await there!.remaining(), 3, 'what is left of 10 after 7');
+          await here!.acquire({ amount: 3 });
+          expectEqual(
+            [(await there!.tryAcquire()).taken, await there!.remaining()],
+            [false, 0],
+            'one more, and what is left',
+          );
           await here!.reset();
-          expectEqual([await here!.left(), (await here!.tryTake()).taken], [10, true], 'what is left after a reset');
+          expectEqual(
+            [await here!.remaining(), (await here!.tryAcquire()).taken],
+            [10, true],
+            'what is left after a reset',
+          );
           await pause(subject.env, 1000);
-          expectEqual((await there!.tryTake({ amount: 9 })).taken, true, 'the rest, for who was refused before');
+          expectEqual((await there!.tryAcquire({ amount: 9 })).taken, true, 'the rest, for who was refused before');
         }
       }),
   },
@@ -217,9 +225,9 @@ export const shareCases: readonly EngineCase[] = [
     name: 'a quota is kept in every window, wherever that begins',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const { meters } = first!.shared.engine;
+        const { meters } = first!.shared.backend;
         const quota = { max: 10, windowMs: 500 };
-        if (meters?.spendWithin === undefined)
+        if (meters?.consumeWithin === undefined)
           return expectCode(async () => first!.shared.limit('quota', quota), 'unsupported', 'a quota');
         const limits = [first!, second!].map(({ shared }) => shared.limit('quota', quota));
         const asked: number[] = [];
@@ -228,7 +236,7 @@ export const shareCases: readonly EngineCase[] = [
           await pause(subject.env, 20 * i);
           for (;;) {
             const askedAt = subject.env.clock.monotonic();
-            const { taken, retryAfterMs } = await limits[i % 2]!.tryTake();
+            const { taken, retryAfterMs } = await limits[i % 2]!.tryAcquire();
             if (taken) {
               asked.push(askedAt);
               answered.push(subject.env.clock.monotonic());
@@ -247,9 +255,13 @@ export const shareCases: readonly EngineCase[] = [
         }
         const inTenMinutes = (max: number) => ({ max, windowMs: 600_000 });
         const [ten, twenty] = [10, 20].map((max) => second!.shared.limit('long quota', inTenMinutes(max)));
-        expectEqual((await ten!.tryTake({ amount: 10 })).taken, true, 'all at once');
-        expectEqual((await ten!.tryTake()).taken, false, 'one more');
-        expectEqual((await twenty!.tryTake({ amount: 10 })).taken, true, 'as many again under a quota that has grown');
+        expectEqual((await ten!.tryAcquire({ amount: 10 })).taken, true, 'all at once');
+        expectEqual((await ten!.tryAcquire()).taken, false, 'one more');
+        expectEqual(
+          (await twenty!.tryAcquire({ amount: 10 })).taken,
+          true,
+          'as many again under a quota that has grown',
+        );
       }),
   },
   {
@@ -261,9 +273,10 @@ export const shareCases: readonly EngineCase[] = [
         const onError = (_key: string, error: unknown): void => void errors.push(String(error));
         await shared.cache(name, () => 1, { freshMs: Number.MAX_VALUE, onError }).get('k');
         expectEqual(errors, [], 'errors of the cache');
-        if (shared.engine.meters?.spendWithin === undefined) return;
+        if (shared.backend.meters?.consumeWithin === undefined) return;
         const limit = shared.limit(name, { max: 1, windowMs: Number.MAX_VALUE });
-        for (const taken of [true, false]) expectEqual((await limit.tryTake()).taken, taken, 'whether a call passes');
+        for (const taken of [true, false])
+          expectEqual((await limit.tryAcquire()).taken, taken, 'whether a call passes');
       }),
   },
 ];

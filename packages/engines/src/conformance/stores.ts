@@ -11,10 +11,10 @@ export const storeCases: readonly EngineCase[] = [
     name: 'a record is written by who knows its revision, which never comes again',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const { records } = first!.shared.engine;
+        const { records } = first!.shared.backend;
         expectEqual(await records.get('r'), undefined, 'before');
         const races = Array.from({ length: 20 }, (_, i) =>
-          (i % 2 === 0 ? first! : second!).shared.engine.records.put('r', bytes(`${i}`), 0n),
+          (i % 2 === 0 ? first! : second!).shared.backend.records.put('r', bytes(`${i}`), 0n),
         );
         const won = (await Promise.all(races)).filter(({ stored }) => stored);
         expectEqual(won.length, 1, 'of twenty that created it');
@@ -25,7 +25,7 @@ export const storeCases: readonly EngineCase[] = [
         expectThat(changed.stored && changed.revision > revision, 'revisions grow');
         const next = await records.put('r', bytes('next'), changed.revision);
         expectThat(next.stored && next.revision > changed.revision, 'also when the value is the same');
-        expectEqual(text((await second!.shared.engine.records.get('r'))?.value), 'next', 'the value');
+        expectEqual(text((await second!.shared.backend.records.get('r'))?.value), 'next', 'the value');
         expectEqual((await records.put('r', undefined, revision)).stored, false, 'removing it by an old revision');
         expectEqual(await records.put('r', undefined, next.revision), { stored: true, revision: 0n }, 'removing it');
         expectEqual(await records.get('r'), undefined, 'after the removal');
@@ -38,7 +38,7 @@ export const storeCases: readonly EngineCase[] = [
     name: 'records are listed by the beginning of their keys, whatever these contain',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        const { records } = client!.shared.engine;
+        const { records } = client!.shared.backend;
         const keys = ['l%', 'l%/a', 'l%/b', 'l%_', 'l%é', 'l%\uffff', 'l%🎈'];
         for (const key of ['l', 'lx', 'm', ...keys.toReversed()]) await records.put(key, bytes(key), 0n);
         expectEqual(
@@ -54,7 +54,7 @@ export const storeCases: readonly EngineCase[] = [
     name: 'who watches records is told what is there, and then what changes',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const { records } = first!.shared.engine;
+        const { records } = first!.shared.backend;
         if (records.watch === undefined) return;
         const { revision } = await records.put('w/a', bytes('1'), 0n);
         const controller = new AbortController();
@@ -66,7 +66,7 @@ export const storeCases: readonly EngineCase[] = [
           while (told.length < count) await pause(subject.env, 10);
         };
         await until(1);
-        const write = second!.shared.engine.records;
+        const write = second!.shared.backend.records;
         await write.put('other', bytes('x'), 0n);
         const b = await write.put('w/b', bytes('2'), 0n);
         await until(2);
@@ -88,11 +88,11 @@ export const storeCases: readonly EngineCase[] = [
     name: 'a log takes each position once, and no position before its time',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const { logs } = first!.shared.engine;
+        const { logs } = first!.shared.backend;
         expectEqual(await logs.append('log', 1n, bytes('early')), false, 'position 1 of an empty log');
         for (let position = 0n; position < 5n; position += 1n) {
           const both = [first!, second!].map(({ shared }) =>
-            shared.engine.logs.append('log', position, bytes(`${position}`)),
+            shared.backend.logs.append('log', position, bytes(`${position}`)),
           );
           expectEqual((await Promise.all(both)).filter(Boolean).length, 1, `who has position ${position}`);
         }
@@ -125,9 +125,9 @@ export const storeCases: readonly EngineCase[] = [
         // A busy machine may ask only a few times in that time.
         while (tookMs < 1500 || spent <= 5) {
           for (const { shared } of [first!, second!]) {
-            const { meters } = shared.engine;
+            const { meters } = shared.backend;
             if (meters === undefined) return;
-            const { waitMs } = await meters.spend('meter', 1, limit);
+            const { waitMs } = await meters.consume('meter', 1, limit);
             if (waitMs === 0) spent += 1;
             else expectThat(waitMs > 0 && waitMs <= 101, `one unit comes within 100 ms, not ${waitMs}`);
           }
@@ -136,7 +136,7 @@ export const storeCases: readonly EngineCase[] = [
         }
         // How many are asked for in that time depends on the machine; how many may pass does not.
         expectThat(spent <= 6 + tookMs / 100, `${spent} spent in ${tookMs} ms`);
-        const { waitMs } = await first!.shared.engine.meters!.spend('another meter', 5, limit);
+        const { waitMs } = await first!.shared.backend.meters!.consume('another meter', 5, limit);
         expectEqual(waitMs, 0, 'another meter');
       }),
   },
@@ -177,7 +177,7 @@ export const storeCases: readonly EngineCase[] = [
         const [one, other] = [first!, second!].map(({ shared }) => shared.cache('forgotten', load, options));
         for (let afterMs = 20; afterMs < 44; afterMs += 3) {
           const key = String(afterMs);
-          await Promise.all([one!.get(key), pause(subject.env, afterMs).then(() => other!.forget(key))]);
+          await Promise.all([one!.get(key), pause(subject.env, afterMs).then(() => other!.invalidate(key))]);
           expectEqual(await other!.get(key), 'value', 'the value afterwards');
         }
       }),

@@ -10,10 +10,10 @@ export const troubleCases: readonly EngineCase[] = [
       withClients(subject, 1, async (client) => {
         const options = { ttlMs: 60_000 };
         // The name is known, and a connection is there.
-        await (await client!.shared.lock('swallowed', options).take()).release();
+        await (await client!.shared.lock('swallowed', options).acquire()).release();
         client!.link.set('swallow');
         const before = subject.env.clock.monotonic();
-        const held = await client!.shared.lock('swallowed', options).take();
+        const held = await client!.shared.lock('swallowed', options).acquire();
         expectThat(subject.env.clock.monotonic() - before < 10_000, 'nobody waits for the end of the own lease');
         await held.release();
       }),
@@ -22,7 +22,7 @@ export const troubleCases: readonly EngineCase[] = [
     name: 'a lost answer to writing is not reported as the write of another',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        const { records, logs } = client!.shared.engine;
+        const { records, logs } = client!.shared.backend;
         const value = new Uint8Array(1);
         const { revision } = await records.put('lost removal', value, 0n);
         const writes = {
@@ -47,7 +47,7 @@ export const troubleCases: readonly EngineCase[] = [
     name: 'renewals that fail twice and then succeed lose nothing',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        const held = await client!.shared.lock('cut', { ttlMs: subject.ttlMs }).take();
+        const held = await client!.shared.lock('cut', { ttlMs: subject.ttlMs }).acquire();
         await pause(subject.env, subject.ttlMs * 0.3);
         client!.link.set('cut');
         await pause(subject.env, subject.ttlMs * 0.3);
@@ -62,13 +62,13 @@ export const troubleCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { ttlMs: subject.ttlMs };
-        const held = await first!.shared.lock('silent', options).take();
+        const held = await first!.shared.lock('silent', options).acquire();
         let lostAt = Number.POSITIVE_INFINITY;
         held.signal.addEventListener('abort', () => {
           lostAt = subject.env.clock.monotonic();
         });
         first!.link.set('hold');
-        const next = await second!.shared.lock('silent', options).take();
+        const next = await second!.shared.lock('silent', options).acquire();
         expectThat(lostAt <= subject.env.clock.monotonic(), 'the first holder must have been told before');
         expectEqual((held.signal.reason as { code?: string }).code, 'lease-lost', 'the reason');
         await next.release();
@@ -101,14 +101,14 @@ export const troubleCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 3, async (first, second, third) => {
         const options = { ttlMs: subject.ttlMs };
-        const held = await first!.shared.lock('given up', options).take();
+        const held = await first!.shared.lock('given up', options).acquire();
         const waiting = [1, 2].map((n) => {
           const controller = new AbortController();
           const reason = Object.assign(new Error('enough'), { code: `enough ${n}` });
-          const taken = second!.shared.lock('given up', options).take({ signal: controller.signal });
+          const taken = second!.shared.lock('given up', options).acquire({ signal: controller.signal });
           return { taken, abort: () => controller.abort(reason), code: reason.code };
         });
-        const next = third!.shared.lock('given up', options).take();
+        const next = third!.shared.lock('given up', options).acquire();
         await pause(subject.env, subject.ttlMs / 3);
         for (const { taken, abort, code } of waiting) {
           abort();
@@ -117,7 +117,7 @@ export const troubleCases: readonly EngineCase[] = [
         await held.release();
         const last = await next;
         await last.release();
-        await (await second!.shared.lock('given up', options).take()).release();
+        await (await second!.shared.lock('given up', options).acquire()).release();
       }),
   },
   {
@@ -125,15 +125,15 @@ export const troubleCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 3, async (first, second, third) => {
         const options = { ttlMs: subject.ttlMs };
-        const held = await first!.shared.lock('dead waiter', options).take();
+        const held = await first!.shared.lock('dead waiter', options).acquire();
         const controller = new AbortController();
-        const dying = second!.shared.lock('dead waiter', options).take({ signal: controller.signal });
+        const dying = second!.shared.lock('dead waiter', options).acquire({ signal: controller.signal });
         dying.catch(() => {});
         await pause(subject.env, subject.ttlMs / 3);
         let isTaken = false;
         const next = third!.shared
           .lock('dead waiter', options)
-          .take()
+          .acquire()
           .then((taken) => {
             isTaken = true;
             return taken;
@@ -151,7 +151,7 @@ export const troubleCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 4, async (holder, ...waiting) => {
         if (holder!.shared.guarantees.waiters !== 'fair') return;
-        const held = await holder!.shared.lock('in order').take();
+        const held = await holder!.shared.lock('in order').acquire();
         const order: number[] = [];
         const served: Promise<unknown>[] = [];
         for (const [i, client] of waiting.entries()) {
@@ -167,13 +167,13 @@ export const troubleCases: readonly EngineCase[] = [
     name: 'fifty waiters cost the application no connection',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const held = await first!.shared.lock('crowd', { ttlMs: 60_000 }).take();
+        const held = await first!.shared.lock('crowd', { ttlMs: 60_000 }).acquire();
         const controller = new AbortController();
         const { signal } = controller;
-        const waiting = Array.from({ length: 50 }, () => second!.shared.lock('crowd').take({ signal }));
+        const waiting = Array.from({ length: 50 }, () => second!.shared.lock('crowd').acquire({ signal }));
         const ended = Promise.allSettled(waiting);
         await pause(subject.env, 100);
-        for (let i = 0; i < 5; i++) await (second!.ask?.() ?? second!.shared.engine.records.get('crowd'));
+        for (let i = 0; i < 5; i++) await (second!.ask?.() ?? second!.shared.backend.records.get('crowd'));
         controller.abort(new Error('enough'));
         expectEqual((await ended).filter(({ status }) => status === 'fulfilled').length, 0, 'taken');
         await held.release();
@@ -183,8 +183,8 @@ export const troubleCases: readonly EngineCase[] = [
     name: 'a waiter gets the lock although nobody could tell it that it is free',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const held = await first!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).take();
-        const next = second!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).take();
+        const held = await first!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).acquire();
+        const next = second!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).acquire();
         await pause(subject.env, subject.ttlMs / 3);
         second!.link.set('cut');
         await held.release();
@@ -198,11 +198,11 @@ export const troubleCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         // The name is known.
-        await (await second!.shared.lock('down').take()).release();
+        await (await second!.shared.lock('down').acquire()).release();
         for (const mode of ['cut', 'hold'] as const) {
           first!.link.set(mode);
           const before = subject.env.clock.monotonic();
-          const taken = first!.shared.lock('down', { timeoutMs: 400 }).take();
+          const taken = first!.shared.lock('down', { timeoutMs: 400 }).acquire();
           const code = await taken.then(
             () => 'taken',
             (error: { code?: string }) => error.code,
@@ -214,7 +214,7 @@ export const troubleCases: readonly EngineCase[] = [
         first!.link.set('pass');
         await pause(subject.env, subject.ttlMs);
         const before = subject.env.clock.monotonic();
-        await (await second!.shared.lock('down').take()).release();
+        await (await second!.shared.lock('down').acquire()).release();
         const tookMs = subject.env.clock.monotonic() - before;
         expectThat(tookMs < 5000, `what arrived late was not given back: another waited for ${tookMs} ms`);
       }),
@@ -223,14 +223,18 @@ export const troubleCases: readonly EngineCase[] = [
     name: 'who has given up before the engine could answer leaves no place behind',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const held = await second!.shared.lock('late place').take();
+        const held = await second!.shared.lock('late place').acquire();
         first!.link.set('hold');
-        await expectCode(() => first!.shared.lock('late place', { timeoutMs: 400 }).take(), 'timed-out', 'the first');
+        await expectCode(
+          () => first!.shared.lock('late place', { timeoutMs: 400 }).acquire(),
+          'timed-out',
+          'the first',
+        );
         first!.link.set('pass');
         await pause(subject.env, subject.ttlMs / 3);
         await held.release();
         const before = subject.env.clock.monotonic();
-        await (await second!.shared.lock('late place').take()).release();
+        await (await second!.shared.lock('late place').acquire()).release();
         const tookMs = subject.env.clock.monotonic() - before;
         expectThat(tookMs < 5000, `another waited for ${tookMs} ms`);
       }),
@@ -241,19 +245,19 @@ export const troubleCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         if (subject.restart === undefined) return;
-        const held = await first!.shared.lock('restart', { ttlMs: 30_000 }).take();
+        const held = await first!.shared.lock('restart', { ttlMs: 30_000 }).acquire();
         await subject.restart.now();
-        const { records, leases } = first!.shared.engine;
+        const { records, leases } = first!.shared.backend;
         const put = (): Promise<unknown> => records.put('restart', new Uint8Array(1), 0n, held);
         if (subject.restart.leases === 'kept') {
           // The first call may meet a connection of before.
           await records.get('restart').catch(() => {});
           await put();
-          expectEqual(await second!.shared.lock('restart').tryTake(), undefined, 'what another has');
+          expectEqual(await second!.shared.lock('restart').tryAcquire(), undefined, 'what another has');
         } else {
           await records.get('restart').catch(() => {});
           await expectCode(put, 'lease-lost', 'the former holder writes');
-          const next = await second!.shared.lock('restart').take();
+          const next = await second!.shared.lock('restart').acquire();
           expectThat(next.token > held.token, `${next.token} came after ${held.token}`);
           expectEqual(await leases.renew('restart', held.token, 1000), false, 'renewed');
           await next.release();

@@ -18,7 +18,7 @@ test.each([
     transact: async () => ({}),
   };
   const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate', ownEnv());
-  expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: false })).toMatchObject({ kind });
+  expect(await leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: false })).toMatchObject({ kind });
 });
 
 test.each([
@@ -76,6 +76,6 @@ test('who has won listens no more', async () => {
   const leases = new ConsulLeases(client as never, 'quorate', ownEnv());
   const hints = leases.released('x', new AbortController().signal, 'mine');
   expect((await hints.next()).done).toBe(false);
-  await leases.take({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: true });
+  await leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: true });
   expect((await hints.next()).done).toBe(true);
 });

@@ -5,7 +5,7 @@
  * Consul also ends a session before its time, when its agent leaves. So the name stays empty for as long as the holder could still believe in it (the lock delay), unless that gave it back.
  */
 import { EngineError } from '../engine-error.ts';
-import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../ports.ts';
 import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
 import { type EngineEnv, rest } from '../world.ts';
 import { type ConsulClient, type ConsulKey, WAIT_MAX_MS } from './client.ts';
@@ -19,9 +19,9 @@ const DELAYED_MS = 500;
 /** Behind a proxy a question that is to block may not. */
 const UNCHANGED_MS = 100;
 
-export class ConsulLeases implements Leases {
+export class ConsulLeases implements LeaseStore {
   readonly isTimeFixed = true;
-  readonly takesMax = 24;
+  readonly maxConcurrentAcquires = 24;
   readonly #client: ConsulClient;
   readonly #prefix: string;
   readonly #env: EngineEnv;
@@ -39,17 +39,17 @@ export class ConsulLeases implements Leases {
     this.#prefix = prefix;
   }
 
-  async take(request: TakeRequest): Promise<Taken> {
-    const taken = await this.#take(request);
+  async acquire(request: AcquireRequest): Promise<AcquireResult> {
+    const taken = await this.#acquire(request);
     if (taken.kind === 'taken') this.#waiting.delete(request.attempt);
     return taken;
   }
 
-  async #take({ name, attempt, ttlMs, waits, mayOverlap = false }: TakeRequest): Promise<Taken> {
+  async #acquire({ name, attempt, ttlMs, waits, mayOverlap = false }: AcquireRequest): Promise<AcquireResult> {
     const key = this.keyOf(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs } as const;
     /** Undefined when nobody has it. */
-    const look = async (): Promise<Taken | undefined> => {
+    const look = async (): Promise<AcquireResult | undefined> => {
       const present = await this.#client.read(key);
       if (present?.Session === undefined) return undefined;
       if (attemptIn(present) !== attempt) return busy;

@@ -1,6 +1,6 @@
 /** Records and logs. A write under a lease is one transaction with the question whether its key is still as that lease has left it. */
 import { EngineError, leaseLost } from '../engine-error.ts';
-import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../ports.ts';
 import { type ConsulClient, type ConsulKey, lastOf, type Operation } from './client.ts';
 import type { ConsulLeases } from './consul-leases.ts';
 
@@ -32,7 +32,7 @@ async function write(
 const encoded = (value: Uint8Array): string => Buffer.from(value).toString('base64');
 const decoded = ({ Value }: ConsulKey): Uint8Array => new Uint8Array(Buffer.from(Value ?? '', 'base64'));
 
-export class ConsulRecords implements Records {
+export class ConsulRecords implements RecordStore {
   readonly #place: Place;
   readonly #prefix: string;
 
@@ -41,7 +41,7 @@ export class ConsulRecords implements Records {
     this.#prefix = `${place.prefix}/record/`;
   }
 
-  async get(key: string, after?: Fence): Promise<Stored | undefined> {
+  async get(key: string, after?: Fence): Promise<StoredRecord | undefined> {
     const Key = this.#prefix + key;
     const present = await (after === undefined ? this.#place.client.read(Key) : this.#readAfter(Key, after));
     return present && { value: decoded(present), revision: BigInt(present.ModifyIndex) };
@@ -91,7 +91,7 @@ export class ConsulRecords implements Records {
   }
 }
 
-export class ConsulLogs implements Logs {
+export class ConsulLogs implements LogStore {
   readonly #place: Place;
 
   constructor(place: Place) {

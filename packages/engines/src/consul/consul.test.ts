@@ -27,7 +27,7 @@ test.each([
   const server = createServer((_request, response) => response.writeHead(status).end(text));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
-  const asked = consul({ endpoints: [`127.0.0.1:${port}`] }).engine.records.get('x');
+  const asked = consul({ endpoints: [`127.0.0.1:${port}`] }).backend.records.get('x');
   await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) });
   server.close();
 });
@@ -45,7 +45,7 @@ test.each([
   ];
   const server = createServer((_request, response) => response.writeHead(answers[0]![0]).end(answers.shift()![1]));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
+  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).backend;
   await records.list('x');
   await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
   server.close();
@@ -55,7 +55,7 @@ test('words of a key that Consul quotes are not its own', async () => {
   const text = JSON.stringify({ Errors: [{ OpIndex: 0, What: `key "permission denied" doesn't exist` }] });
   const server = createServer((_request, response) => response.writeHead(409).end(text));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
+  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).backend;
   expect(await records.get('permission denied')).toBeUndefined();
   server.close();
 });
@@ -64,6 +64,6 @@ test('keys that were hidden just before the right to read them came back are lis
   const answers = ['[]', 'null', '[{"KV":{"Key":"quorate/record/x","ModifyIndex":1}}]'];
   await using server = createServer((_request, response) => response.end(`{"Results":${answers.shift()}}`));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).engine;
+  const { records } = consul({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] }).backend;
   expect(await records.list('')).toEqual([{ key: 'x', revision: 1n }]);
 });

@@ -3,7 +3,7 @@ import { checkAbove, checkKnown, checkName, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { invalid } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
-import type { Engine, Guarantees, Leases, Logs, Records } from '../ports.ts';
+import type { Backend, Guarantees, LeaseStore, LogStore, RecordStore } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
@@ -33,12 +33,12 @@ export interface ConsulOptions {
 }
 
 /** No meters: each call would be a write that a majority has to keep. */
-export class ConsulEngine implements Engine {
+export class ConsulBackend implements Backend {
   readonly name = 'consul';
   readonly guarantees: Guarantees;
-  readonly leases: Leases;
-  readonly records: Records;
-  readonly logs: Logs;
+  readonly leases: LeaseStore;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
   readonly #client: ConsulClient;
 
   constructor(options: ConsulOptions) {
@@ -65,5 +65,5 @@ export class ConsulEngine implements Engine {
 export function consul(options: ConsulOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("consul() takes an object: consul({ endpoints: ['http://127.0.0.1:8500'] })");
-  return new Coordinator(new ConsulEngine(options), options.env ?? ownEnv());
+  return new Coordinator(new ConsulBackend(options), options.env ?? ownEnv());
 }

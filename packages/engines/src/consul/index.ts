@@ -1,1 +1,2 @@
-export { ConsulEngine, type ConsulOptions, consul } from './consul.ts';
+export { ConsulBackend, type ConsulOptions, consul } from './consul.ts';
+export { ConsulEngine } from './deprecated.ts';

@@ -39,14 +39,14 @@ test('another kind of server is recognised', async () => {
   const port = await listen(server);
   const taken = etcd({ endpoints: [`127.0.0.1:${port}`] })
     .lock('x')
-    .take();
+    .acquire();
   await expect(taken).rejects.toMatchObject({ code: 'refused', message: expect.stringContaining('etcd 3.4 or later') });
   server.close();
 });
 
 test('a load balancer that finds no member is no other kind of server', async () => {
   const server = createServer((_request, response) => response.writeHead(503).end('<h1>Service Unavailable</h1>'));
-  const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).engine;
+  const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
   await expect(leases.held!('')).rejects.toMatchObject({ code: 'unavailable', retryable: true });
   server.close();
 });
@@ -61,7 +61,7 @@ test('a watch that is cut while it catches up goes on behind the last change tha
     const events = [{ kv: { key: btoa('quorate/record/a'), mod_revision: watch.start_revision } }];
     return response.end(`${JSON.stringify({ result: { header: { revision: '5000' }, events } })}\n`);
   });
-  const { records } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).engine;
+  const { records } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
   for await (const _ of records.watch!('', new AbortController().signal)) if (starts.length === 2) break;
   expect(starts).toEqual(['2', '3']);
   server.close();
@@ -73,7 +73,7 @@ test.each(['grpc: received message larger than max (15000008 vs. 2097152)', 'etc
     const server = createServer((_request, response) =>
       response.writeHead(429).end(JSON.stringify({ error, code: 8 })),
     );
-    const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).engine;
+    const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
     await expect(leases.held!('')).rejects.toMatchObject({
       code: 'refused',
       message: expect.stringContaining('keep less'),
@@ -88,7 +88,7 @@ test('an etcd that takes no JSON from a certificate with a name is told from ano
   const port = await listen(server);
   const taken = etcd({ endpoints: [`127.0.0.1:${port}`] })
     .lock('x')
-    .take();
+    .acquire();
   const message = expect.stringMatching(/only with a certificate that has no common name/);
   await expect(taken).rejects.toMatchObject({ code: 'refused', message });
   server.close();
@@ -114,7 +114,7 @@ describe('with users', () => {
     server.close();
     return outcome;
   }
-  const held = (shared: ReturnType<typeof etcd>): Promise<unknown> => shared.engine.leases.held!('');
+  const held = (shared: ReturnType<typeof etcd>): Promise<unknown> => shared.backend.leases.held!('');
 
   test('a token that was signed before users changed is replaced, also when they go on changing', async () => {
     expect(await asked(held, (token) => (token < 3 ? old : undefined))).toEqual([]);
@@ -126,11 +126,14 @@ describe('with users', () => {
 
   test('a keep-alive says what is wrong in its own way', async () => {
     const error = { grpc_code: 14, http_code: 503, message: 'etcdserver: no leader' };
-    const take = (shared: ReturnType<typeof etcd>): Promise<unknown> =>
-      shared.engine.leases.take({ name: 'x', attempt: 'y', ttlMs: 2000, waits: true });
+    const acquire = (shared: ReturnType<typeof etcd>): Promise<unknown> =>
+      shared.backend.leases.acquire({ name: 'x', attempt: 'y', ttlMs: 2000, waits: true });
     const refusal = (_token: number, path: string): object | undefined =>
       path === '/v3/lease/grant' ? { code: 9, message: 'etcdserver: lease already exists' } : { error };
-    expect(await asked(take, refusal)).toMatchObject({ code: 'unavailable', message: 'etcd: etcdserver: no leader' });
+    expect(await asked(acquire, refusal)).toMatchObject({
+      code: 'unavailable',
+      message: 'etcd: etcdserver: no leader',
+    });
   });
 });
 

@@ -28,7 +28,7 @@ export interface EtcdOptions extends KeyspaceOptions {
   readonly tls?: ConnectionOptions;
 }
 
-export class EtcdEngine extends KeyspaceEngine {
+export class EtcdBackend extends KeyspaceEngine {
   readonly #keyspace: JsonKeyspace;
 
   constructor(options: EtcdOptions) {
@@ -52,5 +52,5 @@ export class EtcdEngine extends KeyspaceEngine {
 export function etcd(options: EtcdOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("etcd() takes an object: etcd({ endpoints: ['http://127.0.0.1:2379'] })");
-  return new Coordinator(new EtcdEngine(options), options.env ?? ownEnv());
+  return new Coordinator(new EtcdBackend(options), options.env ?? ownEnv());
 }

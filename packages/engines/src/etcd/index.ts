@@ -1,5 +1,6 @@
 export type { KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
-export { EtcdEngine, type EtcdOptions, etcd } from './etcd.ts';
+export { EtcdEngine } from './deprecated.ts';
+export { EtcdBackend, type EtcdOptions, etcd } from './etcd.ts';
 export {
   type DataChange,
   type DataItem,

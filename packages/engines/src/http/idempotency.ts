@@ -33,7 +33,7 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   checkIdempotency(options);
   if (typeof (shared as Partial<Coordinator<Tx>> | undefined)?.claim !== 'function')
     throw invalid(`idempotency must get what postgres(), redis() or another engine gives, not ${shown(shared)}`);
-  checkKeep(shared.engine, options.keepMs);
+  checkKeep(shared.backend, options.keepMs);
   const answer = async (first: unknown, second: unknown, third: unknown): Promise<unknown> => {
     if (typeof (first as Partial<FastifyLike> | undefined)?.addHook === 'function')
       return hookInto(shared, withRegistered(shared, options, second), first as FastifyLike);
@@ -80,6 +80,6 @@ function withRegistered<Tx>(
     ...copyOf(options, OPTIONS),
   };
   checkIdempotency(all);
-  checkKeep(shared.engine, all.keepMs);
+  checkKeep(shared.backend, all.keepMs);
   return all;
 }

@@ -106,7 +106,7 @@ test('a request is not let in again because a replica has not heard of it', asyn
   await using shared = memory();
   const first = await judge(shared, payment(), {});
   await keepAnswer((first as { claim: never }).claim, { status: 201, headers: [], body: new Uint8Array(0) });
-  vi.spyOn(shared.engine.records, 'get').mockResolvedValueOnce(undefined).mockResolvedValueOnce(undefined);
+  vi.spyOn(shared.backend.records, 'get').mockResolvedValueOnce(undefined).mockResolvedValueOnce(undefined);
   for (const status of [409, 201]) expect(await judge(shared, payment(), {})).toMatchObject({ answer: { status } });
 });
 

@@ -13,7 +13,7 @@ test('a moment after a silent cut, however long, ids are made again', async () =
           await cut;
           return call(...args);
         };
-      leases.take = held(leases.take.bind(leases));
+      leases.acquire = held(leases.acquire.bind(leases));
       records.get = held(records.get.bind(records));
       const ids = await shared.ids('orders', { ttlMs: 10_000 });
       cut = pause(env, cutMs);
@@ -26,20 +26,20 @@ test('end() gives back what was won while no answer came', async () => {
   for (let cutMs = 10_000; cutMs < 40_000; cutMs += 1700)
     await simulated(async (shared, env, { leases }) => {
       const ids = await shared.ids('orders', { ttlMs: 10_000, processesMax: 1 });
-      const take = leases.take.bind(leases);
+      const acquire = leases.acquire.bind(leases);
       const silence = (): Promise<never> => new Promise(() => {});
-      leases.take = (asked) => take(asked).then(silence);
+      leases.acquire = (asked) => acquire(asked).then(silence);
       leases.renew = silence;
       await pause(env, cutMs);
-      await ids.end();
+      await ids.close();
       expect(await shared.locks(), `after ${cutMs} ms`).toEqual([]);
     });
 });
 
 test('close() gives back the number of a start that it ends', () =>
   simulated(async (shared, env, { leases }) => {
-    const take = leases.take.bind(leases);
-    leases.take = (asked) => take(asked).finally(() => pause(env, 100));
+    const acquire = leases.acquire.bind(leases);
+    leases.acquire = (asked) => acquire(asked).finally(() => pause(env, 100));
     const starting = shared.ids('orders').catch((error: unknown) => error);
     await pause(env, 50);
     await shared.close();
@@ -58,7 +58,7 @@ test('whenever close() comes, a number is handed out or given back', async () =>
   for (let turns = 0; turns < 100; turns++)
     await simulated(async (shared, env) => {
       shared.ids('orders').then(
-        (ids) => ids.end(),
+        (ids) => ids.close(),
         () => {},
       );
       for (let turn = 0; turn < turns; turn++) await Promise.resolve();
@@ -72,6 +72,6 @@ test('end() gives the number back though its last write is refused', () =>
   simulated(async (shared, _env, { records }) => {
     const ids = await shared.ids('orders');
     records.put = () => Promise.reject(new EngineError('refused', 'no right'));
-    await ids.end();
+    await ids.close();
     expect(await shared.locks()).toEqual([]);
   }));

@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine, memory } from '../memory/index.ts';
+import { MemoryBackend, memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 import { idsInTrouble } from './twins.fixture.ts';
 
@@ -17,7 +17,7 @@ async function simulated(
   const node = world.node('a');
   node.start(() => {});
   const called = node.call(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     await run(env, () => {
       const link = new PortLink();
       return { link, shared: new Coordinator(link.before<never>(engine), env) };
@@ -38,13 +38,13 @@ const codeOf = (call: () => unknown): string => {
 describe('ids', () => {
   test('close() waits for a number that is being given back', () =>
     simulated(async (env) => {
-      const engine = new MemoryEngine(env);
+      const engine = new MemoryBackend(env);
       const release = engine.leases.release.bind(engine.leases);
       engine.leases.release = (...asked) => pause(env, 100).then(() => release(...asked));
       const shared = new Coordinator(engine, env);
-      void (await shared.ids('orders', { processesMax: 1 })).end();
+      void (await shared.ids('orders', { processesMax: 1 })).close();
       await shared.close();
-      await using next = await new Coordinator(engine, env).lock('ids/orders/0').tryTake();
+      await using next = await new Coordinator(engine, env).lock('ids/orders/0').tryAcquire();
       expect(next).toBeDefined();
     }));
 
@@ -76,7 +76,7 @@ describe('ids', () => {
       await pause(env, 5000);
       expect(third).toBeUndefined();
       const last = BigInt(first!.next());
-      await first!.end();
+      await first!.close();
       await later;
       expect(BigInt(third!)).toBeGreaterThan(last);
       expect(codeOf(() => first!.next())).toBe('closed');
@@ -103,7 +103,7 @@ describe('ids', () => {
       const { shared, link } = open();
       let aheadMs = 0;
       const clock = { monotonic: () => env.clock.monotonic(), wall: () => WallTime.of(env.clock.wall() + aheadMs) };
-      const ids = await new Coordinator(shared.engine, { ...env, clock }).ids('x');
+      const ids = await new Coordinator(shared.backend, { ...env, clock }).ids('x');
       const before = BigInt(ids.next());
       aheadMs = 3_600_000;
       expect(BigInt(ids.next())).toBeGreaterThan(before);
@@ -121,9 +121,9 @@ describe('ids', () => {
       simulated(async (env, open) => {
         const { shared } = open();
         const clock = { monotonic: () => env.clock.monotonic(), wall: () => WallTime.of(wall) };
-        const first = await new Coordinator(shared.engine, { ...env, clock }).ids('x', { processesMax: 1 });
+        const first = await new Coordinator(shared.backend, { ...env, clock }).ids('x', { processesMax: 1 });
         const before = BigInt(first.next());
-        await first.end();
+        await first.close();
         const next = await shared.ids('x', { processesMax: 1 });
         expect(BigInt(next.next())).toBeGreaterThan(before);
       }),

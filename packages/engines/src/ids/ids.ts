@@ -10,7 +10,7 @@ import { checkKnown, checkName, type Names } from '../arguments.ts';
 import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
 import type { Lines } from '../lock/line.ts';
 import type { Place } from '../lock/lock.ts';
-import type { TakeOptions } from '../lock/patience.ts';
+import type { AcquireOptions } from '../lock/patience.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import { type EngineEnv, rest } from '../world.ts';
 import { Numbers } from './numbers.ts';
@@ -22,7 +22,7 @@ export interface IdsOptions {
   readonly ttlMs?: number;
 }
 
-const READY: Names<TakeOptions> = { signal: true };
+const READY: Names<AcquireOptions> = { signal: true };
 
 const PROCESSES_MAX = 2 ** TWITTER_LAYOUT.workerBits;
 /** A clock that shows another time than ids can hold is wrong, and would spoil the number for whoever has it next. */
@@ -49,7 +49,7 @@ export class Ids implements AsyncDisposable {
   readonly #releases = new Set<Promise<void>>();
   /** While everything is being closed, the number is kept to its end by those who finish their work, and not asked for again. One that is still starting has no work. */
   readonly #stopAsking = {
-    handleEvent: (): void => (this.#generator === undefined ? void this.end() : this.#timer?.[Symbol.dispose]()),
+    handleEvent: (): void => (this.#generator === undefined ? void this.close() : this.#timer?.[Symbol.dispose]()),
   };
   /** Aborts for whoever waits for a number. */
   #change = new AbortController();
@@ -64,7 +64,7 @@ export class Ids implements AsyncDisposable {
       await ids.#begin();
       return ids;
     } catch (error) {
-      await ids.end();
+      await ids.close();
       throw error;
     }
   }
@@ -123,7 +123,7 @@ export class Ids implements AsyncDisposable {
    * Resolves when `next()` can make an id: at once as a rule, and after the process has stood still, or the engine was away, when it has a number again. Rejects with errors
    * that will not pass.
    */
-  async ready(options: TakeOptions = {}): Promise<void> {
+  async ready(options: AcquireOptions = {}): Promise<void> {
     checkKnown('ids.ready', options, READY);
     for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
       if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
@@ -148,7 +148,7 @@ export class Ids implements AsyncDisposable {
   }
 
   /** Gives the number back. Idempotent. */
-  async end(): Promise<void> {
+  async close(): Promise<void> {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
       this.#changed();
@@ -163,8 +163,13 @@ export class Ids implements AsyncDisposable {
     await Promise.all(this.#releases);
   }
 
+  /** @deprecated Use {@link Ids.close}. */
+  end(): Promise<void> {
+    return this.close();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.end();
+    await this.close();
   }
 
   async #begin(): Promise<void> {

@@ -2,7 +2,7 @@ import { WallTime } from '@quorate/patterns/base';
 import type { WorkerIdRegistry } from '@quorate/patterns/ids';
 import { ANSWER_MS, inTime } from '../in-time.ts';
 import { type Owed, owe, releaseOrOwe, releaseOwed } from '../lock/owed.ts';
-import type { Leases, Records } from '../ports.ts';
+import type { LeaseStore, RecordStore } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 
 /** A number that this process has, or has asked for. */
@@ -24,8 +24,8 @@ const decoder = new TextDecoder();
 /** The numbers of processes, each a lease, and beside it up to which time ids were made with it: that outlives the lease. */
 export class Numbers implements WorkerIdRegistry {
   readonly #env: EngineEnv;
-  readonly #leases: Leases;
-  readonly #records: Records;
+  readonly #leases: LeaseStore;
+  readonly #records: RecordStore;
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #own = new Map<number, Own>();
@@ -35,7 +35,7 @@ export class Numbers implements WorkerIdRegistry {
 
   constructor(
     env: EngineEnv,
-    engine: { readonly leases: Leases; readonly records: Records },
+    engine: { readonly leases: LeaseStore; readonly records: RecordStore },
     name: string,
     ttlMs: number,
   ) {
@@ -60,7 +60,7 @@ export class Numbers implements WorkerIdRegistry {
     this.#own.set(worker, own);
     own.inVainSince ??= sentAt;
     try {
-      return await this.#take(worker, own, ttlMs, reservedUntil);
+      return await this.#acquire(worker, own, ttlMs, reservedUntil);
     } catch (error) {
       if (sentAt - (own.inVainSince ?? sentAt) >= ttlMs) this.#standAside(worker, own, error);
       throw error;
@@ -86,8 +86,8 @@ export class Numbers implements WorkerIdRegistry {
     return owed;
   }
 
-  async #take(worker: number, own: Own, ttlMs: number, reservedUntil: WallTime): ReturnType<Numbers['claim']> {
-    const taken = await this.#leases.take({ name: this.#key(worker), attempt: own.attempt, ttlMs, waits: false });
+  async #acquire(worker: number, own: Own, ttlMs: number, reservedUntil: WallTime): ReturnType<Numbers['claim']> {
+    const taken = await this.#leases.acquire({ name: this.#key(worker), attempt: own.attempt, ttlMs, waits: false });
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') {
       this.#own.delete(worker);

@@ -14,20 +14,20 @@ test('who is ready has a number again, and nobody is after the end', () =>
     void pause(env, 2000).then(() => away.mockRestore());
     await Promise.all([ids.ready(), ids.ready()]);
     expect(BigInt(ids.next())).toBeGreaterThan(before);
-    await ids.end();
+    await ids.close();
     await expect(ids.ready()).rejects.toMatchObject({ code: 'closed' });
   }));
 
 test('a mistake in what the client was given is told, and not waited out', () =>
   simulated(async (shared, _env, { leases }) => {
-    leases.take = () => Promise.reject(new TypeError('no certificate'));
+    leases.acquire = () => Promise.reject(new TypeError('no certificate'));
     await expect(shared.ids('orders')).rejects.toThrow('no certificate');
   }));
 
 test('a number is had though its lease takes several slow round trips', () =>
   simulated(async (shared, env, { leases }) => {
-    const take = leases.take.bind(leases);
-    leases.take = (request) => pause(env, 4000).then(() => take(request));
+    const acquire = leases.acquire.bind(leases);
+    leases.acquire = (request) => pause(env, 4000).then(() => acquire(request));
     const ids = await Promise.race([shared.ids('orders'), pause(env, 20_000)]);
     expect(ids?.next()).toBeDefined();
   }));

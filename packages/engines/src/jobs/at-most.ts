@@ -1,6 +1,6 @@
 import { fieldOf, Instant } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { EngineEnv } from '../world.ts';
 
 export interface Bounds {
@@ -14,7 +14,7 @@ export interface Bounds {
 /** What `work` gives under a lock, unless that takes too long: then it is asked to stop, and if it does not, nobody waits for it any more. */
 export async function atMost<T, Tx>(
   env: EngineEnv,
-  held: Held<Tx>,
+  held: LockHandle<Tx>,
   { maxMs, graceMs, late }: Bounds,
   work: () => Promise<T>,
 ): Promise<T> {

@@ -4,7 +4,7 @@ import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause, wait } from '../world.ts';
-import type { JobTurn } from './options.ts';
+import type { JobContext } from './options.ts';
 
 test.each([
   [5000, 1, 5],
@@ -12,7 +12,7 @@ test.each([
 ])('with a jobsMs of %d, a run of 30 s begins anew %i times, and close takes %i s', (jobsMs, again, seconds) =>
   simulated(async (other, env, engine) => {
     const shared = new Coordinator<never>(engine, env);
-    const work = async ({ signal }: JobTurn<never>): Promise<void> => {
+    const work = async ({ signal }: JobContext<never>): Promise<void> => {
       await wait(env, 30_000, signal);
       await shared.lock('report').run(() => {});
     };

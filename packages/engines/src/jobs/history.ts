@@ -1,6 +1,6 @@
 import { inTime } from '../in-time.ts';
 import { readEach } from '../lists/read-each.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import { decodeRecord, type JobOutcome, type JobRecord, type KeptRun } from './job-record.ts';
 
@@ -48,7 +48,7 @@ export interface JobStatus {
 
 export async function listJobs(
   env: EngineEnv,
-  engine: Engine<never>,
+  engine: Backend<never>,
   timeoutMs?: number,
 ): Promise<readonly JobStatus[]> {
   const records = inTime(env, engine.records, timeoutMs);

@@ -41,11 +41,11 @@ export interface JobRecord {
 }
 
 /** What to do about times at which no instance ran the job, or the run before was not over: run the last of them, all one after another, or none. */
-export type Missed = 'last' | 'all' | 'none';
+export type MissedRunPolicy = 'last' | 'all' | 'none';
 
 export interface JobRules {
   readonly calendar: Calendar;
-  readonly missed: Missed;
+  readonly missed: MissedRunPolicy;
   readonly attemptsMax: number;
   readonly historyMax: number;
   /** Since when this instance follows them. */

@@ -2,20 +2,20 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { observe } from '../operations/observe.ts';
 import { pause } from '../world.ts';
 import { JOBS } from './history.ts';
-import type { Job, JobOptions, JobWork } from './job.ts';
+import type { Job, JobHandler, JobOptions } from './job.ts';
 import { encodeRecord } from './job-record.ts';
 
 /** One process, whose engine is beside it. */
-async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryEngine) => Promise<void>): Promise<void> {
+async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryBackend) => Promise<void>): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
   node.start(() => {});
   const run = node.call(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
     await work(shared, env, engine);
     await shared.close();
@@ -258,7 +258,7 @@ describe('a job', () => {
       const seen: unknown[] = [];
       const options = { everyMs: 60 * MINUTE_MS, attemptsMax: 2 };
       const work =
-        (name: string): JobWork<never> =>
+        (name: string): JobHandler<never> =>
         async ({ attempt, signal, scheduledAt }) => {
           seen.push([name, attempt, scheduledAt.getTime()]);
           while (name === 'first' && !signal.aborted) await pause(env, 100);
@@ -284,7 +284,7 @@ describe('a job', () => {
       const [begun, told]: [unknown[], unknown[]] = [[], []];
       const onError: JobOptions['onError'] = (error, run) => told.push([(error as Error).message, run?.outcome]);
       const options = { everyMs: 60 * MINUTE_MS, attemptsMax: 1, onError };
-      const work: JobWork<never> = async ({ signal, scheduledAt }) => {
+      const work: JobHandler<never> = async ({ signal, scheduledAt }) => {
         begun.push(scheduledAt.getTime());
         while (!signal.aborted) await pause(env, 100);
         signal.throwIfAborted();

@@ -4,7 +4,7 @@ import { boundIn, checkAbove, checkFunction, checkName } from '../arguments.ts';
 import { askedPauseMs } from '../asked-pause.ts';
 import { withBreath } from '../breath.ts';
 import { EngineError } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll, runWithin } from '../lock/scopes.ts';
 import { ttlOn } from '../lock/ttl.ts';
@@ -35,15 +35,15 @@ import {
   withPause,
 } from './job-record.ts';
 import { observed, observeFailure } from './observed-runs.ts';
-import { checked, type JobOptions, type JobTurn, type JobWork } from './options.ts';
+import { checked, type JobContext, type JobHandler, type JobOptions } from './options.ts';
 import { awaitRun } from './run-waits.ts';
 import type { Room } from './running.ts';
 import { tellEnd } from './tell-end.ts';
 
-export type { JobOptions, JobTurn, JobWork } from './options.ts';
+export type { JobContext, JobHandler, JobOptions } from './options.ts';
 
 /** `now`: when it was claimed, `at` that instant. */
-type Begun<Tx> = Claim & { readonly held: Held<Tx>; readonly now: number; readonly at: Instant };
+type Begun<Tx> = Claim & { readonly held: LockHandle<Tx>; readonly now: number; readonly at: Instant };
 
 /** `now`: the engine's time, as heard `at` that instant. */
 type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
@@ -66,7 +66,7 @@ const TELLING_MS = 8000;
 export class Job<Tx = never> implements AsyncDisposable {
   readonly name: string;
   readonly #place: Place<Tx>;
-  readonly #work: JobWork<Tx>;
+  readonly #work: JobHandler<Tx>;
   #rules: JobRules;
   readonly #backoff: Backoff;
   readonly #capMs: number;
@@ -85,7 +85,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   #isToPause: true | undefined;
   #ended: Promise<void> = Promise.resolve();
   /** Under which `work` runs at this moment. */
-  #running: Held<Tx> | undefined;
+  #running: LockHandle<Tx> | undefined;
   /** How long looks have taken that have failed since the last that has not: who stands in line has missed nothing. */
   #waitedMs = 0;
   #hasWarned = false;
@@ -94,7 +94,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   /** The record, read shortly before it was to be due. */
   #ahead: { readonly page: Page; readonly at: Instant } | undefined;
 
-  private constructor(place: Place<Tx>, name: string, calendar: Calendar, options: JobOptions, work: JobWork<Tx>) {
+  private constructor(place: Place<Tx>, name: string, calendar: Calendar, options: JobOptions, work: JobHandler<Tx>) {
     const { missed, attemptsMax, historyMax, baseMs, capMs, runningMax } = checked(options);
     this.#room = place.running.roomFor(runningMax);
     this.name = name;
@@ -111,7 +111,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** Resolves when the engine knows of the job. Goes on trying while it is away, and rejects with errors that will not pass. */
-  static async start<Tx>(place: Place<Tx>, name: string, options: JobOptions, work: JobWork<Tx>): Promise<Job<Tx>> {
+  static async start<Tx>(place: Place<Tx>, name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     checkFunction('work', work);
     const job = new Job(place, checkName(name), await calendarOf(options), options, work);
     const makeKnown = async (): Promise<void> => {
@@ -162,7 +162,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #endOrphan(now: number): Promise<void> {
     const { record } = await this.#book.read();
     if (record?.isPaused !== true || record.runs.at(-1)?.outcome !== 'running' || this.#running !== undefined) return;
-    const held = await this.#lock.tryTake();
+    const held = await this.#lock.tryAcquire();
     if (held === undefined) return;
     try {
       await this.#book.change((found) => found && withoutOrphan(found, this.#rules, now), held);
@@ -232,7 +232,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const { env, lines, running } = this.#place;
     const since = env.clock.monotonic() - this.#waitedMs;
     let room: Disposable | undefined;
-    let held: Held<Tx> | undefined;
+    let held: LockHandle<Tx> | undefined;
     try {
       const { dueInMs, othersMs, seen } = await running.pace.run(() => this.#whenDue());
       this.#waitedMs = 0;
@@ -244,7 +244,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       if (waits && this.#rules.missed === 'none') await running.pace.run(() => this.#reserve(since)).catch(() => {});
       room = await entering;
       const begun = await running.pace.run(async () => {
-        held = this.#isOver || running.isEnding ? undefined : await this.#lock.tryTake();
+        held = this.#isOver || running.isEnding ? undefined : await this.#lock.tryAcquire();
         return held && this.#claim(held, since, seen);
       });
       this.#silentRun = begun?.run?.token;
@@ -321,7 +321,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** `cameAt`: when this instance was there for it. */
-  async #claim(held: Held<Tx>, cameAt: number, seen: Seen): Promise<Begun<Tx>> {
+  async #claim(held: LockHandle<Tx>, cameAt: number, seen: Seen): Promise<Begun<Tx>> {
     const { clock } = this.#place.env;
     const token = String(held.token);
     const ageMs = clock.monotonic() - seen.at;
@@ -365,7 +365,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** Needs no lease: whoever takes over changes the record, and only that counts. Who is ending tries for as long as a lease lasts, if the work was done. */
-  async #writeEnd(held: Held<Tx>, end: End, endedAt: number): Promise<void> {
+  async #writeEnd(held: LockHandle<Tx>, end: End, endedAt: number): Promise<void> {
     const { env } = this.#place;
     const until = env.clock.monotonic() + (end.kind === 'done' ? this.#ttlMs : 0);
     await tellEnd(this.#place, {
@@ -397,14 +397,14 @@ export class Job<Tx = never> implements AsyncDisposable {
   #warnOfPool(reason: unknown): void {
     const { engine, running } = this.#place;
     const isLost = reason instanceof EngineError && reason.code === 'lease-lost';
-    if (!isLost || engine.leases.obstacle === undefined || running.hasWarned) return;
+    if (!isLost || engine.leases.unavailableReason === undefined || running.hasWarned) return;
     running.hasWarned = true;
     const message = `the job ${this.name} has lost its lease, which could not be renewed while the pool had no connection free, and may be begun again: give jobs a runningMax below the size of the pool, or postgres() and mysql() a pool of their own`;
     process.emitWarning(message, { code: 'QUORATE_POOL' });
   }
 
   /** Undefined: the lease was lost, and somebody else runs it again. */
-  async #end({ scheduledAt, attempts }: KeptRun, held: Held<Tx>): Promise<End | undefined> {
+  async #end({ scheduledAt, attempts }: KeptRun, held: LockHandle<Tx>): Promise<End | undefined> {
     const { signal } = held;
     held.readClock();
     // Listeners that come after the event hear nothing.
@@ -432,7 +432,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     }
   }
 
-  async #do(turn: JobTurn<Tx>): Promise<void> {
+  async #do(turn: JobContext<Tx>): Promise<void> {
     const { env, lines } = this.#place;
     const run = (): Promise<unknown> =>
       runWithin(lines, turn.held, async () => warnOfUndone('a job', await whole(await this.#work(turn))));

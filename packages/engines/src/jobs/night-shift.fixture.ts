@@ -4,7 +4,7 @@
  */
 import { World } from '@quorate/sim/world';
 import { Coordinator } from '../coordinator.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { LossyLink } from '../memory/lossy-link.fixture.ts';
 import { pause } from '../world.ts';
 import type { JobRun } from './history.ts';
@@ -40,9 +40,9 @@ export async function nightShift({ seed, isTroubled, work, ...options }: ShiftOp
   const world = new World({ seed });
   const random = world.stream('troubles');
   const server = world.node('server');
-  let engine: MemoryEngine | undefined;
+  let engine: MemoryBackend | undefined;
   server.start((env) => {
-    engine = new MemoryEngine(env);
+    engine = new MemoryBackend(env);
   });
   await world.run({ forMs: 1 });
   const begun = new Map<number, number>();

@@ -1,15 +1,15 @@
 import type { BackoffOptions } from '@quorate/patterns/resilience';
 import { invalid, shown } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
-import type { Missed } from './job-record.ts';
+import type { MissedRunPolicy } from './job-record.ts';
 
 /** `baseMs` and `capMs`: the pause before a failed run is repeated, at first and at most. Default 10 seconds, then twice as long each time, up to 10 minutes. */
 export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOptions, 'baseMs' | 'capMs'> {
   /** What to do about times at which no instance ran, or the run before was not over: run the `last` of them, the default, `all` one after another, or `none`. */
-  readonly missed?: Missed;
+  readonly missed?: MissedRunPolicy;
   /** How often a run is tried at most, when it fails or its process vanishes. Who is closed or stopped at work does not count. 1: never begun twice, whatever happens. Default 3, at most 1,000. */
   readonly attemptsMax?: number;
   /**
@@ -25,7 +25,7 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
   readonly onError?: (error: unknown, run?: JobRun) => void;
 }
 
-export interface JobTurn<Tx> {
+export interface JobContext<Tx> {
   /** The time for which it runs, not the one at which. */
   readonly scheduledAt: Date;
   /** 1 for the first. */
@@ -33,12 +33,14 @@ export interface JobTurn<Tx> {
   /** Aborts when another may run it, when `runMaxMs` is over, and when this process ends: reject then, unless all is done. */
   readonly signal: AbortSignal;
   /** For writes that nobody who was replaced may make: `held.guard(tx)`, `held.token`. */
-  readonly held: Held<Tx>;
+  readonly held: LockHandle<Tx>;
 }
 
-export type JobWork<Tx> = (turn: JobTurn<Tx>) => unknown;
+export type JobHandler<Tx> = (turn: JobContext<Tx>) => unknown;
 
-type Checked = Record<'attemptsMax' | 'historyMax' | 'baseMs' | 'capMs' | 'runningMax', number> & { missed: Missed };
+type Checked = Record<'attemptsMax' | 'historyMax' | 'baseMs' | 'capMs' | 'runningMax', number> & {
+  missed: MissedRunPolicy;
+};
 
 /** With their defaults. */
 export function checked(options: JobOptions): Checked {

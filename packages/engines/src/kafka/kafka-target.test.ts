@@ -95,7 +95,7 @@ describe('a target in Kafka', () => {
       const controller = new AbortController();
       const relaying = outbox.relay(kafkaTarget(producer, { topic: 'orders' }), controller);
       await pause(env, 5000);
-      expect(await outbox.parked()).toMatchObject([{ key: 'large', why: expect.stringContaining('too large') }]);
+      expect(await outbox.deadLetters()).toMatchObject([{ key: 'large', why: expect.stringContaining('too large') }]);
       expect(taken).toEqual([]);
       isAway = false;
       await pause(env, 20_000);

@@ -1,6 +1,6 @@
 import { checkName } from '../arguments.ts';
 import { invalid } from '../engine-error.ts';
-import type { Engine, Guarantees, Logs, Records } from '../ports.ts';
+import type { Backend, Guarantees, LogStore, RecordStore } from '../ports.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { ExpiryLeases } from './expiry-leases.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -17,12 +17,12 @@ export interface KeyspaceOptions {
 }
 
 /** All that etcd and Quorate's own cluster have in common as engines. No meters: each call would be a write that a majority has to keep. */
-export class KeyspaceEngine implements Engine {
+export class KeyspaceEngine implements Backend {
   readonly name: string;
   readonly guarantees: Guarantees;
   readonly leases: KeyspaceLeases;
-  readonly records: Records;
-  readonly logs: Logs;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
 
   constructor(
     name: string,

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../engine-error.ts';
-import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../ports.ts';
 import { RENEWAL_PATIENCE } from '../renewal-patience.ts';
 import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspace.ts';
 
@@ -18,9 +18,9 @@ interface Line {
   readonly first?: KeyValue;
 }
 
-export class KeyspaceLeases implements Leases {
+export class KeyspaceLeases implements LeaseStore {
   readonly isTimeFixed = true;
-  readonly takesMax = 64;
+  readonly maxConcurrentAcquires = 64;
   readonly #keyspace: Keyspace;
   readonly #prefix: string;
   /** The last lease of each key, also after its release: an attempt may come again. One that is forgotten here begins with its first id again. */
@@ -34,7 +34,7 @@ export class KeyspaceLeases implements Leases {
     this.#prefix = prefix;
   }
 
-  async take({ name, attempt, ttlMs, waits }: TakeRequest): Promise<Taken> {
+  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
     const line = this.#line(name);
     const own = line + attempt;
     const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEW_PART } as const;

@@ -34,11 +34,11 @@ test.each([
 test.each([
   [1000, 10_000n, undefined],
   [60_000, 60_000n, true],
-])('a record for %i ms is written with a lease that outlasts a slow link', async (afterMs, lease, setsEnd) => {
+])('a record for %i ms is written with a lease that outlasts a slow link', async (afterMs, lease, ttlApplied) => {
   const txn = async (_conditions: unknown, steps: unknown) => {
     expect(steps).toMatchObject([{ lease }]);
     return { succeeded: true, revision: 1n, found: [] };
   };
   const records = new KeyspaceRecords({ keyspace: { txn }, expiries: { ending: BigInt } } as never, async () => {});
-  expect((await records.put('k', Uint8Array.of(1), 0n, undefined, afterMs)).setsEnd).toBe(setsEnd);
+  expect((await records.put('k', Uint8Array.of(1), 0n, undefined, afterMs)).ttlApplied).toBe(ttlApplied);
 });

@@ -1,6 +1,6 @@
 /** Records and logs. A write under a lease is one transaction with the question whether that lease's key is still there. */
 import { leaseLost } from '../engine-error.ts';
-import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../ports.ts';
 import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import type { ExpiryLeases } from './expiry-leases.ts';
 import { type Change, type Condition, type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
@@ -42,7 +42,7 @@ const PAGE = 8000;
 /** A shorter lease might be over before its write arrives. Such a record has this time until `expire` gives it its own. */
 const BRIEF_MS = 10_000;
 
-export class KeyspaceRecords implements Records {
+export class KeyspaceRecords implements RecordStore {
   readonly #place: Place;
   readonly #prefix: string;
   readonly #pause: Pause;
@@ -53,7 +53,7 @@ export class KeyspaceRecords implements Records {
     this.#pause = pause;
   }
 
-  async get(key: string): Promise<Stored | undefined> {
+  async get(key: string): Promise<StoredRecord | undefined> {
     const { found } = await this.#place.keyspace.txn([], [one(this.#prefix + key)]);
     const [stored] = found[0]!;
     return stored && { value: stored.value, revision: stored.modRevision };
@@ -167,7 +167,7 @@ function* differences(
   for (const change of changed.sort((a, b) => Number(a.revision - b.revision))) yield noted(known, change);
 }
 
-export class KeyspaceLogs implements Logs {
+export class KeyspaceLogs implements LogStore {
   readonly #place: Place;
 
   constructor(place: Place) {

@@ -13,7 +13,7 @@ test('a rate is used up, and not exceeded, though far more come than it allows, 
     for (let i = 0; i < 500; i++) {
       const patience = new AbortController();
       void pause(env, 1003).then(() => patience.abort());
-      limit.take(patience).then(
+      limit.acquire(patience).then(
         () => passed.push(env.clock.monotonic()),
         () => {},
       );
@@ -39,7 +39,7 @@ test('a request is sent as it was given, though its caller has changed it since'
 test('a request whose body fails while it waits is not sent, and fails with that', () =>
   simulated(async (shared, env) => {
     const limit = shared.limit('bank', { perSecond: 1 });
-    await limit.take();
+    await limit.acquire();
     const [body, failure, told] = [new PassThrough(), new Error('no such file'), [] as unknown[]];
     limitDispatch(limit)(() => told.push('sent') > 0)({ body }, { onError: (error: Error) => told.push(error) });
     body.emit('error', failure);
@@ -58,7 +58,9 @@ test.each([
       for (let i = 0; i < 20_000 / everyMs; i++) {
         const [patience, amount] = [new AbortController(), amountOf(i)];
         void pause(env, patienceMs).then(() => patience.abort());
-        const taken = shared.limit('model', { perSecond: 1000, burst: 400 }).take({ amount, signal: patience.signal });
+        const taken = shared
+          .limit('model', { perSecond: 1000, burst: 400 })
+          .acquire({ amount, signal: patience.signal });
         taken.then(
           () => (served += amount),
           () => {},
@@ -100,8 +102,8 @@ test.each([0, 8])(
   'calls that follow each other closely pass in their order, with an engine that is %i ms away',
   (awayMs) =>
     simulated(async (shared, env, { meters }) => {
-      const spend = meters.spend.bind(meters);
-      if (awayMs > 0) meters.spend = (...all) => spend(...all).finally(() => pause(env, awayMs));
+      const consume = meters.consume.bind(meters);
+      if (awayMs > 0) meters.consume = (...all) => consume(...all).finally(() => pause(env, awayMs));
       const limit = shared.limit('mail', { perSecond: 200, burst: 1 });
       const [order, calls] = [[] as number[], [] as Promise<unknown>[]];
       for (let i = 0; i < 40; i++) {
@@ -127,15 +129,15 @@ test.each([{ perSecond: 1 }, { max: 1, windowMs: 1000 }])(
 
 test('behind a backlog that an engine slower than the rate makes, priority, waitMaxMs and tryTake count as ever', () =>
   simulated(async (shared, env, { meters }) => {
-    const spend = meters.spend.bind(meters);
-    meters.spend = (...all) => spend(...all).finally(() => pause(env, 15));
+    const consume = meters.consume.bind(meters);
+    meters.consume = (...all) => consume(...all).finally(() => pause(env, 15));
     const limit = shared.limit('mail', { perSecond: 100, burst: 1 });
     let passed = 0;
     const backlog = Promise.all(Array.from({ length: 200 }, () => limit.run(() => passed++)));
     await pause(env, 1);
-    const bounded = limit.take({ waitMaxMs: 100 }).catch(({ code }) => code);
+    const bounded = limit.acquire({ waitMaxMs: 100 }).catch(({ code }) => code);
     const after = await Promise.all(
-      [limit.tryTake(), limit.take({ priority: 9 }), bounded].map((call) => call.then(() => passed)),
+      [limit.tryAcquire(), limit.acquire({ priority: 9 }), bounded].map((call) => call.then(() => passed)),
     );
     expect(Math.max(...after)).toBeLessThan(10);
     expect(await bounded).toBe('rate-limited');
@@ -144,11 +146,11 @@ test('behind a backlog that an engine slower than the rate makes, priority, wait
 
 test('of a crowd that does not wait, all beyond a quota hear when there is more', () =>
   simulated(async (shared, env, { meters }) => {
-    const spend = meters.spendWithin!.bind(meters);
-    meters.spendWithin = (...all) => spend(...all).finally(() => pause(env, 15));
+    const consume = meters.consumeWithin!.bind(meters);
+    meters.consumeWithin = (...all) => consume(...all).finally(() => pause(env, 15));
     const limit = shared.limit('mail', { max: 10, windowMs: 60_000 });
     const calls = Array.from({ length: 100 }, (_, i) =>
-      i % 2 === 0 ? limit.tryTake() : limit.take({ waitMaxMs: 0 }).catch((error) => error),
+      i % 2 === 0 ? limit.tryAcquire() : limit.acquire({ waitMaxMs: 0 }).catch((error) => error),
     );
     const beyond = (await Promise.all(calls)).slice(10);
     expect(Math.min(...beyond.map(({ retryAfterMs }) => retryAfterMs))).toBeGreaterThan(59_000);
@@ -165,8 +167,8 @@ test('calls that are granted together go on in their order, with a signal and wi
 
 test('no later call that costs as much or more passes an earlier one, though the limit fills while they are asked for', () =>
   simulated(async (shared, env, { meters }) => {
-    const spend = meters.spendWithin!.bind(meters);
-    meters.spendWithin = (...all) => spend(...all).finally(() => pause(env, 3));
+    const consume = meters.consumeWithin!.bind(meters);
+    meters.consumeWithin = (...all) => consume(...all).finally(() => pause(env, 3));
     const limit = shared.limit('mail', { max: 10, windowMs: 20 });
     const amounts = Array.from({ length: 100 }, (_, i) => 1 + ((i * 7) % 9));
     const order: number[] = [];
@@ -178,7 +180,7 @@ test('no later call that costs as much or more passes an earlier one, though the
 test('who does not wait lets no later one pass an earlier one by being refused', () =>
   simulated(async (shared) => {
     const limit = shared.limit('mail', { perSecond: 4 });
-    await limit.take({ amount: 4 });
+    await limit.acquire({ amount: 4 });
     const order: number[] = [];
     const calls = [{ amount: 4, waitMaxMs: 0 }, { amount: 1 }, { amount: 4 }];
     await Promise.allSettled(calls.map((options, i) => limit.run(() => order.push(i), options)));
@@ -191,16 +193,16 @@ test.each([
   [{ max: 1000, windowMs: 60_000 }, 400, 1000],
 ])('in a flood, %j answers who does not wait within some rounds, with amounts up to %i', (rule, most, passedMax) =>
   simulated(async (shared, env, { meters }) => {
-    const [spend, within] = [meters.spend.bind(meters), meters.spendWithin!.bind(meters)];
-    meters.spend = (...all) => spend(...all).finally(() => pause(env, 2));
-    meters.spendWithin = (...all) => within(...all).finally(() => pause(env, 2));
+    const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
+    meters.consume = (...all) => consume(...all).finally(() => pause(env, 2));
+    meters.consumeWithin = (...all) => within(...all).finally(() => pause(env, 2));
     const limit = shared.limit('door', rule);
     const calls: Promise<number>[] = [];
     let passed = 0;
     for (let i = 0; i < 12_000; i++) {
       const since = env.clock.monotonic();
       calls.push(
-        limit.tryTake({ amount: 1 + ((i * 7) % most) }).then(({ taken }) => {
+        limit.tryAcquire({ amount: 1 + ((i * 7) % most) }).then(({ taken }) => {
           passed += Number(taken);
           return env.clock.monotonic() - since;
         }),
@@ -215,9 +217,9 @@ test.each([
 test('all who stand in line have waited for the same silence', () =>
   simulated(async (shared, env, { meters }) => {
     const limit = shared.limit('mail', { perSecond: 1, onFailure: 'allow' });
-    const calls = Array.from({ length: 20 }, () => limit.take());
+    const calls = Array.from({ length: 20 }, () => limit.acquire());
     await pause(env, 100);
-    meters.spend = () => new Promise(() => {});
+    meters.consume = () => new Promise(() => {});
     const since = env.clock.monotonic();
     await Promise.all(calls);
     expect(env.clock.monotonic() - since).toBeLessThan(7000);
@@ -226,8 +228,8 @@ test('all who stand in line have waited for the same silence', () =>
 test('who is known to be refused does not pass one who is still being asked for', () =>
   simulated(async (shared) => {
     const limit = shared.limit('mail', { perSecond: 2 });
-    await limit.take({ amount: 2 });
-    await limit.tryTake({ amount: 2 });
+    await limit.acquire({ amount: 2 });
+    await limit.tryAcquire({ amount: 2 });
     const order: number[] = [];
     await Promise.all([1, 2].map((amount) => limit.run(() => order.push(amount), { amount })));
     expect(order).toEqual([1, 2]);
@@ -238,9 +240,9 @@ test.each([
   { max: 1, windowMs: 100 },
 ])('%j is used up by callers who give up, with an engine that is far', (rule) =>
   simulated(async (shared, env, { meters }) => {
-    const [spend, within] = [meters.spend.bind(meters), meters.spendWithin!.bind(meters)];
-    meters.spend = (...all) => spend(...all).finally(() => pause(env, 20));
-    meters.spendWithin = (...all) => within(...all).finally(() => pause(env, 20));
+    const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
+    meters.consume = (...all) => consume(...all).finally(() => pause(env, 20));
+    meters.consumeWithin = (...all) => within(...all).finally(() => pause(env, 20));
     const limit = shared.limit('bank', rule);
     let passed = 0;
     for (let i = 0; i < 1000; i++) {
@@ -255,12 +257,12 @@ test.each([
 
 test('who does not wait is answered soon behind thousands who are granted of what comes in meanwhile', () =>
   simulated(async (shared, env, { meters }) => {
-    const spend = meters.spend.bind(meters);
-    meters.spend = (...all) => spend(...all).finally(() => pause(env, 2));
+    const consume = meters.consume.bind(meters);
+    meters.consume = (...all) => consume(...all).finally(() => pause(env, 2));
     const limit = shared.limit('mail', { perSecond: 2000 });
     let passed = 0;
     const backlog = Promise.all(Array.from({ length: 8000 }, () => limit.run(() => passed++)));
-    await limit.tryTake();
+    await limit.tryAcquire();
     expect(passed).toBeLessThan(3000);
     await backlog;
   }));
@@ -268,10 +270,10 @@ test('who does not wait is answered soon behind thousands who are granted of wha
 test('a silence that is over before their turn fails none who stand in line', () =>
   simulated(async (shared, env, { meters }) => {
     const limit = shared.limit('mail', { max: 1, windowMs: 60_000 });
-    const calls = Promise.all([limit.take(), limit.take(), limit.take()]);
+    const calls = Promise.all([limit.acquire(), limit.acquire(), limit.acquire()]);
     await pause(env, 2000);
-    vi.spyOn(meters, 'spendWithin').mockReturnValueOnce(new Promise(() => {}));
-    await expect(limit.tryTake()).rejects.toMatchObject({ code: 'timed-out' });
+    vi.spyOn(meters, 'consumeWithin').mockReturnValueOnce(new Promise(() => {}));
+    await expect(limit.tryAcquire()).rejects.toMatchObject({ code: 'timed-out' });
     await expect(calls).resolves.toHaveLength(3);
   }));
 
@@ -289,7 +291,7 @@ test('the empty address by which clients probe their fetch spends nothing; any o
   simulated(async (shared) => {
     const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
     expect(await limitFetch(async (url: string) => url, limit)('data:,')).toBe('data:,');
-    expect(await limit.left()).toBe(1);
+    expect(await limit.remaining()).toBe(1);
     await limitFetch(async (url: string) => url, limit)('data:,rates');
-    expect(await limit.left()).toBe(0);
+    expect(await limit.remaining()).toBe(0);
   }));

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { EngineError } from '../engine-error.ts';
 import { troubledWorld } from '../memory/troubled-world.fixture.ts';
 import { pause } from '../world.ts';
-import type { LimitOptions } from './limit.ts';
+import type { RateLimiterOptions } from './limit.ts';
 
 const TROUBLE_MS = 20_000;
 
@@ -13,7 +13,7 @@ interface Call {
 }
 
 /** The calls of processes that want more than they may, in the order in which they passed. */
-async function callsUnder(seed: bigint, options: LimitOptions): Promise<Call[]> {
+async function callsUnder(seed: bigint, options: RateLimiterOptions): Promise<Call[]> {
   const calls: Call[] = [];
   const recovered = new Set<string>();
   await troubledWorld({
@@ -26,8 +26,8 @@ async function callsUnder(seed: bigint, options: LimitOptions): Promise<Call[]> 
         await pause(env, random.below(200));
         const askedAt = nowMs();
         try {
-          if (random.below(4) === 0) await limit.take();
-          else if (!(await limit.tryTake()).taken) continue;
+          if (random.below(4) === 0) await limit.acquire();
+          else if (!(await limit.tryAcquire()).taken) continue;
           calls.push({ askedAt, passedAt: nowMs() });
           if (askedAt > TROUBLE_MS) recovered.add(name);
         } catch (error) {

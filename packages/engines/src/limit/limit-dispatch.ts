@@ -1,6 +1,6 @@
 import { checkKnown, copyOf, type Names } from '../arguments.ts';
 import { asGiven, watchBody } from './as-given.ts';
-import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
+import { checkLimit, type RateLimiter, type WaitOptions } from './limit.ts';
 import { signalOf } from './limit-fetch.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
@@ -17,7 +17,7 @@ type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolea
  * redirected by interceptors that come later in `compose`. A `fetch` does not hand its signal on to here, and spends its turn though it was given up: for calls with a time limit, take `limitFetch`.
  */
 export function limitDispatch(
-  limit: Limit,
+  limit: RateLimiter,
   options: Omit<WaitOptions, 'signal'> = {},
 ): <Options, Handler>(dispatch: Dispatch<Options, Handler>) => Dispatch<Options, Handler> {
   checkLimit(limit);
@@ -26,7 +26,7 @@ export function limitDispatch(
     const send = async (): Promise<void> => {
       const given = asGiven(request);
       const expectBody = watchBody(request);
-      await limit.take({ ...copyOf(options, OPTIONS), signal: signalOf(request) });
+      await limit.acquire({ ...copyOf(options, OPTIONS), signal: signalOf(request) });
       expectBody();
       dispatch(given, handler);
     };

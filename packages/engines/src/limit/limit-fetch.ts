@@ -1,6 +1,6 @@
 import { checkFunction, checkKnown, copyOf, type Names } from '../arguments.ts';
 import { asGiven, headersNow, watchBody } from './as-given.ts';
-import { checkLimit, type Limit, type WaitOptions } from './limit.ts';
+import { checkLimit, type RateLimiter, type WaitOptions } from './limit.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
 
@@ -14,7 +14,7 @@ export type Fetch<Input, Init, Answer> = (input: Input, init?: Init) => Promise<
  */
 export function limitFetch<Input, Init extends object, Answer>(
   fetch: Fetch<Input, Init, Answer>,
-  limit: Limit,
+  limit: RateLimiter,
   options: Omit<WaitOptions, 'signal'> = {},
 ): Fetch<Input, Init, Answer> {
   checkFunction('fetch', fetch);
@@ -28,7 +28,7 @@ export function limitFetch<Input, Init extends object, Answer>(
       (init as { signal?: unknown } | undefined)?.signal === null ? undefined : (signalOf(init) ?? signalOf(input));
     const [address, given] = [asGiven(input), asGiven(init)];
     const [formerHeaders, expectBody] = [headersNow(input), watchBody(init)];
-    await limit.take({ ...copyOf(options, OPTIONS), signal });
+    await limit.acquire({ ...copyOf(options, OPTIONS), signal });
     expectBody();
     const headers = (given as { headers?: unknown } | undefined)?.headers === undefined ? formerHeaders() : undefined;
     return fetch(address, headers === undefined ? given : ({ ...given, headers } as Init));

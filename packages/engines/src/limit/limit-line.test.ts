@@ -10,19 +10,19 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
   const away: typeof simulated = (run) =>
     simulated((shared, env, engine) => {
       const { meters } = engine;
-      const [spend, within] = [meters.spend.bind(meters), meters.spendWithin!.bind(meters)];
-      meters.spend = (...all) => pause(env, awayMs).then(() => spend(...all));
-      meters.spendWithin = (...all) => pause(env, awayMs).then(() => within(...all));
+      const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
+      meters.consume = (...all) => pause(env, awayMs).then(() => consume(...all));
+      meters.consumeWithin = (...all) => pause(env, awayMs).then(() => within(...all));
       return run(shared, env, engine);
     });
 
   test('who gives up before the engine is asked has spent nothing', () =>
     away(async (shared, env) => {
       const [limit, stop] = [shared.limit('x', HOUR), new AbortController()];
-      const all = Promise.allSettled(Array.from({ length: 100 }, () => limit.take(stop)));
+      const all = Promise.allSettled(Array.from({ length: 100 }, () => limit.acquire(stop)));
       stop.abort();
       await Promise.all([all, pause(env, 1000)]);
-      expect(await limit.left()).toBe(100);
+      expect(await limit.remaining()).toBe(100);
     }));
 
   test('those who do not wait and ask together get what they would get one after the other', () =>
@@ -31,9 +31,9 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       for (let round = 0; round < 300; round++) {
         const limit = shared.limit(`x${round}`, HOUR);
         let left = random.below(100);
-        await limit.take({ amount: 100 - left });
+        await limit.acquire({ amount: 100 - left });
         const amounts = Array.from({ length: random.below(60) }, () => 1 + random.below(random.below(3) ? 3 : 100));
-        const verdicts = await Promise.all(amounts.map((amount) => limit.tryTake({ amount })));
+        const verdicts = await Promise.all(amounts.map((amount) => limit.tryAcquire({ amount })));
         for (const [i, { taken, retryAfterMs }] of verdicts.entries()) {
           expect(taken).toBe(amounts[i]! <= left);
           if (taken) left -= amounts[i]!;
@@ -55,7 +55,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
         const waitMaxMs = [0, 30, 300, Number.POSITIVE_INFINITY][random.below(4)]!;
         if (random.below(3) === 0) void pause(env, random.below(100)).then(() => stop.abort({ code: 'enough' }));
         const since = env.clock.monotonic();
-        const call = shared.limit('x', rule).take({ priority, amount, waitMaxMs, signal: stop.signal });
+        const call = shared.limit('x', rule).acquire({ priority, amount, waitMaxMs, signal: stop.signal });
         const ended = call.then(
           () => passed.push({ i, priority, amount, at: env.clock.monotonic() }),
           ({ code }) => expect(['enough', 'rate-limited']).toContain(code),
@@ -104,7 +104,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
     away(async (shared) => {
       const limit = shared.limit('x', { perSecond: 100, burst: 1 });
       let served = 0;
-      const tried = [limit.tryTake(), limit.take({ waitMaxMs: 0 }).catch(() => {})];
+      const tried = [limit.tryAcquire(), limit.acquire({ waitMaxMs: 0 }).catch(() => {})];
       const urgent = [1, 2, 3].map(async () => {
         while (served < 100) await limit.run(() => served++, { priority: 1 });
       });
@@ -119,8 +119,8 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
   ])('who is refused behind a long line for %j hears when that is served', (rule) =>
     away(async (shared, env) => {
       const limit = shared.limit('x', rule);
-      const line = Promise.all(Array.from({ length: 20 }, () => limit.take()));
-      const { retryAfterMs } = await limit.take({ waitMaxMs: 200 }).catch((error) => error);
+      const line = Promise.all(Array.from({ length: 20 }, () => limit.acquire()));
+      const { retryAfterMs } = await limit.acquire({ waitMaxMs: 200 }).catch((error) => error);
       const since = env.clock.monotonic();
       await line;
       expect(Math.abs(env.clock.monotonic() - since - retryAfterMs)).toBeLessThan(1000);
@@ -130,12 +130,12 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
 
 test('each bears a silence for the timeoutMs of the limit that he has asked', () =>
   simulated(async (shared, env, { meters }) => {
-    meters.spend = () => new Promise(() => {});
+    meters.consume = () => new Promise(() => {});
     const since = env.clock.monotonic();
     const failed = (timeoutMs: number): Promise<unknown> =>
       shared
         .limit('x', { perSecond: 10, timeoutMs })
-        .take()
+        .acquire()
         .catch(() => env.clock.monotonic() - since);
     const times = await Promise.all([failed(100), failed(3000), pause(env, 500).then(() => failed(100))]);
     expect(times).toEqual([100, 3000, 600]);
@@ -143,31 +143,31 @@ test('each bears a silence for the timeoutMs of the limit that he has asked', ()
 
 test('who does not wait is answered soon while another process takes all that comes', () =>
   simulated(async (shared, env, { meters }) => {
-    meters.spend = (_name, amount) => pause(env, 20).then(() => ({ waitMs: 5 * amount }));
+    meters.consume = (_name, amount) => pause(env, 20).then(() => ({ waitMs: 5 * amount }));
     const limit = shared.limit('x', { perSecond: 200, burst: 20 });
     const calls: Promise<number>[] = [];
     for (; calls.length < 600; await pause(env, 5)) {
       const since = env.clock.monotonic();
-      calls.push(limit.tryTake({ amount: 1 + (calls.length % 3) }).then(() => env.clock.monotonic() - since));
+      calls.push(limit.tryAcquire({ amount: 1 + (calls.length % 3) }).then(() => env.clock.monotonic() - since));
     }
     expect(Math.max(...(await Promise.all(calls)))).toBeLessThan(200);
   }));
 
 test('nobody sits through more than two failures that take their time', () =>
   simulated(async (shared, env, { meters }) => {
-    meters.spend = () => pause(env, 1000).then(() => Promise.reject(new EngineError('unavailable', 'away')));
+    meters.consume = () => pause(env, 1000).then(() => Promise.reject(new EngineError('unavailable', 'away')));
     const limit = shared.limit('x', { perSecond: 50, burst: 5, onFailure: 'allow' });
     const since = env.clock.monotonic();
-    await Promise.all(Array.from({ length: 100 }, () => limit.take()));
+    await Promise.all(Array.from({ length: 100 }, () => limit.acquire()));
     expect(env.clock.monotonic() - since).toBe(2000);
-    await expect(limit.take({ waitMaxMs: '5000' as never })).rejects.toThrow('waitMaxMs must be a number');
+    await expect(limit.acquire({ waitMaxMs: '5000' as never })).rejects.toThrow('waitMaxMs must be a number');
   }));
 
 test('a thousand limits at which somebody waits look for a reset a hundred times a second, and find it', () =>
   simulated(async (shared, env, { meters }) => {
     const limits = Array.from({ length: 1000 }, (_, i) => shared.limit(`customer ${i}`, { ...HOUR, max: 1 }));
-    await Promise.all(limits.map((limit) => limit.take()));
-    const waiting = Promise.all(limits.map((limit) => limit.take()));
+    await Promise.all(limits.map((limit) => limit.acquire()));
+    const waiting = Promise.all(limits.map((limit) => limit.acquire()));
     const left = vi.spyOn(meters, 'left');
     await pause(env, 30_000);
     expect(left.mock.calls.length).toBeLessThan(4000);

@@ -177,7 +177,7 @@ export class LimitLine {
   /** Undefined when it has failed, which those concerned have heard. */
   async #send(callers: readonly Caller[], sum: number, ahead: boolean): Promise<Answer | undefined> {
     const timeoutMs = Math.max(...this.#timeouts);
-    const answer = this.#meter.spend(sum, ahead, timeoutMs);
+    const answer = this.#meter.consume(sum, ahead, timeoutMs);
     const request = { answer, timeoutMs, isBesideWaiters: this.#sleep !== undefined };
     this.#request = request;
     for (const each of this.#timeouts) this.#watch(each);

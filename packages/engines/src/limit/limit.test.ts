@@ -2,19 +2,19 @@ import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine } from '../memory/index.ts';
-import type { Meters, Spent } from '../ports.ts';
+import { MemoryBackend } from '../memory/index.ts';
+import type { ConsumeResult, RateLimitStore } from '../ports.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { limitFetch } from './limit-fetch.ts';
 
-type Work = (shared: Coordinator, env: EngineEnv, engine: MemoryEngine) => Promise<void>;
+type Work = (shared: Coordinator, env: EngineEnv, engine: MemoryBackend) => Promise<void>;
 
 async function simulated(work: Work): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
   node.start(() => {});
   const run = node.call(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     await work(new Coordinator(engine, env), env, engine);
   });
   await world.settle(run, 600_000);
@@ -26,32 +26,33 @@ test.each([
 ])('who is refused more than another was is told his own time: %o', (options) =>
   simulated(async (shared, env) => {
     const limit = shared.limit('x', options);
-    for (const _ of [1, 2, 3]) await pause(env, 100).then(() => limit.take());
-    expect(await limit.tryTake()).toMatchObject({ taken: false });
-    await pause(env, (await limit.tryTake({ amount: 3 })).retryAfterMs);
-    expect(await limit.tryTake({ amount: 3 })).toMatchObject({ taken: true });
+    for (const _ of [1, 2, 3]) await pause(env, 100).then(() => limit.acquire());
+    expect(await limit.tryAcquire()).toMatchObject({ taken: false });
+    await pause(env, (await limit.tryAcquire({ amount: 3 })).retryAfterMs);
+    expect(await limit.tryAcquire({ amount: 3 })).toMatchObject({ taken: true });
   }),
 );
 
 describe('a quota whose engine takes 1.2 s to count', () => {
   const slow = (work: (shared: Coordinator, env: EngineEnv) => Promise<void>): Promise<void> =>
     simulated((shared, env, { meters }) => {
-      const spendWithin = meters.spendWithin!.bind(meters);
-      meters.spendWithin = (...asked) =>
-        spendWithin(...asked).then((spent) => pause(env, spent.waitMs === 0 ? 1200 : 0).then(() => spent));
+      const consumeWithin = meters.consumeWithin!.bind(meters);
+      meters.consumeWithin = (...asked) =>
+        consumeWithin(...asked).then((spent) => pause(env, spent.waitMs === 0 ? 1200 : 0).then(() => spent));
       return work(shared, env);
     });
 
   test('counts a call once when its window is a day', () =>
     slow(async (shared) => {
       const limit = shared.limit('x', { max: 100, windowMs: 86_400_000 });
-      expect([await limit.tryTake({ amount: 60 }), await limit.left()]).toMatchObject([{ taken: true }, 40]);
+      expect([await limit.tryAcquire({ amount: 60 }), await limit.remaining()]).toMatchObject([{ taken: true }, 40]);
     }));
 
   test('lets each customer pass, from the second on', () =>
     slow(async (shared) => {
       const taken: boolean[] = [];
-      for (const name of 'abcd') taken.push((await shared.limit(name, { max: 1, windowMs: 60_000 }).tryTake()).taken);
+      for (const name of 'abcd')
+        taken.push((await shared.limit(name, { max: 1, windowMs: 60_000 }).tryAcquire()).taken);
       expect(taken).toEqual([false, true, true, true]);
     }));
 
@@ -59,7 +60,7 @@ describe('a quota whose engine takes 1.2 s to count', () => {
     slow(async (shared, env) => {
       const limit = shared.limit('x', { max: 1, windowMs: 3000 });
       const times = [env.clock.monotonic()];
-      for (const _ of [1, 2, 3]) await limit.take().then(() => times.push(env.clock.monotonic()));
+      for (const _ of [1, 2, 3]) await limit.acquire().then(() => times.push(env.clock.monotonic()));
       for (const i of [1, 2, 3]) {
         expect(times[i]! - times[i - 1]!).toBeGreaterThanOrEqual(3000);
         expect(times[i]! - times[i - 1]!).toBeLessThan(9000);
@@ -69,14 +70,14 @@ describe('a quota whose engine takes 1.2 s to count', () => {
 
 test('a quota is not late for the statements before the one that counts', () =>
   simulated(async (shared, env, engine) => {
-    const meters: Meters = engine.meters;
-    const spendWithin = meters.spendWithin!.bind(meters);
-    meters.spendWithin = async (name, amount, quota, again) => {
+    const meters: RateLimitStore = engine.meters;
+    const consumeWithin = meters.consumeWithin!.bind(meters);
+    meters.consumeWithin = async (name, amount, quota, again) => {
       await pause(env, 1200);
       again?.();
-      return spendWithin(name, amount, quota);
+      return consumeWithin(name, amount, quota);
     };
-    expect(await shared.limit('x', { max: 1, windowMs: 60_000 }).tryTake()).toMatchObject({ taken: true });
+    expect(await shared.limit('x', { max: 1, windowMs: 60_000 }).tryAcquire()).toMatchObject({ taken: true });
   }));
 
 describe('a limit', () => {
@@ -84,22 +85,22 @@ describe('a limit', () => {
     simulated(async (shared, env, engine) => {
       const rule = { perSecond: 50, burst: 10 };
       const { name, guarantees, leases, records, logs, meters } = engine;
-      const spend: typeof meters.spend = async (...asked) => {
-        const spent = await meters.spend(...asked);
+      const consume: typeof meters.consume = async (...asked) => {
+        const spent = await meters.consume(...asked);
         await pause(env, 2);
         return spent;
       };
-      const busy = new Coordinator({ name, guarantees, leases, records, logs, meters: { spend } }, env).limit(
+      const busy = new Coordinator({ name, guarantees, leases, records, logs, meters: { consume } }, env).limit(
         'x',
         rule,
       );
       let isServed = false;
       const others = [1, 2, 3].map(async () => {
-        while (!isServed) await busy.take();
+        while (!isServed) await busy.acquire();
       });
       await pause(env, 310);
       const before = env.clock.monotonic();
-      await shared.limit('x', rule).take({ amount });
+      await shared.limit('x', rule).acquire({ amount });
       expect(env.clock.monotonic() - before).toBeLessThan(2 * amount * 20 + 60);
       isServed = true;
       await Promise.all(others);
@@ -112,13 +113,13 @@ describe('a limit', () => {
   ])('that was reset elsewhere serves who waits and who comes behind them, and counts both (%o)', (rule) =>
     simulated(async (shared, env, engine) => {
       const limit = shared.limit('x', rule);
-      await limit.take({ amount: 2 });
-      const waiting = limit.take();
+      await limit.acquire({ amount: 2 });
+      const waiting = limit.acquire();
       await pause(env, 5500);
       await new Coordinator(engine, env).limit('x', rule).reset();
-      await limit.take({ waitMaxMs: 2000 });
+      await limit.acquire({ waitMaxMs: 2000 });
       await waiting;
-      expect(await limit.left()).toBe(0);
+      expect(await limit.remaining()).toBe(0);
     }),
   );
 
@@ -130,7 +131,7 @@ describe('a limit', () => {
       const limit = shared.limit('x', { max: 1, windowMs: 10_500, onFailure: 'allow' });
       engine.meters.left = left;
       const since = env.clock.monotonic();
-      for (const _ of [1, 2]) await limit.take();
+      for (const _ of [1, 2]) await limit.acquire();
       expect(env.clock.monotonic() - since).toBeCloseTo(10_500, -1);
     }),
   );
@@ -141,7 +142,7 @@ describe('a limit', () => {
   ])('serves who waits by priority, and in turn among equals (%o)', (rule) =>
     simulated(async (shared, env) => {
       const limit = shared.limit('x', rule);
-      await limit.take();
+      await limit.acquire();
       const since = env.clock.monotonic();
       const order: string[] = [];
       const waiting = [
@@ -152,7 +153,7 @@ describe('a limit', () => {
       ] as const;
       const come = async ([name, priority]: (typeof waiting)[number], i: number): Promise<void> => {
         await pause(env, 10 * i);
-        await limit.take({ priority });
+        await limit.acquire({ priority });
         order.push(`${name} ${Math.round((env.clock.monotonic() - since) / 100)}`);
       };
       await Promise.all(waiting.map(come));
@@ -165,11 +166,11 @@ describe('a limit', () => {
     (options) =>
       simulated(async (shared, env) => {
         const limit = shared.limit('x', { max: 10, windowMs: 60_000 });
-        await limit.take({ amount: 5 });
+        await limit.acquire({ amount: 5 });
         const since = env.clock.monotonic();
-        const large = limit.take({ amount: 10 });
+        const large = limit.acquire({ amount: 10 });
         await pause(env, 100);
-        await limit.take({ ...options, priority: 1 });
+        await limit.acquire({ ...options, priority: 1 });
         expect(env.clock.monotonic() - since).toBeLessThan(200);
         await large;
         expect(env.clock.monotonic() - since).toBeLessThan(61_000);
@@ -180,25 +181,25 @@ describe('a limit', () => {
     'lets who gives up go at once, however silent the engine is, first or behind others (%o)',
     (options) =>
       simulated(async (shared, env, engine) => {
-        const spend = engine.meters.spend.bind(engine.meters);
+        const consume = engine.meters.consume.bind(engine.meters);
         const limit = shared.limit('x', { perSecond: 1, burst: 1 });
         const give = async (): Promise<number> => {
           const controller = new AbortController();
-          const taking = limit.take({ ...options, signal: controller.signal });
+          const taking = limit.acquire({ ...options, signal: controller.signal });
           const from = env.clock.monotonic();
           void pause(env, 300).then(() => controller.abort(new Error('enough')));
           await expect(taking).rejects.toThrow('enough');
           return env.clock.monotonic() - from;
         };
-        engine.meters.spend = () => new Promise(() => {});
+        engine.meters.consume = () => new Promise(() => {});
         expect(await give()).toBe(300);
-        engine.meters.spend = spend;
+        engine.meters.consume = consume;
         await pause(env, 10_000);
-        await limit.take();
+        await limit.acquire();
         // It was told to wait for a second, and nobody answers then.
-        const first = limit.take().catch(() => {});
+        const first = limit.acquire().catch(() => {});
         await pause(env, 900);
-        engine.meters.spend = () => new Promise(() => {});
+        engine.meters.consume = () => new Promise(() => {});
         expect(await give()).toBe(300);
         await first;
       }),
@@ -207,15 +208,15 @@ describe('a limit', () => {
   test('tells who may not wait so long at once, and who waits behind others when the time is up', () =>
     simulated(async (shared, env) => {
       const limit = shared.limit('x', { perSecond: 1, burst: 1 });
-      await limit.take();
+      await limit.acquire();
       const refusal = { code: 'rate-limited', retryable: true, outcome: 'not-applied' };
-      await expect(limit.take({ waitMaxMs: 500 })).rejects.toMatchObject({ ...refusal, retryAfterMs: 1000 });
+      await expect(limit.acquire({ waitMaxMs: 500 })).rejects.toMatchObject({ ...refusal, retryAfterMs: 1000 });
       const before = env.clock.monotonic();
-      const others = [limit.take(), limit.take()];
-      await expect(limit.take({ waitMaxMs: 1500 })).rejects.toMatchObject({ ...refusal, retryAfterMs: 500 });
+      const others = [limit.acquire(), limit.acquire()];
+      await expect(limit.acquire({ waitMaxMs: 1500 })).rejects.toMatchObject({ ...refusal, retryAfterMs: 500 });
       expect(env.clock.monotonic() - before).toBe(1500);
       await Promise.all(others);
-      await limit.take({ waitMaxMs: 1500 });
+      await limit.acquire({ waitMaxMs: 1500 });
       expect(env.clock.monotonic() - before).toBe(3000);
     }));
 
@@ -224,49 +225,49 @@ describe('a limit', () => {
     { max: 1, windowMs: 60_000 },
   ])('of %o says when to ask again also to who stands behind others, whoever made the limit', (options) =>
     simulated(async (shared, env) => {
-      await shared.limit('x', options).take();
-      const next = shared.limit('x', options).take();
+      await shared.limit('x', options).acquire();
+      const next = shared.limit('x', options).acquire();
       await pause(env, 1000);
       const refused = { code: 'rate-limited', retryAfterMs: 58_900 };
-      await expect(shared.limit('x', options).take({ waitMaxMs: 100 })).rejects.toMatchObject(refused);
+      await expect(shared.limit('x', options).acquire({ waitMaxMs: 100 })).rejects.toMatchObject(refused);
       await next;
     }),
   );
 
   test('whose engine is away lets nobody pass, or everybody, as it was told', () =>
     simulated(async (shared, env, engine) => {
-      engine.meters.spend = async () => {
+      engine.meters.consume = async () => {
         throw new EngineError('unavailable', 'away');
       };
       const options = { perSecond: 1 };
-      await expect(shared.limit('x', options).take()).rejects.toMatchObject({ code: 'unavailable' });
+      await expect(shared.limit('x', options).acquire()).rejects.toMatchObject({ code: 'unavailable' });
       const open = shared.limit('x', { ...options, onFailure: 'allow' });
-      expect(await open.tryTake()).toEqual({ taken: true, retryAfterMs: 0 });
-      await open.take();
-      engine.meters.spend = () => new Promise(() => {});
+      expect(await open.tryAcquire()).toEqual({ taken: true, retryAfterMs: 0 });
+      await open.acquire();
+      engine.meters.consume = () => new Promise(() => {});
       const before = env.clock.monotonic();
-      await shared.limit('x', { ...options, onFailure: 'allow', timeoutMs: 100 }).take();
+      await shared.limit('x', { ...options, onFailure: 'allow', timeoutMs: 100 }).acquire();
       expect(env.clock.monotonic() - before).toBe(100);
     }));
 
   test('that is reached is not asked for again before it can let anybody pass', () =>
     simulated(async (shared, env, engine) => {
       let asked = 0;
-      const spend = engine.meters.spend.bind(engine.meters);
-      engine.meters.spend = (...parameters) => {
+      const consume = engine.meters.consume.bind(engine.meters);
+      engine.meters.consume = (...parameters) => {
         asked += 1;
-        return spend(...parameters);
+        return consume(...parameters);
       };
       const limit = shared.limit('x', { perSecond: 1, burst: 5 });
-      await limit.take({ amount: 4 });
-      for (let i = 0; i < 100; i++) expect((await limit.tryTake({ amount: 3 })).taken).toBe(false);
+      await limit.acquire({ amount: 4 });
+      for (let i = 0; i < 100; i++) expect((await limit.tryAcquire({ amount: 3 })).taken).toBe(false);
       expect(asked).toBe(2);
       // There may be enough for who wants less.
-      expect((await limit.tryTake()).taken).toBe(true);
+      expect((await limit.tryAcquire()).taken).toBe(true);
       await pause(env, 2000);
-      expect(await limit.tryTake({ amount: 3 })).toEqual({ taken: false, retryAfterMs: 1000 });
+      expect(await limit.tryAcquire({ amount: 3 })).toEqual({ taken: false, retryAfterMs: 1000 });
       await pause(env, 1000);
-      expect((await limit.tryTake({ amount: 3 })).taken).toBe(true);
+      expect((await limit.tryAcquire({ amount: 3 })).taken).toBe(true);
     }));
 
   test.each([
@@ -276,44 +277,48 @@ describe('a limit', () => {
     simulated(async (shared, env, engine) => {
       const asked: number[] = [];
       const { meters } = engine;
-      for (const method of ['spend', 'spendWithin'] as const) {
-        const spend = meters[method]!.bind(meters) as (name: string, amount: number, limit: never) => Promise<Spent>;
+      for (const method of ['consume', 'consumeWithin'] as const) {
+        const consume = meters[method]!.bind(meters) as (
+          name: string,
+          amount: number,
+          limit: never,
+        ) => Promise<ConsumeResult>;
         meters[method] = (name: string, amount: number, limit: object) => {
           asked.push(amount);
-          return spend(name, amount, limit as never);
+          return consume(name, amount, limit as never);
         };
       }
       const limit = shared.limit('x', options);
-      const take = async (): Promise<boolean> => (await limit.tryTake()).taken;
-      expect(await Promise.all(Array.from({ length: 15 }, take))).toEqual(Array(15).fill(true));
+      const acquire = async (): Promise<boolean> => (await limit.tryAcquire()).taken;
+      expect(await Promise.all(Array.from({ length: 15 }, acquire))).toEqual(Array(15).fill(true));
       expect(asked).toEqual([15]);
       // Who comes alone, and who comes while it is under way.
-      const last = [take(), Promise.resolve().then(() => Promise.all(Array.from({ length: 9 }, take)))];
+      const last = [acquire(), Promise.resolve().then(() => Promise.all(Array.from({ length: 9 }, acquire)))];
       expect((await Promise.all(last)).flat()).toEqual([...Array(5).fill(true), ...Array(5).fill(false)]);
       expect(asked.length).toBeLessThan(10);
       await pause(env, 20_000);
       // No more than there can be at once.
       asked.length = 0;
-      expect((await Promise.all(Array.from({ length: 30 }, take))).filter(Boolean)).toHaveLength(20);
+      expect((await Promise.all(Array.from({ length: 30 }, acquire))).filter(Boolean)).toHaveLength(20);
       expect(Math.max(...asked)).toBe(20);
     }),
   );
 
   test('is used up by those who wait in one process, however far away the engine is', () =>
     simulated(async (shared, env, engine) => {
-      const spend = engine.meters.spend.bind(engine.meters);
+      const consume = engine.meters.consume.bind(engine.meters);
       let asked = 0;
-      engine.meters.spend = async (...parameters) => {
+      engine.meters.consume = async (...parameters) => {
         asked += 1;
         await pause(env, 1);
-        const spent = await spend(...parameters);
+        const spent = await consume(...parameters);
         await pause(env, 1);
         return spent;
       };
       const limit = shared.limit('x', { perSecond: 10_000, burst: 100 });
       const before = env.clock.monotonic();
       const calls: Promise<unknown>[] = [];
-      for (; calls.length < 2100; await pause(env, 1)) for (let i = 0; i < 15; i++) calls.push(limit.take());
+      for (; calls.length < 2100; await pause(env, 1)) for (let i = 0; i < 15; i++) calls.push(limit.acquire());
       await Promise.all(calls);
       // 2000 beyond the burst.
       const tookMs = env.clock.monotonic() - before;
@@ -324,25 +329,25 @@ describe('a limit', () => {
 
   test('answers all who wait for a silent engine when the first of them has waited long enough, and then asks again', () =>
     simulated(async (shared, env, engine) => {
-      const spend = engine.meters.spend.bind(engine.meters);
-      engine.meters.spend = () => new Promise(() => {});
+      const consume = engine.meters.consume.bind(engine.meters);
+      engine.meters.consume = () => new Promise(() => {});
       const limit = shared.limit('x', { perSecond: 1, timeoutMs: 100 });
       const before = env.clock.monotonic();
-      const first = limit.tryTake();
+      const first = limit.tryAcquire();
       first.catch(() => {});
       await pause(env, 50);
-      await expect(limit.tryTake()).rejects.toMatchObject({ code: 'timed-out' });
+      await expect(limit.tryAcquire()).rejects.toMatchObject({ code: 'timed-out' });
       await expect(first).rejects.toMatchObject({ code: 'timed-out' });
       expect(env.clock.monotonic() - before).toBe(100);
-      engine.meters.spend = spend;
-      expect((await limit.tryTake()).taken).toBe(true);
+      engine.meters.consume = consume;
+      expect((await limit.tryAcquire()).taken).toBe(true);
     }));
 
   test('that has changed holds from then on, and keeps what was spent', () =>
     simulated(async (shared) => {
-      await shared.limit('x', { perSecond: 1, burst: 10 }).take({ amount: 10 });
+      await shared.limit('x', { perSecond: 1, burst: 10 }).acquire({ amount: 10 });
       const faster = shared.limit('x', { perSecond: 100, burst: 10 });
-      expect(await faster.tryTake()).toEqual({ taken: false, retryAfterMs: 10 });
+      expect(await faster.tryAcquire()).toEqual({ taken: false, retryAfterMs: 10 });
     }));
 
   test.each([

@@ -1,7 +1,7 @@
 import { checkAbove, checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { Operation } from '../operations/operation.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import type { Wish } from './callers.ts';
 import { LimitLine } from './limit-line.ts';
@@ -9,10 +9,10 @@ import type { Limits } from './limits.ts';
 import { Meter } from './meter.ts';
 
 const WAIT: Names<WaitOptions> = { amount: true, signal: true, priority: true, waitMaxMs: true };
-const SPEND: Names<SpendOptions> = { amount: true };
+const SPEND: Names<ConsumeOptions> = { amount: true };
 
 /** Either a smooth rate, by `perSecond`, or a strict quota, by `max` and `windowMs`. All instances must say the same. */
-export interface LimitOptions {
+export interface RateLimiterOptions {
   /** On average, over any length of time. */
   readonly perSecond?: number | undefined;
   /** How many may come at once after a pause, besides the rate. Default: as many as in a second. */
@@ -26,12 +26,12 @@ export interface LimitOptions {
   readonly onFailure?: 'reject' | 'allow' | undefined;
 }
 
-export interface SpendOptions {
+export interface ConsumeOptions {
   /** What it costs: tokens, bytes, places. Default 1. */
   readonly amount?: number | undefined;
 }
 
-export interface WaitOptions extends SpendOptions {
+export interface WaitOptions extends ConsumeOptions {
   /** Gives up waiting. What the engine was being asked for goes to the next in this process, or is lost. With `perSecond`, who was next may have spent its amount ahead; then, for as long as callers keep giving up, those with a signal spend nothing ahead, and cheaper calls of other processes may overtake them. */
   readonly signal?: AbortSignal | undefined;
   /** Who has more goes before others who wait in this process; with `perSecond`, the first of them stays first when it waits for another amount. Default 0. */
@@ -40,7 +40,7 @@ export interface WaitOptions extends SpendOptions {
   readonly waitMaxMs?: number | undefined;
 }
 
-export interface Verdict {
+export interface RateLimitResult {
   readonly taken: boolean;
   /** 0 when it was taken. */
   readonly retryAfterMs: number;
@@ -49,7 +49,7 @@ export interface Verdict {
 const TAKE = new Operation('limit.take');
 
 /** What all instances together may do in a time. */
-export class Limit {
+export class RateLimiter {
   readonly name: string;
   readonly #engine: string;
   readonly #limits: Limits<LimitLine>;
@@ -59,7 +59,13 @@ export class Limit {
   /** Kept while it is empty: it knows what was refused. */
   #lastLine: LimitLine;
 
-  constructor(engine: Engine<never>, env: EngineEnv, limits: Limits<LimitLine>, name: string, options: LimitOptions) {
+  constructor(
+    engine: Backend<never>,
+    env: EngineEnv,
+    limits: Limits<LimitLine>,
+    name: string,
+    options: RateLimiterOptions,
+  ) {
     const { timeoutMs = 5000, onFailure = 'reject' } = options ?? {};
     this.#timeoutMs = checkAbove('timeoutMs', timeoutMs, 0);
     if (onFailure !== 'reject' && onFailure !== 'allow')
@@ -72,29 +78,41 @@ export class Limit {
     this.#lastLine = new LimitLine(env, limits, this.#meter);
   }
 
-  /** Takes it if it is there, and never waits: so a loop on it needs a pause, or `take`. Rejects only when the engine cannot be asked. */
-  tryTake(options: SpendOptions = {}): Promise<Verdict> {
-    return TAKE.isObserved ? this.#observed(options, false, () => this.#tryTake(options)) : this.#tryTake(options);
+  /** Takes it if it is there, and never waits: so a loop on it needs a pause, or `acquire`. Rejects only when the engine cannot be asked. */
+  tryAcquire(options: ConsumeOptions = {}): Promise<RateLimitResult> {
+    return TAKE.isObserved
+      ? this.#observed(options, false, () => this.#tryAcquire(options))
+      : this.#tryAcquire(options);
   }
 
-  async #tryTake(options: SpendOptions): Promise<Verdict> {
-    checkKnown('limit.tryTake', options, SPEND);
+  /** @deprecated Use {@link RateLimiter.tryAcquire}. */
+  tryTake(options?: ConsumeOptions): Promise<RateLimitResult> {
+    return this.tryAcquire(options);
+  }
+
+  async #tryAcquire(options: ConsumeOptions): Promise<RateLimitResult> {
+    checkKnown('limit.tryAcquire', options, SPEND);
     const [amount, timeoutMs] = [this.#checked(options.amount ?? 1), this.#timeoutMs];
     const waitMs = await this.#ask({ amount, priority: 0, waits: false, waitMaxMs: 0, signal: undefined, timeoutMs });
     return { taken: waitMs === 0, retryAfterMs: Math.ceil(waitMs) };
   }
 
   /** Waits until it is there: in turn, by priority within this process. With `perSecond`, nobody who needs much is overtaken for ever by those who need little. */
-  take(options: WaitOptions = {}): Promise<void> {
-    return TAKE.isObserved ? this.#observed(options, true, () => this.#take(options)) : this.#take(options);
+  acquire(options: WaitOptions = {}): Promise<void> {
+    return TAKE.isObserved ? this.#observed(options, true, () => this.#acquire(options)) : this.#acquire(options);
   }
 
-  #observed<T>({ amount = 1 }: SpendOptions, waits: boolean, work: () => Promise<T>): Promise<T> {
+  /** @deprecated Use {@link RateLimiter.acquire}. */
+  take(options?: WaitOptions): Promise<void> {
+    return this.acquire(options);
+  }
+
+  #observed<T>({ amount = 1 }: ConsumeOptions, waits: boolean, work: () => Promise<T>): Promise<T> {
     return TAKE.trace({ engine: this.#engine, name: this.name, amount, waits }, work);
   }
 
-  async #take(options: WaitOptions): Promise<void> {
-    checkKnown('limit.take', options, WAIT);
+  async #acquire(options: WaitOptions): Promise<void> {
+    checkKnown('limit.acquire', options, WAIT);
     const { signal, priority = 0, waitMaxMs = Number.POSITIVE_INFINITY } = options;
     const amount = this.#checked(options.amount ?? 1);
     if (typeof priority !== 'number' || Number.isNaN(priority))
@@ -113,13 +131,18 @@ export class Limit {
   /** Runs `fn` when it is its turn, and gives what that gives. */
   async run<T>(fn: () => T | Promise<T>, options: WaitOptions = {}): Promise<T> {
     checkFunction('fn', fn);
-    await this.take(options);
+    await this.acquire(options);
     return fn();
   }
 
   /** How many could be taken now, by anybody. Takes none. */
-  async left(): Promise<number> {
+  async remaining(): Promise<number> {
     return Math.max(0, Math.floor(await this.#meter.left(this.#timeoutMs)));
+  }
+
+  /** @deprecated Use {@link RateLimiter.remaining}. */
+  left(): Promise<number> {
+    return this.remaining();
   }
 
   /** As if nobody had taken any, for all instances within a second, and within two for those who wait already: later in a process that waits at hundreds of limits. */
@@ -156,7 +179,7 @@ export class Limit {
 
 export function checkLimit(limit: unknown): void {
   // By its shape: it may be of another copy of this package.
-  const { take, left } = Object(limit) as Partial<Limit>;
-  if (typeof take !== 'function' || typeof left !== 'function')
+  const { acquire, remaining } = Object(limit) as Partial<RateLimiter>;
+  if (typeof acquire !== 'function' || typeof remaining !== 'function')
     throw invalid(`limit must be what shared.limit() gives, not ${shown(limit)}`);
 }

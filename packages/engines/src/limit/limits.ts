@@ -7,7 +7,7 @@ const LOST_COUNTS_MAX = 1000;
 
 export type Closing = Pick<Lines, 'closing' | 'refuse'>;
 
-/** What the limits of one coordinator know together. Not in a `Limit`, of which a program may make one for each call or customer. */
+/** What the limits of one coordinator know together. Not in a `RateLimiter`, of which a program may make one for each call or customer. */
 export class Limits<Line extends { close(reason: unknown): void }> {
   readonly end: Closing;
   readonly questions: Questions;

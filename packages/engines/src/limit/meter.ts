@@ -1,14 +1,14 @@
 /** One limit in its engine: a smooth rate or a strict quota, and the questions about it. */
 import { checkAbove, withinReach } from '../arguments.ts';
 import { asUnknown, EngineError, invalid, shown } from '../engine-error.ts';
-import type { Engine, MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import type { Backend, ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../ports.ts';
 import { type EngineEnv, limited, rest } from '../world.ts';
 import type { Limits } from './limits.ts';
 import { KNOWN_MAX_MS } from './refusals.ts';
 
-export type MeterOptions = { readonly [Name in keyof (MeterLimit & Quota)]?: number | undefined };
+export type MeterOptions = { readonly [Name in keyof (TokenBucket & Quota)]?: number | undefined };
 
-export interface Answer extends Spent {
+export interface Answer extends ConsumeResult {
   readonly askedAt: number;
 }
 
@@ -33,11 +33,11 @@ export class Meter {
   readonly perSecond: number | undefined;
   readonly #engine: string;
   readonly #env: EngineEnv;
-  readonly #meters: Meters;
-  readonly #rule: MeterLimit | Quota;
+  readonly #meters: RateLimitStore;
+  readonly #rule: TokenBucket | Quota;
   readonly #pace: Common;
 
-  constructor(engine: Engine<never>, env: EngineEnv, pace: Common, name: string, options: MeterOptions) {
+  constructor(engine: Backend<never>, env: EngineEnv, pace: Common, name: string, options: MeterOptions) {
     const rule = ruleOf(engine, options);
     this.name = name;
     this.most = 'max' in rule ? rule.max : rule.burst;
@@ -65,12 +65,12 @@ export class Meter {
     return this.#pace.questions.ask(`asking for ${this.name}`, timeoutMs, question);
   }
 
-  /** `ahead`: see `Meters`. */
-  async spend(amount: number, ahead: boolean, timeoutMs: number): Promise<Answer> {
+  /** `ahead`: see `RateLimitStore`. */
+  async consume(amount: number, ahead: boolean, timeoutMs: number): Promise<Answer> {
     const rule = this.#rule;
     if ('max' in rule) return this.#count(amount, rule, timeoutMs);
     const askedAt = this.#env.clock.monotonic();
-    return { askedAt, ...(await this.#ask(timeoutMs, () => this.#meters.spend(this.name, amount, rule, ahead))) };
+    return { askedAt, ...(await this.#ask(timeoutMs, () => this.#meters.consume(this.name, amount, rule, ahead))) };
   }
 
   async left(timeoutMs: number): Promise<number> {
@@ -109,7 +109,7 @@ export class Meter {
       };
       const { waitMs } = await this.#ask(timeoutMs, () => {
         again();
-        return this.#meters.spendWithin!(this.name, amount, quota, again);
+        return this.#meters.consumeWithin!(this.name, amount, quota, again);
       }).catch((error: unknown) => {
         if (!isAgain || !(error instanceof EngineError)) throw error;
         // The first count stands.
@@ -128,7 +128,7 @@ export class Meter {
   }
 }
 
-function ruleOf(engine: Engine<never>, options: MeterOptions): MeterLimit | Quota {
+function ruleOf(engine: Backend<never>, options: MeterOptions): TokenBucket | Quota {
   const { meters } = engine;
   const { perSecond, burst, max, windowMs } = options ?? {};
   if ((perSecond === undefined) === (max === undefined) || (max === undefined) !== (windowMs === undefined))
@@ -141,7 +141,7 @@ function ruleOf(engine: Engine<never>, options: MeterOptions): MeterLimit | Quot
   if (burst !== undefined) throw invalid('burst belongs to perSecond: with max, all may come at once');
   if (!Number.isInteger(max) || max! < 1 || max! > MAX)
     throw invalid(`max must be a whole number from 1 to ${MAX}, not ${shown(max)}: for more, give perSecond`);
-  if (meters.spendWithin === undefined) throw unsupported(`${engine.name} has no quotas, only limits with perSecond`);
+  if (meters.consumeWithin === undefined) throw unsupported(`${engine.name} has no quotas, only limits with perSecond`);
   return { max: max!, windowMs: withinReach(checkAbove('windowMs', windowMs!, 0)) };
 }
 

@@ -1,14 +1,14 @@
 /** Drives a `LeaseSemaphore` over locks, one for each permit. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { Lines } from '../lock/line.ts';
 import type { Lock, Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { EngineEnv } from '../world.ts';
 
 interface Caller<Tx> {
-  resolve(held: Held<Tx> | undefined): void;
+  resolve(held: LockHandle<Tx> | undefined): void;
   reject(error: unknown): void;
 }
 
@@ -30,13 +30,13 @@ export async function takePermit<Tx>(
   key: string,
   locks: readonly Lock<Tx>[],
   wish: Wish,
-): Promise<Held<Tx> | undefined> {
+): Promise<LockHandle<Tx> | undefined> {
   const all = wanted.get(lines) ?? new Map<string, unknown>();
   const permits = (all.get(key) as Permits<Tx> | undefined) ?? new Permits(env, locks);
   wanted.set(lines, all.set(key, permits));
   permits.callers += 1;
   try {
-    return await permits.take(wish);
+    return await permits.acquire(wish);
   } finally {
     permits.callers -= 1;
     if (permits.callers === 0) {
@@ -62,7 +62,7 @@ class Permits<Tx> {
   }
 
   /** Undefined when all are taken and it does not wait. */
-  async take({ first, waits, signal }: Wish): Promise<Held<Tx> | undefined> {
+  async acquire({ first, waits, signal }: Wish): Promise<LockHandle<Tx> | undefined> {
     signal?.throwIfAborted();
     const abort = { handleEvent: (): void => {} };
     try {
@@ -81,16 +81,16 @@ class Permits<Tx> {
   }
 
   /** `held`, `error`: what came with an answer. */
-  #step(input: LeaseSemaphoreInput<Caller<Tx>>, held?: Held<Tx>, error?: unknown): void {
+  #step(input: LeaseSemaphoreInput<Caller<Tx>>, held?: LockHandle<Tx>, error?: unknown): void {
     const out: LeaseSemaphoreEffect<Caller<Tx>>[] = [];
     this.#kernel.step(input, out);
     for (const effect of out) this.#carryOut(effect, held, error);
   }
 
-  #carryOut(effect: LeaseSemaphoreEffect<Caller<Tx>>, held: Held<Tx> | undefined, error: unknown): void {
+  #carryOut(effect: LeaseSemaphoreEffect<Caller<Tx>>, held: LockHandle<Tx> | undefined, error: unknown): void {
     switch (effect.kind) {
       case 'ask':
-        return this.#ask(effect.id, this.#locks[effect.permit]!, effect.waits ? 'take' : 'tryTake');
+        return this.#ask(effect.id, this.#locks[effect.permit]!, effect.waits ? 'acquire' : 'tryAcquire');
       case 'withdraw':
         return this.#withdrawals.get(effect.id)?.abort();
       case 'admit':
@@ -110,16 +110,16 @@ class Permits<Tx> {
     this.again = timers.at(Instant.add(clock.monotonic(), AGAIN_MS), () => this.#step({ kind: 'again' }));
   }
 
-  #ask(id: number, lock: Lock<Tx>, how: 'take' | 'tryTake'): void {
+  #ask(id: number, lock: Lock<Tx>, how: 'acquire' | 'tryAcquire'): void {
     const withdrawal = new AbortController();
     this.#withdrawals.set(id, withdrawal);
-    const answered = (kind: 'granted' | 'refused' | 'failed', held?: Held<Tx>, error?: unknown): void => {
+    const answered = (kind: 'granted' | 'refused' | 'failed', held?: LockHandle<Tx>, error?: unknown): void => {
       this.#withdrawals.delete(id);
-      if (kind === 'failed' && how === 'take' && !withdrawal.signal.aborted) this.#planAgain();
+      if (kind === 'failed' && how === 'acquire' && !withdrawal.signal.aborted) this.#planAgain();
       this.#step({ kind, id }, held, error);
     };
     // The line asks for all who wait, also when the code that set it going runs within that permit.
-    outsideAll<Promise<Held<Tx> | undefined>>(() => lock[how]({ signal: withdrawal.signal })).then(
+    outsideAll<Promise<LockHandle<Tx> | undefined>>(() => lock[how]({ signal: withdrawal.signal })).then(
       (held) => answered(held === undefined ? 'refused' : 'granted', held),
       (error: unknown) => answered('failed', undefined, error),
     );

@@ -1,13 +1,13 @@
 import type { Env } from '@quorate/env';
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import type { MemoryEngine } from '../memory/index.ts';
+import type { MemoryBackend } from '../memory/index.ts';
 import { metered } from '../pool.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
 /** A pool that answers a hundred a second, from `freeAt` on, and sends all that it is given. */
-function pooled(env: Env, engine: MemoryEngine) {
+function pooled(env: Env, engine: MemoryBackend) {
   const pool = {
     freeAt: 0,
     eachMs: 10,
@@ -18,8 +18,8 @@ function pooled(env: Env, engine: MemoryEngine) {
     onAnswer() {},
     ...metered({}, async () => {}).pool,
   };
-  const spend = engine.meters.spendWithin!.bind(engine.meters);
-  Object.assign(engine.meters, { pool }).spendWithin = async (...all) => {
+  const consume = engine.meters.consumeWithin!.bind(engine.meters);
+  Object.assign(engine.meters, { pool }).consumeWithin = async (...all) => {
     pool.sent += 1;
     for (let i = 0; i < pool.statements; i++) {
       const now = env.clock.monotonic();
@@ -28,7 +28,7 @@ function pooled(env: Env, engine: MemoryEngine) {
       await pause(env, pool.freeAt - now + pool.wayMs);
       pool.onAnswer();
     }
-    return spend(...all);
+    return consume(...all);
   };
   const tenants = Array.from({ length: 20 }, () => new Coordinator(engine, env));
   let names = 0;
@@ -40,7 +40,7 @@ function pooled(env: Env, engine: MemoryEngine) {
         max: 1,
         windowMs: 3_600_000,
         timeoutMs,
-      }).tryTake();
+      }).tryAcquire();
       ends.push(
         trying.then(
           ({ taken }) => (taken ? 'taken' : 'refused'),
@@ -149,11 +149,11 @@ test('a quick pool is given no more of a batch than a slow one could bear', () =
 
 test('limits may have half of a queue that is long with other work', () => {
   const clients = [{ waitingCount: 1000 }, { pool: { _connectionQueue: { length: 1000 } } }, { waitingCount: 150 }];
-  expect(clients.map((client) => metered(client, async () => {}).pool.questionsMax!())).toEqual([500, 500, 160]);
+  expect(clients.map((client) => metered(client, async () => {}).pool.maxInFlight!())).toEqual([500, 500, 160]);
 });
 
 test('prepared statements may fill the pipelines of postgres.js', () => {
   const most = (prepares: boolean): number =>
-    metered({ options: { max: 4, max_pipeline: 100 } }, async () => {}, prepares).pool.questionsMax!();
+    metered({ options: { max: 4, max_pipeline: 100 } }, async () => {}, prepares).pool.maxInFlight!();
   expect([most(true), most(false)]).toEqual([400, 64]);
 });

@@ -4,7 +4,7 @@
  */
 import { Instant } from '@quorate/patterns/base';
 import { EngineError } from '../engine-error.ts';
-import type { PoolUse } from '../ports.ts';
+import type { PoolLimits } from '../ports.ts';
 import { type EngineEnv, limited, stallSince } from '../world.ts';
 import { Capacity } from './capacity.ts';
 
@@ -13,7 +13,7 @@ const ADMITTED_BY_ANSWER = 3;
 /** So long at least an unanswered question counts as under way: the pool still has it. Not for ever, since it may be on the one connection that is silent. */
 const UNDER_WAY_MS = 5000;
 
-const ofPools = new WeakMap<PoolUse, Questions>();
+const ofPools = new WeakMap<PoolLimits, Questions>();
 
 interface Waiter {
   readonly place: number;
@@ -23,7 +23,7 @@ interface Waiter {
 
 export class Questions {
   readonly #env: EngineEnv;
-  readonly #pool: PoolUse | undefined;
+  readonly #pool: PoolLimits | undefined;
   readonly #capacity = new Capacity();
   /** By their places, which grow from the oldest to the newest. */
   readonly #waiting = new Map<number, Waiter>();
@@ -32,13 +32,13 @@ export class Questions {
   /** Somebody who had to wait has lately got no answer. */
   #overloadedUntil = Number.NEGATIVE_INFINITY;
 
-  private constructor(env: EngineEnv, pool: PoolUse | undefined) {
+  private constructor(env: EngineEnv, pool: PoolLimits | undefined) {
     this.#env = env;
     this.#pool = pool;
   }
 
   /** The same for all engines on one pool. Without one, nothing waits. */
-  static to(env: EngineEnv, pool: PoolUse | undefined): Questions {
+  static to(env: EngineEnv, pool: PoolLimits | undefined): Questions {
     const known = pool && ofPools.get(pool);
     if (known !== undefined && known.#env === env) return known;
     const questions = new Questions(env, pool);
@@ -51,7 +51,7 @@ export class Questions {
     if (this.#pool === undefined) return limited(this.#env, timeoutMs, what, question);
     const send = (): Promise<T> => this.#send(what, timeoutMs, question);
     this.#pool.onAnswer = this.#answered;
-    if (this.#underWay >= this.#pool.questionsMin) return this.#askInTurn(what, timeoutMs, send);
+    if (this.#underWay >= this.#pool.minInFlight) return this.#askInTurn(what, timeoutMs, send);
     this.#underWay += 1;
     return timeoutMs < UNDER_WAY_MS ? limited(this.#env, timeoutMs, what, send) : send();
   }
@@ -109,8 +109,8 @@ export class Questions {
   }
 
   #hasRoom(): boolean {
-    if (this.#underWay < this.#pool!.questionsMin) return true;
-    const most = this.#pool!.questionsMax?.() ?? Number.POSITIVE_INFINITY;
+    if (this.#underWay < this.#pool!.minInFlight) return true;
+    const most = this.#pool!.maxInFlight?.() ?? Number.POSITIVE_INFINITY;
     return this.#underWay < Math.min(most, this.#capacity.at(this.#env.clock.monotonic()));
   }
 }

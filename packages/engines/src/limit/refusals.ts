@@ -1,5 +1,5 @@
 /** What was not enough for as much is hardly enough a moment later. So a crowd that is refused costs the engine next to nothing. */
-import type { Spent } from '../ports.ts';
+import type { ConsumeResult } from '../ports.ts';
 
 /** Somebody may have reset the limit. */
 export const KNOWN_MAX_MS = 1000;
@@ -34,7 +34,7 @@ export class Refusals {
   }
 
   /** Undefined when the engine has to be asked. `isSum`: nobody is told the time. */
-  known(amount: number, now: number, isSum: boolean): Spent | undefined {
+  known(amount: number, now: number, isSum: boolean): ConsumeResult | undefined {
     if (this.#all.length === 0) return undefined;
     this.#all = this.#all.filter(({ isKnownUntil }) => now < isKnownUntil);
     const smaller = this.#all.filter((each) => each.amount <= amount);

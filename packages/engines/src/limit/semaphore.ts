@@ -1,9 +1,9 @@
 import { checkFunction, checkKnown, type Names } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { inTurn } from '../lock/in-turn.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
-import { type LockTakeOptions, patiently, type TakeOptions } from '../lock/patience.ts';
+import { type AcquireOptions, type LockAcquireOptions, patiently } from '../lock/patience.ts';
 import { heldAround, runAndRelease } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import { takePermit } from './permits.ts';
@@ -13,8 +13,8 @@ export interface SemaphoreOptions extends LockOptions {
   readonly size: number;
 }
 
-const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
-const TRY: Names<TakeOptions> = { signal: true };
+const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+const TRY: Names<AcquireOptions> = { signal: true };
 
 const OPERATION = new Operation('lock.take');
 
@@ -48,27 +48,37 @@ export class Semaphore<Tx = never> {
   }
 
   /** Undefined when all permits are taken, or wanted by others of this process. */
-  async tryTake(options: TakeOptions = {}): Promise<Held<Tx> | undefined> {
-    checkKnown('semaphore.tryTake', options, TRY);
-    const held = await this.#take(false, options.signal);
+  async tryAcquire(options: AcquireOptions = {}): Promise<LockHandle<Tx> | undefined> {
+    checkKnown('semaphore.tryAcquire', options, TRY);
+    const held = await this.#acquire(false, options.signal);
     if (held === undefined) await this.#place.lines.brake();
     return held;
   }
 
+  /** @deprecated Use {@link Semaphore.tryAcquire}. */
+  tryTake(options?: AcquireOptions): Promise<LockHandle<Tx> | undefined> {
+    return this.tryAcquire(options);
+  }
+
   /** Waits for a permit. */
-  async take(options: LockTakeOptions = {}): Promise<Held<Tx>> {
-    checkKnown('semaphore.take', options, TAKE);
+  async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
+    checkKnown('semaphore.acquire', options, TAKE);
     const { holdings } = this.#place;
     const isOurs = (): boolean => holdings.named(this.names).length >= this.size;
     this.#refuseWithinAll();
     const wanted = { name: `a permit of ${this.name}`, locks: this.names, isOurs };
-    return (await patiently(this.#place, options, wanted, (signal) => this.#take(true, signal)))!;
+    return (await patiently(this.#place, options, wanted, (signal) => this.#acquire(true, signal)))!;
+  }
+
+  /** @deprecated Use {@link Semaphore.acquire}. */
+  take(options?: LockAcquireOptions): Promise<LockHandle<Tx>> {
+    return this.acquire(options);
   }
 
   /** Runs `fn` while it has a permit, and gives what that gives. */
-  async run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options: LockTakeOptions = {}): Promise<T> {
+  async run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
-    return runAndRelease(this.#place.lines, await this.take(options), inTurn(this.#place, fn, options));
+    return runAndRelease(this.#place.lines, await this.acquire(options), inTurn(this.#place, fn, options));
   }
 
   /** Of the locks that are its permits. @internal */
@@ -78,11 +88,11 @@ export class Semaphore<Tx = never> {
 
   /** Resolves when each permit has been free once. @internal */
   async untilFree(signal: AbortSignal): Promise<void> {
-    const free = async (lock: Lock<Tx>): Promise<void> => (await lock.take({ signal }))[Symbol.asyncDispose]();
+    const free = async (lock: Lock<Tx>): Promise<void> => (await lock.acquire({ signal }))[Symbol.asyncDispose]();
     await this.#observed(true, () => Promise.all(this.#locks.map(free)));
   }
 
-  #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
+  #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     const first = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
     return this.#observed(waits, () => takePermit(this.#place, this.#key, this.#locks, { first, waits, signal }));
   }

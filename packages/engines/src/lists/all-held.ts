@@ -1,7 +1,7 @@
-import type { HeldLease, Leases } from '../ports.ts';
+import type { HeldLease, LeaseStore } from '../ports.ts';
 
 /** What `held` gives, put together from its parts. */
-export async function allHeld(leases: Leases, prefix: string): Promise<readonly HeldLease[]> {
+export async function allHeld(leases: LeaseStore, prefix: string): Promise<readonly HeldLease[]> {
   const byName = new Map<string, HeldLease>();
   let from: string | undefined;
   do {

@@ -49,7 +49,7 @@ describe('who looks at an engine from outside', () => {
     simulated(async (shared, env) => {
       await shared.cache('rates', () => 1, { freshMs: 60_000 }).get('EUR');
       const since = new Date(env.clock.wall());
-      const { token } = await shared.lock('door', { ttlMs: 3000 }).take();
+      const { token } = await shared.lock('door', { ttlMs: 3000 }).acquire();
       expect(await shared.locks()).toEqual([{ name: 'door', token, since, leftMs: 3000 }]);
       await shared.close({ timeoutMs: 1 });
       expect(await shared.locks()).toEqual([]);

@@ -1,6 +1,6 @@
 import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import { allHeld } from './all-held.ts';
 
@@ -20,7 +20,7 @@ export interface HeldLock {
 
 export async function heldLocks(
   env: EngineEnv,
-  { name, leases }: Engine<never>,
+  { name, leases }: Backend<never>,
   prefix: string,
   timeoutMs?: number,
 ): Promise<readonly HeldLock[]> {

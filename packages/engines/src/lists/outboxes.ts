@@ -1,6 +1,6 @@
 import { EngineError } from '../engine-error.ts';
 import type { OutboxEngine, OutboxStatus } from '../outbox/outbox-store.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import { type EngineEnv, limited } from '../world.ts';
 
 /** All messages may have to be counted. */
@@ -8,7 +8,7 @@ const ANSWER_MS = 30_000;
 
 export async function listOutboxes(
   env: EngineEnv,
-  engine: Engine<never>,
+  engine: Backend<never>,
   timeoutMs: number = ANSWER_MS,
 ): Promise<readonly OutboxStatus[]> {
   const { outboxes } = engine as OutboxEngine<never>;

@@ -1,6 +1,6 @@
 import type { SagaRecord } from '@quorate/patterns/transactions';
 import { inTime } from '../in-time.ts';
-import type { Engine, Records } from '../ports.ts';
+import type { Backend, RecordStore } from '../ports.ts';
 import { type Begun, readJournal } from '../saga/journal.ts';
 import type { EngineEnv } from '../world.ts';
 import { readEach } from './read-each.ts';
@@ -28,7 +28,7 @@ type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
 
 export async function listSagas(
   env: EngineEnv,
-  engine: Engine<never>,
+  engine: Backend<never>,
   only?: string,
   timeoutMs?: number,
 ): Promise<readonly SagaStatus[]> {
@@ -51,13 +51,13 @@ export async function listSagas(
   });
 }
 
-async function keysIn(records: Records, prefix: string): Promise<readonly string[]> {
+async function keysIn(records: RecordStore, prefix: string): Promise<readonly string[]> {
   const keys = await records.keys?.(prefix);
   return keys?.filter((key) => OPEN.test(key)).sort() ?? (await records.list(prefix)).map(({ key }) => key);
 }
 
 /** Undefined where only a list of all that have ended would tell. Names have no slash, and `0` is the sign after it. */
-async function namesIn(records: Records): Promise<string[] | undefined> {
+async function namesIn(records: RecordStore): Promise<string[] | undefined> {
   if (records.firstKey === undefined) return undefined;
   const names: string[] = [];
   for (let from = 'saga/'; ; from = `saga/${names.at(-1)}0`) {

@@ -3,7 +3,7 @@
  * out, be sent all the same, and keep renewals and their own repetitions waiting. Unlike with a `Pace`, each bears a silence for its own time, and may leave.
  */
 import { Instant } from '@quorate/patterns/base';
-import type { Leases } from '../ports.ts';
+import type { LeaseStore } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 
 export interface Ticket {
@@ -19,7 +19,7 @@ export type Lane = (typeof LANES)[number];
 
 const PLACES_MIN = 4;
 
-const admissions = new WeakMap<Leases, Admission>();
+const admissions = new WeakMap<LeaseStore, Admission>();
 
 export class Admission {
   readonly #env: EngineEnv;
@@ -31,8 +31,8 @@ export class Admission {
   #taken = 0;
   #answeredAt = Number.NEGATIVE_INFINITY;
 
-  static to(leases: Leases, env: EngineEnv): Admission {
-    if (!admissions.has(leases)) admissions.set(leases, new Admission(env, leases.takesMax));
+  static to(leases: LeaseStore, env: EngineEnv): Admission {
+    if (!admissions.has(leases)) admissions.set(leases, new Admission(env, leases.maxConcurrentAcquires));
     return admissions.get(leases)!;
   }
 

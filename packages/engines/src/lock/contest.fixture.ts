@@ -5,7 +5,7 @@
 import { World } from '@quorate/sim/world';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { LossyLink } from '../memory/lossy-link.fixture.ts';
 import type { Fence } from '../ports.ts';
 import { pause } from '../world.ts';
@@ -35,9 +35,9 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
   const world = new World({ seed });
   const random = world.stream('troubles');
   const server = world.node('server');
-  let engine: MemoryEngine | undefined;
+  let engine: MemoryBackend | undefined;
   server.start((env) => {
-    engine = new MemoryEngine(env);
+    engine = new MemoryBackend(env);
   });
   await world.run({ forMs: 1 });
   const written: bigint[] = [];

@@ -3,8 +3,8 @@ import { checkFunction } from '../arguments.ts';
 import { quietWhenClosed } from '../closing.ts';
 import { EngineError } from '../engine-error.ts';
 import { type EngineEnv, wait } from '../world.ts';
-import type { Held } from './held.ts';
-import type { Lock, TakeOptions } from './lock.ts';
+import type { LockHandle } from './held.ts';
+import type { AcquireOptions, Lock } from './lock.ts';
 
 /** Between two candidacies, when the engine could not be reached. */
 const AGAIN_MS = 1000;
@@ -26,16 +26,16 @@ export class Election<Tx = never> {
    * however it did, this instance stands again. It goes on while the engine is away, and rejects with errors that will not pass. `signal` ends a candidacy, and asks
    * who is in office to stop.
    */
-  run<T>(lead: (term: Held<Tx>) => T | Promise<T>, options: TakeOptions = {}): Promise<T> {
+  run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     return quietWhenClosed(this.#run(lead, options));
   }
 
-  async #run<T>(lead: (term: Held<Tx>) => T | Promise<T>, options: TakeOptions): Promise<T> {
+  async #run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions): Promise<T> {
     checkFunction('lead', lead);
     const { signal } = options;
     for (;;) {
       let end: 'never elected' | 'in office' | 'lost' = 'never elected';
-      const serve = async (term: Held<Tx>): Promise<T> => {
+      const serve = async (term: LockHandle<Tx>): Promise<T> => {
         // Aborted since the lock was won: a listener would hear nothing.
         signal?.throwIfAborted();
         const stop = { handleEvent: () => term.interrupt(signal?.reason) };

@@ -1,16 +1,16 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
-import type { Engine, Fence } from '../ports.ts';
+import type { Backend, Fence } from '../ports.ts';
 import { bindMethods } from './bound.ts';
 
 interface Parts<Tx> {
   readonly name: string;
   readonly token: bigint;
-  readonly engine: Engine<Tx>;
+  readonly engine: Backend<Tx>;
   /** It was entered by the token of another hold. */
   readonly isGuest?: boolean;
   /** The hold of this process whose lease it uses. */
-  readonly outer?: Held<Tx>;
+  readonly outer?: LockHandle<Tx>;
   end(): Promise<void>;
   /** In place of `end`: it was lost, and now its holder has stopped. */
   abandon?(): void;
@@ -23,7 +23,7 @@ interface Parts<Tx> {
  * A lock that somebody has. It can be lost at any moment, and the holder may learn of it late, after a pause: `signal` stops work soon, but only `guard`,
  * `fence` or a resource that compares `token` makes it safe.
  */
-export class Held<Tx = never> implements AsyncDisposable, Fence {
+export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   readonly name: string;
   /** Larger than that of everybody who had the lock before. */
   readonly token: bigint;
@@ -122,16 +122,23 @@ export class Held<Tx = never> implements AsyncDisposable, Fence {
   }
 
   /** The one that has the lease. @internal */
-  get outermost(): Held<Tx> {
+  get outermost(): LockHandle<Tx> {
     return this.#parts.outer?.outermost ?? this;
   }
 
   /** Another hold of the same lease, which is asked to stop with this one. @internal */
-  inner(own: Pick<Parts<Tx>, 'isGuest' | 'end'>): Held<Tx> {
+  inner(own: Pick<Parts<Tx>, 'isGuest' | 'end'>): LockHandle<Tx> {
     const { name, token, signal } = this;
     const stop = { handleEvent: () => inner.interrupt(signal.reason) };
     const leave = (): void => offAbort(signal, stop);
-    const inner: Held<Tx> = new Held({ name, token, engine: this.#parts.engine, outer: this, leave, ...own });
+    const inner: LockHandle<Tx> = new LockHandle({
+      name,
+      token,
+      engine: this.#parts.engine,
+      outer: this,
+      leave,
+      ...own,
+    });
     if (signal.aborted) stop.handleEvent();
     else onAbort(signal, stop);
     return inner;

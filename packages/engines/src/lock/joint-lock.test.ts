@@ -1,7 +1,7 @@
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { type EngineEnv, pause } from '../world.ts';
 
 /** Two processes, whose engine is beside them. */
@@ -10,7 +10,7 @@ async function simulated(work: (shared: readonly Coordinator[], env: EngineEnv) 
   const node = world.node('a');
   node.start(() => {});
   const run = node.call(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     await work([new Coordinator(engine, env), new Coordinator(engine, env)], env);
   });
   await world.settle(run, 600_000);
@@ -39,37 +39,37 @@ describe('several names as one lock', () => {
   test('are not said to be those of another process when they go from hand to hand in this one', () =>
     simulated(async ([first]) => {
       const both = first!.lockAll(['ann', 'bob']);
-      const taking = both.take();
-      await expect(both.take({ waitMaxMs: 1000 })).rejects.toThrow('others of this process were before it');
+      const taking = both.acquire();
+      await expect(both.acquire({ waitMaxMs: 1000 })).rejects.toThrow('others of this process were before it');
       await (await taking).release();
     }));
 
   test('are none of them kept by who gives up waiting for one', () =>
     simulated(async ([first, second]) => {
-      const held = await second!.lock('bob').take();
+      const held = await second!.lock('bob').acquire();
       const both = first!.lockAll(['bob', 'ann']);
       const refusal = { code: 'timed-out', message: expect.stringContaining('somebody else has it') };
-      await expect(both.take({ waitMaxMs: 1000 })).rejects.toMatchObject(refusal);
+      await expect(both.acquire({ waitMaxMs: 1000 })).rejects.toMatchObject(refusal);
       expect(await second!.lock('ann').run(() => 'free')).toBe('free');
       await held.release();
-      await using joint = await both.take();
-      expect(await second!.lock('ann').tryTake()).toBeUndefined();
+      await using joint = await both.acquire();
+      expect(await second!.lock('ann').tryAcquire()).toBeUndefined();
       expect(joint.signal.aborted).toBe(false);
     }));
 
   test('tell their holder when one of them is lost, and are taken anew when that was before all were there', () =>
     simulated(async ([first, second], env) => {
-      const { leases } = first!.engine;
+      const { leases } = first!.backend;
       const lose = async (name: string): Promise<void> => {
         const { token } = (await leases.held!(name))[0]!;
         await leases.renew(name, token, 1);
       };
-      const bob = await second!.lock('bob').take();
-      const waiting = first!.lockAll(['ann', 'bob']).take();
+      const bob = await second!.lock('bob').acquire();
+      const waiting = first!.lockAll(['ann', 'bob']).acquire();
       await pause(env, 100);
       await lose('ann');
       await pause(env, 8000);
-      const ann = await second!.lock('ann').take();
+      const ann = await second!.lock('ann').acquire();
       await bob.release();
       await pause(env, 1000);
       await ann.release();
@@ -88,7 +88,7 @@ describe('several names as one lock', () => {
       const within = first!.lock('bob').run(async () => {
         other = second!.lockAll(['ann', 'bob']).run(() => 'done');
         await pause(env, 100);
-        return first!.lockAll(['ann', 'bob']).take({ waitMaxMs: 60_000 });
+        return first!.lockAll(['ann', 'bob']).acquire({ waitMaxMs: 60_000 });
       });
       await expect(within).rejects.toThrow('this code runs within the lock bob already');
       expect(await other).toBe('done');
@@ -97,7 +97,7 @@ describe('several names as one lock', () => {
   test('are refused within themselves, and when there are none', () =>
     simulated(async ([shared]) => {
       const both = shared!.lockAll(['ann', 'bob']);
-      const within = both.run(() => shared!.lock('bob').take());
+      const within = both.run(() => shared!.lock('bob').acquire());
       await expect(within).rejects.toThrow('this code runs within the lock bob already');
       expect(() => shared!.lockAll([])).toThrow('names must be a list of at least one, not an empty one');
       expect(() => shared!.lockAll('ann' as never)).toThrow("names must be a list of at least one, not 'ann'");

@@ -4,21 +4,21 @@ import { invalid, shown } from '../engine-error.ts';
 import { settled } from '../settled.ts';
 import { handedOut } from '../undone.ts';
 import { bindMethods } from './bound.ts';
-import type { Held } from './held.ts';
+import type { LockHandle } from './held.ts';
 import { inTurn } from './in-turn.ts';
 import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
-import { afterGivingBack, checkLosses, type LockTakeOptions, patiently, promptly } from './patience.ts';
+import { afterGivingBack, checkLosses, type LockAcquireOptions, patiently, promptly } from './patience.ts';
 import { runWithin } from './scopes.ts';
 
-const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
+const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
 /** Several locks that somebody has together. */
-export class JointHeld<Tx = never> implements AsyncDisposable {
+export class MultiLockHandle<Tx = never> implements AsyncDisposable {
   /** One for each name, with its own token. */
-  readonly each: readonly Held<Tx>[];
+  readonly each: readonly LockHandle<Tx>[];
   readonly #controller = new AbortController();
 
-  constructor(each: readonly Held<Tx>[]) {
+  constructor(each: readonly LockHandle<Tx>[]) {
     this.each = each;
     bindMethods(this);
     const lose = { handleEvent: (): void => this.#end(lose) };
@@ -59,7 +59,7 @@ export class JointHeld<Tx = never> implements AsyncDisposable {
 }
 
 /** Several names that one holder has together. All are taken in one order, whatever order they are given in: so no two wait for each other. */
-export class JointLock<Tx = never> {
+export class MultiLock<Tx = never> {
   readonly names: readonly string[];
   readonly #place: Place<Tx>;
   readonly #locks: readonly Lock<Tx>[];
@@ -75,8 +75,8 @@ export class JointLock<Tx = never> {
   }
 
   /** Waits until it has all of them. */
-  async take(options: LockTakeOptions = {}): Promise<JointHeld<Tx>> {
-    checkKnown('lockAll.take', options, TAKE);
+  async acquire(options: LockAcquireOptions = {}): Promise<MultiLockHandle<Tx>> {
+    checkKnown('lockAll.acquire', options, TAKE);
     const { holdings, lines } = this.#place;
     // Before the first is waited for: its holder may be waiting for the one that this code has.
     for (const name of this.names) refuseWithin(lines, name);
@@ -84,19 +84,24 @@ export class JointLock<Tx = never> {
     const others = options.waitMaxMs === undefined ? [] : holdings.named(this.names);
     const isOurs = (): boolean => others.some((held) => holdings.has(held));
     const wanted = { name: this.names.join(', '), locks: this.names, isOurs };
-    return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, this.#take(signal)));
+    return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, this.#acquire(signal)));
   }
 
-  async #take(signal: AbortSignal | undefined): Promise<JointHeld<Tx>> {
+  /** @deprecated Use {@link MultiLock.acquire}. */
+  take(options?: LockAcquireOptions): Promise<MultiLockHandle<Tx>> {
+    return this.acquire(options);
+  }
+
+  async #acquire(signal: AbortSignal | undefined): Promise<MultiLockHandle<Tx>> {
     for (let losses = 0; ; losses++) {
       checkLosses(this.names.join(', '), losses);
-      const taken: Held<Tx>[] = [];
+      const taken: LockHandle<Tx>[] = [];
       try {
-        for (const lock of this.#locks) taken.push(await lock.take({ signal }));
+        for (const lock of this.#locks) taken.push(await lock.acquire({ signal }));
       } catch (error) {
-        throw await afterGivingBack(new JointHeld(taken), error, signal);
+        throw await afterGivingBack(new MultiLockHandle(taken), error, signal);
       }
-      const joint = new JointHeld(taken);
+      const joint = new MultiLockHandle(taken);
       // One may have been lost while another was waited for.
       for (const held of taken) held.readClock();
       if (!joint.signal.aborted) return joint;
@@ -106,9 +111,9 @@ export class JointLock<Tx = never> {
   }
 
   /** Runs `fn` while it has all of them, and gives what that gives. */
-  async run<T>(fn: (held: JointHeld<Tx>) => T | Promise<T>, options: LockTakeOptions = {}): Promise<T> {
+  async run<T>(fn: (held: MultiLockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
-    const joint = await this.take(options);
+    const joint = await this.acquire(options);
     const { lines } = this.#place;
     const within = joint.each.reduce<() => Promise<T>>(
       (inner, held) => () => runWithin(lines, held, inner),

@@ -2,8 +2,8 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
-import { type Access, Coordinator, EngineError, type Held } from '../index.ts';
-import { MemoryEngine, memory } from '../memory/index.ts';
+import { type Access, Coordinator, EngineError, type LockHandle } from '../index.ts';
+import { MemoryBackend, memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 
 /** Runs `work` in simulated time. */
@@ -20,14 +20,14 @@ async function simulated(work: (shared: Coordinator, env: Env) => Promise<void>)
 describe('a lock', () => {
   test('that is given after its caller has given up goes back, also when that answer is lost', () =>
     simulated(async (shared, env) => {
-      const { leases } = shared.engine;
-      const take = leases.take.bind(leases);
-      leases.take = async (request) => {
+      const { leases } = shared.backend;
+      const acquire = leases.acquire.bind(leases);
+      leases.acquire = async (request) => {
         await pause(env, 1000);
-        await take(request);
+        await acquire(request);
         throw new EngineError('unavailable', 'the connection broke');
       };
-      await expect(shared.lock('x', { timeoutMs: 400 }).take()).rejects.toMatchObject({ code: 'timed-out' });
+      await expect(shared.lock('x', { timeoutMs: 400 }).acquire()).rejects.toMatchObject({ code: 'timed-out' });
       await pause(env, 1000);
       expect(await shared.locks()).toEqual([]);
     }));
@@ -38,7 +38,7 @@ describe('a lock', () => {
       expect(await lock.run(({ name, token }) => `${name} ${token}`)).toBe('x 1');
       const broken = new Error('broken');
       await expect(lock.run(() => Promise.reject(broken))).rejects.toBe(broken);
-      await using held = (await lock.tryTake())!;
+      await using held = (await lock.tryAcquire())!;
       expect(held.token).toBe(3n);
     }));
 
@@ -75,19 +75,19 @@ describe('a lock', () => {
   test('that is not free in time is refused, and the error says who has it', () =>
     simulated(async (shared, env) => {
       const lock = shared.lock('x');
-      const held = await lock.take({ waitMaxMs: 100 });
+      const held = await lock.acquire({ waitMaxMs: 100 });
       const refused = { code: 'timed-out', outcome: 'not-applied' };
-      await expect(lock.take({ waitMaxMs: 100 })).rejects.toMatchObject({
+      await expect(lock.acquire({ waitMaxMs: 100 })).rejects.toMatchObject({
         ...refused,
         message: 'x was not free within 100 ms: this process has it itself: release it there, or hand its held on',
       });
-      const other = new Coordinator(shared.engine, env).lock('x');
+      const other = new Coordinator(shared.backend, env).lock('x');
       await expect(other.run(() => 'never', { waitMaxMs: 100 })).rejects.toMatchObject({
         ...refused,
         message: 'x was not free within 100 ms: somebody else has it',
       });
       const enough = new Error('enough');
-      await expect(lock.take({ waitMaxMs: 100, signal: AbortSignal.abort(enough) })).rejects.toBe(enough);
+      await expect(lock.acquire({ waitMaxMs: 100, signal: AbortSignal.abort(enough) })).rejects.toBe(enough);
       await held.release();
       expect(await other.run(() => 'free', { waitMaxMs: 100 })).toBe('free');
     }));
@@ -98,16 +98,16 @@ describe('a lock', () => {
     ['x', (shared) => shared.readWriteLock('x', { readersMax: 2 }).write],
   ])('is like a semaphore and a read-write lock: %s that is not free in time is refused', (what, accessOf) =>
     simulated(async (shared, env) => {
-      const other = new Coordinator(shared.engine, env);
-      const held = [await accessOf(shared).take({ waitMaxMs: 100 })];
-      if (what !== 'x') held.push(await accessOf(shared).take({ waitMaxMs: 100 }));
+      const other = new Coordinator(shared.backend, env);
+      const held = [await accessOf(shared).acquire({ waitMaxMs: 100 })];
+      if (what !== 'x') held.push(await accessOf(shared).acquire({ waitMaxMs: 100 }));
       // Whoever reads lets others read, but nobody write.
       const wanted = (from: Coordinator): Access =>
         what === 'x' ? from.readWriteLock('x', { readersMax: 2 }).write : accessOf(from);
       const ours = `${what} was not free within 100 ms: this process has it itself`;
       const theirs = `${what} was not free within 100 ms: somebody else has it`;
       const before = env.clock.monotonic();
-      await expect(wanted(shared).take({ waitMaxMs: 100 })).rejects.toThrow(ours);
+      await expect(wanted(shared).acquire({ waitMaxMs: 100 })).rejects.toThrow(ours);
       await expect(wanted(other).run(() => 'never', { waitMaxMs: 100 })).rejects.toThrow(theirs);
       expect(env.clock.monotonic() - before).toBe(200);
       for (const each of held) await each.release();
@@ -115,7 +115,7 @@ describe('a lock', () => {
     }),
   );
 
-  test.each<[string, (shared: Coordinator) => { take(options: { waitMaxMs: number }): Promise<unknown> }]>([
+  test.each<[string, (shared: Coordinator) => { acquire(options: { waitMaxMs: number }): Promise<unknown> }]>([
     ['a lock', (shared) => shared.lock('x')],
     ['several', (shared) => shared.lockAll(['x', 'y'])],
     ['a semaphore', (shared) => shared.semaphore('x', { size: 2 })],
@@ -124,18 +124,18 @@ describe('a lock', () => {
     simulated(async (shared, env) => {
       const link = new PortLink();
       link.set('hold');
-      await expect(wanted(new Coordinator(link.before(shared.engine), env)).take({ waitMaxMs: 100 })).rejects.toThrow(
-        'was not taken within 100 ms, and may be free: the engine has not answered in time',
-      );
-      shared.engine.leases.take = () => Promise.reject(new EngineError('unavailable', 'it is full'));
-      await expect(wanted(shared).take({ waitMaxMs: 100 })).rejects.toThrow(/may be free.*it is full/);
+      await expect(
+        wanted(new Coordinator(link.before(shared.backend), env)).acquire({ waitMaxMs: 100 }),
+      ).rejects.toThrow('was not taken within 100 ms, and may be free: the engine has not answered in time');
+      shared.backend.leases.acquire = () => Promise.reject(new EngineError('unavailable', 'it is full'));
+      await expect(wanted(shared).acquire({ waitMaxMs: 100 })).rejects.toThrow(/may be free.*it is full/);
     }),
   );
 
   test('that the engine has forgotten is not blamed on its silence', () =>
     simulated(async (shared, env) => {
-      const { signal } = await shared.lock('x').take();
-      shared.engine.leases.renew = async () => false;
+      const { signal } = await shared.lock('x').acquire();
+      shared.backend.leases.renew = async () => false;
       await pause(env, 5000);
       expect(signal.reason.message).toContain('has ended or forgotten it');
     }));
@@ -143,9 +143,9 @@ describe('a lock', () => {
   test('is not taken by who gives up in the same moment, first in line or not', () =>
     simulated(async (shared) => {
       for (const isFree of [true, false]) {
-        const held = isFree ? undefined : await shared.lock('x').take();
+        const held = isFree ? undefined : await shared.lock('x').acquire();
         const controller = new AbortController();
-        const taken = shared.lock('x').take({ signal: controller.signal });
+        const taken = shared.lock('x').acquire({ signal: controller.signal });
         const enough = new Error('enough');
         controller.abort(enough);
         await expect(taken).rejects.toBe(enough);
@@ -156,16 +156,16 @@ describe('a lock', () => {
 
   test('is renewed for as long as the work takes, and aborts its signal with the release', () =>
     simulated(async (shared, env) => {
-      const held = await shared.lock('x', { ttlMs: 300 }).take();
+      const held = await shared.lock('x', { ttlMs: 300 }).acquire();
       await pause(env, 60_000);
-      expect([held.signal.aborted, await shared.lock('x').tryTake()]).toEqual([false, undefined]);
+      expect([held.signal.aborted, await shared.lock('x').tryAcquire()]).toEqual([false, undefined]);
       await Promise.all([held.release(), held.release()]);
       expect(held.signal.reason).toMatchObject({ code: 'lease-lost', message: 'x was released by its holder' });
     }));
 
   test('that all want again at once goes round among them, also when the engine tells nobody that it is free', () =>
     simulated(async (_shared, env) => {
-      const engine = new MemoryEngine(env);
+      const engine = new MemoryBackend(env);
       const { leases } = engine;
       /** As over a network: half a millisecond there, and back. */
       const far =
@@ -176,7 +176,7 @@ describe('a lock', () => {
           await pause(env, 0.5);
           return answer;
         };
-      const silent = { take: far(leases.take), renew: far(leases.renew), release: far(leases.release) };
+      const silent = { acquire: far(leases.acquire), renew: far(leases.renew), release: far(leases.release) };
       const waits: number[] = [];
       const endsAt = env.clock.monotonic() + 20_000;
       const want = async (): Promise<void> => {
@@ -194,17 +194,20 @@ describe('a lock', () => {
 
   test('that was lost for want of a free connection says so', () =>
     simulated(async (_shared, env) => {
-      const engine = new MemoryEngine(env);
+      const engine = new MemoryBackend(env);
       const { leases } = engine;
       const full = {
-        take: leases.take.bind(leases),
+        acquire: leases.acquire.bind(leases),
         release: leases.release.bind(leases),
         renew: () => new Promise<never>(() => {}),
-        obstacle: 'no connection is free',
+        unavailableReason: 'no connection is free',
       };
-      const held = await new Coordinator({ ...engine, leases: full }, env).lock('x').take();
+      const held = await new Coordinator({ ...engine, leases: full }, env).lock('x').acquire();
       await pause(env, 10_000);
-      expect(held.signal.reason).toMatchObject({ code: 'lease-lost', message: expect.stringContaining(full.obstacle) });
+      expect(held.signal.reason).toMatchObject({
+        code: 'lease-lost',
+        message: expect.stringContaining(full.unavailableReason),
+      });
     }));
 
   test.each([
@@ -222,22 +225,22 @@ describe('a lock that is entered by a token', () => {
   test('is named to code that nests without one', () =>
     simulated(async (shared) => {
       const lock = shared.lock('x');
-      await expect(lock.run(() => lock.take())).rejects.toThrow('{ token: held.token }');
+      await expect(lock.run(() => lock.acquire())).rejects.toThrow('{ token: held.token }');
     }));
 
   test('ends with the outer hold: at once in its process, within a second in another', () =>
     simulated(async (shared, env) => {
-      const outer = await shared.lock('x').take();
+      const outer = await shared.lock('x').acquire();
       const { token } = outer;
-      const near = (await shared.lock('x').tryTake({ token }))!;
-      const other = new Coordinator(shared.engine, env).lock('x');
-      const [gone, far] = [await other.take({ token }), await other.take({ token })];
+      const near = (await shared.lock('x').tryAcquire({ token }))!;
+      const other = new Coordinator(shared.backend, env).lock('x');
+      const [gone, far] = [await other.acquire({ token }), await other.acquire({ token })];
       await gone.release();
       await pause(env, 60_000);
       expect([outer, near, far].map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
       const released = outer.release();
       expect(near.signal.reason).toMatchObject({ code: 'lease-lost' });
-      await expect(shared.lock('x').take({ token })).rejects.toThrow('leave token out to wait for the lock');
+      await expect(shared.lock('x').acquire({ token })).rejects.toThrow('leave token out to wait for the lock');
       await released;
       await pause(env, 1001);
       expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
@@ -245,9 +248,9 @@ describe('a lock that is entered by a token', () => {
 
   test('ends in another process when the engine stays silent', () =>
     simulated(async (shared, env) => {
-      const { token } = await shared.lock('x').take();
+      const { token } = await shared.lock('x').acquire();
       const link = new PortLink();
-      const far = await new Coordinator(link.before(shared.engine), env).lock('x', { ttlMs: 300 }).take({ token });
+      const far = await new Coordinator(link.before(shared.backend), env).lock('x', { ttlMs: 300 }).acquire({ token });
       link.set('hold');
       await pause(env, 700);
       expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
@@ -255,9 +258,9 @@ describe('a lock that is entered by a token', () => {
 
   test('refuses the token of another name, and what is no token', () =>
     simulated(async (shared) => {
-      const { token } = await shared.lock('xy').take();
-      await expect(shared.lock('x').take({ token })).rejects.toMatchObject({ code: 'lease-lost' });
-      await expect(shared.lock('xy').take({ token: `${token}` as never })).rejects.toThrow('BigInt(text)');
+      const { token } = await shared.lock('xy').acquire();
+      await expect(shared.lock('x').acquire({ token })).rejects.toMatchObject({ code: 'lease-lost' });
+      await expect(shared.lock('xy').acquire({ token: `${token}` as never })).rejects.toThrow('BigInt(text)');
     }));
 });
 
@@ -265,7 +268,7 @@ describe('an election', () => {
   test('goes on while the engine is away, and ends with errors that will not pass', () =>
     simulated(async (_shared, env) => {
       const link = new PortLink();
-      const shared = new Coordinator(link.before(new MemoryEngine(env)), env);
+      const shared = new Coordinator(link.before(new MemoryBackend(env)), env);
       link.set('cut');
       const led = shared.election('x', { timeoutMs: 100 }).run(({ token }) => token);
       await pause(env, 30_000);
@@ -280,7 +283,7 @@ describe('an election', () => {
     simulated(async (shared, env) => {
       const controller = new AbortController();
       const { signal } = controller;
-      const lead = async (term: Held): Promise<string> => {
+      const lead = async (term: LockHandle): Promise<string> => {
         while (!term.signal.aborted) await pause(env, 10);
         return 'left';
       };
@@ -304,14 +307,18 @@ test('closing sends waiters away, asks holders to stop, and gives back what they
       await pause(env, 100);
       seen.push((signal.reason as EngineError).code);
     });
-    const kept = await shared.lock('b').take();
-    const waiting = [shared.lock('a').take(), shared.lock('b').take()].map((each) => each.catch((error) => error.code));
+    const kept = await shared.lock('b').acquire();
+    const waiting = [shared.lock('a').acquire(), shared.lock('b').acquire()].map((each) =>
+      each.catch((error) => error.code),
+    );
     await pause(env, 50);
     const before = env.clock.monotonic();
     await shared.close({ timeoutMs: 1000 });
     expect(env.clock.monotonic() - before).toBeLessThan(1100);
     expect([seen, await Promise.all(waiting), kept.signal.aborted]).toEqual([['closed'], ['closed', 'closed'], true]);
     await running;
-    expect((await shared.engine.leases.take({ name: 'b', attempt: 'x', ttlMs: 10, waits: false })).kind).toBe('taken');
-    await expect(shared.lock('c').take()).rejects.toThrow(EngineError);
+    expect((await shared.backend.leases.acquire({ name: 'b', attempt: 'x', ttlMs: 10, waits: false })).kind).toBe(
+      'taken',
+    );
+    await expect(shared.lock('c').acquire()).rejects.toThrow(EngineError);
   }));

@@ -3,18 +3,18 @@ import { checkAbove, checkFunction, checkKnown, type Names } from '../arguments.
 import { EngineError, invalid } from '../engine-error.ts';
 import { Operation } from '../operations/operation.ts';
 import { whileQueued } from '../termination.ts';
-import { Held } from './held.ts';
+import { LockHandle } from './held.ts';
 import { inTurn } from './in-turn.ts';
 import type { Lines } from './line.ts';
-import { type LockTakeOptions, patiently, type TakeOptions } from './patience.ts';
+import { type AcquireOptions, type LockAcquireOptions, patiently } from './patience.ts';
 import type { Place } from './place.ts';
 import { reenter } from './reentry.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 import { Tenure } from './tenure.ts';
 import { ttlOn } from './ttl.ts';
 
-const TAKE_OPTIONS: Names<LockTakeOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
-const TRY_OPTIONS: Names<TakeOptions & TokenOption> = { signal: true, token: true };
+const TAKE_OPTIONS: Names<LockAcquireOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
+const TRY_OPTIONS: Names<AcquireOptions & TokenOption> = { signal: true, token: true };
 
 export interface LockOptions {
   /**
@@ -34,7 +34,7 @@ export interface TokenOption {
   readonly token?: bigint | undefined;
 }
 
-export type { LockTakeOptions, TakeOptions } from './patience.ts';
+export type { AcquireOptions, LockAcquireOptions } from './patience.ts';
 export type { Place } from './place.ts';
 
 const TAKE = new Operation('lock.take');
@@ -49,7 +49,7 @@ export class Lock<Tx = never> {
   readonly #mayOverlap: boolean;
   #isPermit = false;
 
-  /** `mayOverlap`: see `TakeRequest`. */
+  /** `mayOverlap`: see `AcquireRequest`. */
   constructor(place: Place<Tx>, name: string, options: LockOptions = {}, mayOverlap: boolean = false) {
     this.#mayOverlap = mayOverlap;
     this.#place = place;
@@ -66,44 +66,57 @@ export class Lock<Tx = never> {
   }
 
   /** Waits until it is this caller's turn. */
-  async take(options: LockTakeOptions & TokenOption = {}): Promise<Held<Tx>> {
-    checkKnown('lock.take', options, TAKE_OPTIONS);
+  async acquire(options: LockAcquireOptions & TokenOption = {}): Promise<LockHandle<Tx>> {
+    checkKnown('lock.acquire', options, TAKE_OPTIONS);
     const { holdings } = this.#place;
     const isOurs = (): boolean => holdings.named([this.name]).some(({ isGuest }) => !isGuest);
     const { token } = options;
-    const take = (signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> =>
-      token === undefined ? this.#take(true, signal) : this.#reenter(token, signal);
-    return (await patiently(this.#place, options, { name: this.name, locks: [this.name], isOurs }, take))!;
+    const acquire = (signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> =>
+      token === undefined ? this.#acquire(true, signal) : this.#reenter(token, signal);
+    return (await patiently(this.#place, options, { name: this.name, locks: [this.name], isOurs }, acquire))!;
+  }
+
+  /** @deprecated Use {@link Lock.acquire}. */
+  take(options?: LockAcquireOptions & TokenOption): Promise<LockHandle<Tx>> {
+    return this.acquire(options);
   }
 
   /** Undefined when somebody has the lock, or waits for it in this process. */
-  async tryTake(options: TakeOptions & TokenOption = {}): Promise<Held<Tx> | undefined> {
-    checkKnown('lock.tryTake', options, TRY_OPTIONS);
+  async tryAcquire(options: AcquireOptions & TokenOption = {}): Promise<LockHandle<Tx> | undefined> {
+    checkKnown('lock.tryAcquire', options, TRY_OPTIONS);
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
     const { lines } = this.#place;
-    if (lines.isEmpty(this.name)) return this.#take(false, options.signal);
+    if (lines.isEmpty(this.name)) return this.#acquire(false, options.signal);
     if (lines.closing.aborted) return lines.refuse();
     await lines.brake();
     return undefined;
   }
 
-  /** Runs `fn` while it has the lock, and gives what that gives. `fn` should stop when `held.signal` aborts, and write under `held.guard` or `held.token`. */
-  async run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options: LockTakeOptions & TokenOption = {}): Promise<T> {
-    checkFunction('fn', fn);
-    return runAndRelease(this.#place.lines, await this.take(options), inTurn(this.#place, fn, options));
+  /** @deprecated Use {@link Lock.tryAcquire}. */
+  tryTake(options?: AcquireOptions & TokenOption): Promise<LockHandle<Tx> | undefined> {
+    return this.tryAcquire(options);
   }
 
-  #reenter(token: bigint, signal: AbortSignal | undefined): Promise<Held<Tx>> {
+  /** Runs `fn` while it has the lock, and gives what that gives. `fn` should stop when `held.signal` aborts, and write under `held.guard` or `held.token`. */
+  async run<T>(
+    fn: (held: LockHandle<Tx>) => T | Promise<T>,
+    options: LockAcquireOptions & TokenOption = {},
+  ): Promise<T> {
+    checkFunction('fn', fn);
+    return runAndRelease(this.#place.lines, await this.acquire(options), inTurn(this.#place, fn, options));
+  }
+
+  #reenter(token: bigint, signal: AbortSignal | undefined): Promise<LockHandle<Tx>> {
     return reenter(this.#place, { name: this.name, token, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs }, signal);
   }
 
-  #take(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
+  #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     if (this.#isPermit || !TAKE.isObserved) return this.#enter(waits, signal);
     const call = { engine: this.#place.engine.name, name: this.name, waits };
     return TAKE.trace(call, () => this.#enter(waits, signal));
   }
 
-  async #enter(waits: boolean, signal: AbortSignal | undefined): Promise<Held<Tx> | undefined> {
+  async #enter(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     const { lines, engine, env, holdings } = this.#place;
     refuseWithin(lines, this.name);
     const leave = await lines.enter(this.name, signal);
@@ -119,14 +132,14 @@ export class Lock<Tx = never> {
       mayOverlap: this.#mayOverlap,
     };
     let abort: AbortListener | undefined;
-    let held: Held<Tx> | undefined;
+    let held: LockHandle<Tx> | undefined;
     let loss: EngineError | undefined;
     let leaving: Promise<void> | undefined;
     let outOfQueue: (() => void) | undefined;
     try {
       // Listeners that come after the event hear nothing.
       for (const each of [signal, lines.closing]) each?.throwIfAborted();
-      return await new Promise<Held<Tx> | undefined>((resolve, reject) => {
+      return await new Promise<LockHandle<Tx> | undefined>((resolve, reject) => {
         const tenure = new Tenure(engine.leases, env, options, {
           won: (token) => {
             lines.setRefused(this.name, false);
@@ -135,7 +148,7 @@ export class Lock<Tx = never> {
             const out = (): void => {
               holdings.delete(held!);
               lines.moves += 1;
-              if (isUnfair && (engine.leases.awaited?.(this.name) ?? tenure.hasWaited))
+              if (isUnfair && (engine.leases.hadWaiters?.(this.name) ?? tenure.hasWaited))
                 lines.gaveBack(this.name, env.clock.monotonic());
               leave();
               ended?.(
@@ -149,7 +162,7 @@ export class Lock<Tx = never> {
               isOverdue = ended !== undefined && !tenure.isHeld;
               return tenure.end();
             };
-            held = new Held({
+            held = new LockHandle({
               name: this.name,
               token,
               engine,

@@ -7,7 +7,7 @@ test.each([20_000, 21_500, 23_000])(
   'a waiter whose subscription ends after %i ms asks soon, not at the end of a long pause',
   (endMs) =>
     simulated(async (shared, env, engine) => {
-      const held = await shared.lock('x', { ttlMs: 60_000 }).take();
+      const held = await shared.lock('x', { ttlMs: 60_000 }).acquire();
       const cut = new AbortController();
       const released = engine.leases.released.bind(engine.leases);
       engine.leases.released = (name) => released(name, cut.signal);

@@ -11,7 +11,7 @@ test.each(['asks for it again', 'renews another'])(
     simulated(async (shared, env, engine) => {
       const release = engine.leases.release.bind(engine.leases);
       const lock = shared.lock('x', { ttlMs: 600_000 });
-      if (how === 'renews another') await shared.lock('other').take();
+      if (how === 'renews another') await shared.lock('other').acquire();
       await lock.run(() => {
         engine.leases.release = () => Promise.reject(new EngineError('unavailable', 'away'));
       });
@@ -27,12 +27,12 @@ test.each([0, 60_000])(
   'a lost lease that the engine still has is given back once its work has ended, %i ms later too',
   (awayMs) =>
     simulated(async (shared, env, { leases }) => {
-      const take = leases.take.bind(leases);
+      const acquire = leases.acquire.bind(leases);
       const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
       Object.assign(leases, { isTimeFixed: true, renew: away });
-      leases.take = (request) => take({ ...request, ttlMs: 600_000 });
+      leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
       const lock = shared.lock('x');
-      const held = await lock.take();
+      const held = await lock.acquire();
       await pause(env, 10_000);
       await shared.lock('other').run(() => {});
       expect([held.signal.aborted, (await shared.locks('x')).length]).toEqual([true, 1]);
@@ -50,10 +50,10 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
     // What is in memory is asked without the warnings of outages between.
     const shared = new Coordinator<never>(Object.assign(engine, { name: 'server' }), env);
     const { leases } = engine;
-    const take = leases.take.bind(leases);
+    const acquire = leases.acquire.bind(leases);
     const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
     Object.assign(leases, { isTimeFixed: true, renew: away });
-    leases.take = (request) => take({ ...request, ttlMs: 600_000 });
+    leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
     await Promise.allSettled([hold(shared), pause(env, 15_000)]);
     expect(await leases.held!('')).toHaveLength(1);
     await shared.close();
@@ -63,10 +63,10 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
 
 test('a lost number of ids that the engine still has is given back, so that it can be had again', () =>
   simulated(async (shared, env, { leases }) => {
-    const [take, renew] = [leases.take.bind(leases), leases.renew.bind(leases)];
+    const [acquire, renew] = [leases.acquire.bind(leases), leases.renew.bind(leases)];
     const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
     Object.assign(leases, { isTimeFixed: true, renew: away });
-    leases.take = (request) => take({ ...request, ttlMs: 600_000 });
+    leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
     await using ids = await shared.ids('orders', { ttlMs: 10_000, processesMax: 1 });
     while (ids.worker !== undefined) await pause(env, 100);
     leases.renew = renew;
@@ -77,10 +77,10 @@ test('a lost number of ids that the engine still has is given back, so that it c
 test.each(['unknown', 'not-applied'] as const)('a take whose first question was %s is so, whatever the last', (first) =>
   simulated(async (shared, _env, { leases }) => {
     let asked = 0;
-    leases.take = () =>
+    leases.acquire = () =>
       Promise.reject(
         asked++ === 0 ? new EngineError('unavailable', 'away', { outcome: first }) : new EngineError('refused', 'no'),
       );
-    await expect(shared.lock('x').tryTake()).rejects.toMatchObject({ message: 'no', outcome: first });
+    await expect(shared.lock('x').tryAcquire()).rejects.toMatchObject({ message: 'no', outcome: first });
   }),
 );

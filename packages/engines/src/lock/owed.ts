@@ -2,7 +2,7 @@
  * Releases that have failed. Each would keep everybody out until its lease ends, so they are tried again whenever the engine has answered something else. By no timer:
  * that would keep a program from its end.
  */
-import type { Leases } from '../ports.ts';
+import type { LeaseStore } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 
 const OWED_MAX = 1000;
@@ -14,18 +14,18 @@ export interface Owed {
   readonly until: number;
 }
 
-const owed = new WeakMap<Leases, Owed[]>();
+const owed = new WeakMap<LeaseStore, Owed[]>();
 
-export function owe(leases: Leases, release: Owed): void {
+export function owe(leases: LeaseStore, release: Owed): void {
   owed.set(leases, [...(owed.get(leases) ?? []).slice(1 - OWED_MAX), release]);
 }
 
 /** Never rejects. */
-export async function releaseOrOwe(leases: Leases, release: Owed): Promise<void> {
+export async function releaseOrOwe(leases: LeaseStore, release: Owed): Promise<void> {
   await leases.release(release.name, release.attempt).catch(() => owe(leases, release));
 }
 
-export function releaseOwed(env: EngineEnv, leases: Leases): void {
+export function releaseOwed(env: EngineEnv, leases: LeaseStore): void {
   const all = owed.get(leases);
   if (all === undefined) return;
   owed.delete(leases);
@@ -36,7 +36,7 @@ export function releaseOwed(env: EngineEnv, leases: Leases): void {
 }
 
 /** For the last time, when nothing else is going to be asked. Undefined: nothing is owed. */
-export function settleOwed(leases: Leases): Promise<unknown> | undefined {
+export function settleOwed(leases: LeaseStore): Promise<unknown> | undefined {
   const all = owed.get(leases);
   owed.delete(leases);
   return all && Promise.allSettled(all.map(({ name, attempt }) => leases.release(name, attempt)));

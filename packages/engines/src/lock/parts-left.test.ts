@@ -6,15 +6,15 @@ import { simulated } from '../simulated.fixture.ts';
 const refuse = (): Promise<never> => Promise.reject(new EngineError('refused', 'no right'));
 
 test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
-  ['lockAll', (shared) => shared.lockAll(['ann', 'bob']).take()],
-  ['a reader', (shared) => shared.readWriteLock('stock').read.take()],
+  ['lockAll', (shared) => shared.lockAll(['ann', 'bob']).acquire()],
+  ['a reader', (shared) => shared.readWriteLock('stock').read.acquire()],
 ])('%s that is refused half way says not-applied only when nothing stays taken', async (_, takeParts) => {
   for (const stays of [false, true])
     await simulated(async (shared, _env, { leases }) => {
-      const take = leases.take.bind(leases);
-      leases.take = (asked) => {
-        leases.take = refuse;
-        return take(asked);
+      const acquire = leases.acquire.bind(leases);
+      leases.acquire = (asked) => {
+        leases.acquire = refuse;
+        return acquire(asked);
       };
       if (stays) leases.release = refuse;
       const outcome = stays ? 'unknown' : 'not-applied';

@@ -7,9 +7,11 @@ import { pause } from '../world.ts';
 test('who gives up a lock of several parts does not wait for a slow engine to take them back', () =>
   simulated(async (shared, env, { leases }) => {
     const { read, write } = shared.readWriteLock('x');
-    const held = [await read.take(), await shared.lock('b').take()];
+    const held = [await read.acquire(), await shared.lock('b').acquire()];
     const since = env.clock.monotonic();
-    const waits = Promise.allSettled([write, shared.lockAll(['a', 'b'])].map((each) => each.take({ waitMaxMs: 500 })));
+    const waits = Promise.allSettled(
+      [write, shared.lockAll(['a', 'b'])].map((each) => each.acquire({ waitMaxMs: 500 })),
+    );
     await pause(env, 200);
     const release = leases.release.bind(leases);
     leases.release = (name, attempt) => pause(env, 3000).then(() => release(name, attempt));
@@ -21,20 +23,20 @@ test('who gives up a lock of several parts does not wait for a slow engine to ta
 
 test('who gives up was refused where another has the lock, and has failed where the engine is silent', () =>
   simulated(async (shared, _env, { leases }) => {
-    await shared.lock('taken').take();
+    await shared.lock('taken').acquire();
     const outcomes: string[] = [];
     using _ = observe((kind) => (outcome) => kind === 'lock.take' && outcomes.push(outcome));
-    leases.take = () => new Promise(() => {});
+    leases.acquire = () => new Promise(() => {});
     for (const name of ['taken', 'free'])
-      await expect(shared.lock(name).take({ waitMaxMs: 500 })).rejects.toThrow('500 ms');
+      await expect(shared.lock(name).acquire({ waitMaxMs: 500 })).rejects.toThrow('500 ms');
     expect(outcomes).toEqual(['refused', 'failed']);
   }));
 
 test('in an outage nobody is told of others before him, though another hold ends meanwhile', () =>
   simulated(async (shared, env, { leases }) => {
-    const other = await shared.lock('other').take();
-    leases.take = () => Promise.reject(new EngineError('unavailable', 'away'));
-    const waits = [1, 2, 3].map(() => shared.lock('free').take({ waitMaxMs: 1000 }).catch(String));
+    const other = await shared.lock('other').acquire();
+    leases.acquire = () => Promise.reject(new EngineError('unavailable', 'away'));
+    const waits = [1, 2, 3].map(() => shared.lock('free').acquire({ waitMaxMs: 1000 }).catch(String));
     await pause(env, 300);
     await other.release();
     expect(await Promise.all(waits)).toEqual(Array(3).fill(expect.stringContaining('the engine has not answered')));
@@ -42,8 +44,8 @@ test('in an outage nobody is told of others before him, though another hold ends
 
 test.each(['lock', 'write'])('a %s that more want than it can serve goes on serving, and blames no engine', (kind) =>
   simulated(async (shared, env, { leases }) => {
-    const take = leases.take.bind(leases);
-    leases.take = (request) => pause(env, 10).then(() => take(request));
+    const acquire = leases.acquire.bind(leases);
+    leases.acquire = (request) => pause(env, 10).then(() => acquire(request));
     const lock = kind === 'lock' ? shared.lock('x') : shared.readWriteLock('x').write;
     const calls: Promise<unknown>[] = [];
     for (; calls.length < 600; await pause(env, 5))
@@ -56,8 +58,8 @@ test.each(['lock', 'write'])('a %s that more want than it can serve goes on serv
 
 test('one slow answer does not let those without a time limit pass the others for ever', () =>
   simulated(async (shared, env, { leases }) => {
-    const [take, delays] = [leases.take.bind(leases), [1, 1, 300]];
-    leases.take = (request) => pause(env, delays.shift() ?? 1).then(() => take(request));
+    const [acquire, delays] = [leases.acquire.bind(leases), [1, 1, 300]];
+    leases.acquire = (request) => pause(env, delays.shift() ?? 1).then(() => acquire(request));
     const lock = shared.lock('x');
     const work = async (): Promise<void> => {
       for (let i = 0; i < 200; i++) await lock.run(() => pause(env, 5));
@@ -74,26 +76,26 @@ test('one slow answer does not let those without a time limit pass the others fo
 
 test('who was told to wait and gives up in an outage hears of the outage', () =>
   simulated(async (shared, env, { leases }) => {
-    await leases.take({ name: 'x', attempt: 'other', ttlMs: 2000, waits: false });
-    const waiting = shared.lock('x').take({ waitMaxMs: 9000 });
+    await leases.acquire({ name: 'x', attempt: 'other', ttlMs: 2000, waits: false });
+    const waiting = shared.lock('x').acquire({ waitMaxMs: 9000 });
     await pause(env, 100);
-    leases.take = () => Promise.reject(new EngineError('unavailable', 'it is down'));
+    leases.acquire = () => Promise.reject(new EngineError('unavailable', 'it is down'));
     await expect(waiting).rejects.toThrow('somebody else had it, and then the engine failed: it is down');
   }));
 
 test('a lock of several parts says so when its lease is too short to get them all', () =>
   simulated(async (shared, env, { leases }) => {
-    const [take, renew] = [leases.take.bind(leases), leases.renew.bind(leases)];
-    leases.take = (request) => take(request).finally(() => pause(env, 300));
+    const [acquire, renew] = [leases.acquire.bind(leases), leases.renew.bind(leases)];
+    leases.acquire = (request) => acquire(request).finally(() => pause(env, 300));
     leases.renew = (...all) => renew(...all).finally(() => pause(env, 300));
     for (const lock of [shared.lockAll(['a', 'b'], { ttlMs: 500 }), shared.readWriteLock('x', { ttlMs: 500 }).read])
-      await expect(lock.take()).rejects.toThrow('give a longer ttlMs');
+      await expect(lock.acquire()).rejects.toThrow('give a longer ttlMs');
   }));
 
 test.each(['lockAll', 'write'])('%s waits on through outages, however many', (kind) =>
   simulated(async (shared, env, { leases }) => {
     const name = kind === 'lockAll' ? 'b' : 'semaphore/0/readers/x';
-    await leases.take({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
+    await leases.acquire({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
     const lock = kind === 'lockAll' ? shared.lockAll(['a', 'b']) : shared.readWriteLock('x').write;
     const ending = lock.run(() => 'had').catch((error: unknown) => error);
     const renew = leases.renew.bind(leases);
@@ -104,10 +106,10 @@ test.each(['lockAll', 'write'])('%s waits on through outages, however many', (ki
       leases.renew = renew;
       // It gets the last part, and begins anew behind somebody else.
       const first = kind === 'lockAll' ? 'a' : 'read-write/x';
-      await leases.take({ name: first, attempt: `third ${outage}`, ttlMs: 8000, waits: false });
+      await leases.acquire({ name: first, attempt: `third ${outage}`, ttlMs: 8000, waits: false });
       if (kind === 'lockAll') await leases.release(name, 'other');
       await pause(env, 7000);
-      await leases.take({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
+      await leases.acquire({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
     }
     await leases.release(name, 'other');
     expect(await ending).toBe('had');

@@ -7,12 +7,12 @@ import type { Place } from './place.ts';
 const GIVING_BACK_MS = 250;
 const LOSSES_MAX = 10;
 
-export interface TakeOptions {
+export interface AcquireOptions {
   /** Gives up waiting; nothing is left behind. */
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface LockTakeOptions extends TakeOptions {
+export interface LockAcquireOptions extends AcquireOptions {
   /** Rejects with `timed-out` rather than wait for longer; the error says whether this process itself has the lock, another, or the engine has not answered. Default: for as long as it takes. */
   readonly waitMaxMs?: number | undefined;
 }
@@ -29,7 +29,7 @@ export interface Wanted {
 /** `work` gets a signal that aborts with that of the caller, and when the time is up. */
 export async function patiently<Tx, T>(
   place: Place<Tx>,
-  { signal, waitMaxMs }: LockTakeOptions,
+  { signal, waitMaxMs }: LockAcquireOptions,
   wanted: Wanted,
   work: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
@@ -75,7 +75,7 @@ function whyNot<Tx>(
   // Holds end in an outage, too.
   const hasMoved = lines.moves > began.moves && Object(failure).code !== 'unavailable';
   if (isBehindHolder || (hasMoved && began.isBehind)) return notFree('others of this process were before it');
-  const why = engine.leases.obstacle ?? failure?.message ?? 'it is slow or away';
+  const why = engine.leases.unavailableReason ?? failure?.message ?? 'it is slow or away';
   const message = `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
   return new EngineError('timed-out', message, {
     outcome: 'not-applied',

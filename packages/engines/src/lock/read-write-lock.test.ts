@@ -3,7 +3,7 @@ import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { type Access, Coordinator } from '../index.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { pause } from '../world.ts';
 
 interface Process {
@@ -17,7 +17,7 @@ async function simulated(work: (env: Env, first: Process, second: Process) => Pr
   const node = world.node('a');
   node.start(() => {});
   const called = node.call(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const open = (): Process => {
       const link = new PortLink();
       return { link, shared: new Coordinator(link.before<never>(engine), env) };
@@ -33,7 +33,7 @@ describe('a read-write lock', () => {
       const options = { ttlMs: 1000, readersMax: 1 };
       const [cut, other] = [first, second].map(({ shared }) => shared.readWriteLock('x', options));
       const seen: string[] = [];
-      const held = await other!.read.take();
+      const held = await other!.read.acquire();
       const reading = cut!.read.run(() => void seen.push('read'));
       await pause(env, 500);
       first.link.set('cut');
@@ -52,7 +52,7 @@ describe('a read-write lock', () => {
 
   test('is given to nobody who has lost it already, while places were given back', () =>
     simulated(async (env, { shared }) => {
-      const { engine } = shared;
+      const engine = shared.backend;
       let silentUntil = 0;
       const leases = new Proxy(engine.leases, {
         get(port, name) {
@@ -80,7 +80,7 @@ describe('a read-write lock', () => {
     simulated(async (_env, { shared }) => {
       const accessTo = (kind: 'read' | 'write'): Access => shared.readWriteLock('x')[kind];
       await expect(accessTo(outer).run(() => accessTo(inner).run(() => 'never'))).rejects.toThrow(message);
-      await expect(accessTo(outer).run(() => accessTo(inner).take())).rejects.toThrow(message);
+      await expect(accessTo(outer).run(() => accessTo(inner).acquire())).rejects.toThrow(message);
     }),
   );
 
@@ -125,8 +125,8 @@ test('who reads may take it again while a writer waits, and has it until he rele
     const reading = read.run(async () => {
       await pause(env, 1000);
       await expect(read.run(() => {}, { signal: AbortSignal.abort() })).rejects.toThrow('aborted');
-      await (await read.take()).release();
-      return read.take();
+      await (await read.acquire()).release();
+      return read.acquire();
     });
     await pause(env, 500);
     const writing = second.shared.readWriteLock('x').write.run(() => (hasWritten = true));
@@ -142,15 +142,15 @@ test('a leader who was asked to stop does not wait for himself', () =>
     const stop = new AbortController();
     const lead = () => {
       stop.abort();
-      return shared.lock('x').take();
+      return shared.lock('x').acquire();
     };
     await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('within the lock x already');
   }));
 
 test('nor does one who is stopped by the end of another hold, and his result counts', () =>
   simulated(async (_env, { shared }) => {
-    const other = await shared.lock('other').take();
-    const lead = () => other.release().then(() => shared.lock('x').take().catch(String));
+    const other = await shared.lock('other').acquire();
+    const lead = () => other.release().then(() => shared.lock('x').acquire().catch(String));
     expect(await shared.election('x').run(lead, { signal: other.signal })).toContain('within the lock x already');
   }));
 

@@ -2,21 +2,21 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { checkFrom, checkFunction, checkKnown, copyOf, type Names } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { checkSize, Semaphore } from '../limit/semaphore.ts';
-import type { Held } from './held.ts';
+import type { LockHandle } from './held.ts';
 import { inTurn } from './in-turn.ts';
 import { Lock, type LockOptions, type Place } from './lock.ts';
 import {
+  type AcquireOptions,
   afterGivingBack,
   checkLosses,
-  type LockTakeOptions,
+  type LockAcquireOptions,
   patiently,
   promptly,
-  type TakeOptions,
 } from './patience.ts';
 import { heldAround, runAndRelease } from './scopes.ts';
 
 export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
-const TAKE: Names<LockTakeOptions> = { signal: true, waitMaxMs: true };
+const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
 export interface ReadWriteLockOptions extends LockOptions {
   /** How many may read at a time, from 1 to 100; more wait. A writer looks at each place. All instances must say the same. Default 10. */
@@ -26,9 +26,11 @@ export interface ReadWriteLockOptions extends LockOptions {
 /** One of the two ways to have the lock. */
 export interface Access<Tx = never> {
   /** Waits until it is this caller's turn. */
-  take(options?: LockTakeOptions): Promise<Held<Tx>>;
+  acquire(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
+  /** @deprecated Use {@link Access.acquire}. */
+  take(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
   /** Runs `fn` while it has the lock, and gives what that gives. */
-  run<T>(fn: (held: Held<Tx>) => T | Promise<T>, options?: LockTakeOptions): Promise<T>;
+  run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options?: LockAcquireOptions): Promise<T>;
 }
 
 /**
@@ -51,7 +53,9 @@ export class ReadWriteLock<Tx = never> {
     this.#gate = new Lock(place, `read-write/${name}`, options);
     checkSize('readersMax', readersMax);
     this.#readers = new Semaphore(place, `readers/${name}`, { ...options, size: readersMax });
-    const takeToRead = this.#takeBy((taking) => this.#enter(taking, (_gate, signal) => this.#readers.take({ signal })));
+    const takeToRead = this.#takeBy((taking) =>
+      this.#enter(taking, (_gate, signal) => this.#readers.acquire({ signal })),
+    );
     const takeToWrite = this.#takeBy((taking) =>
       this.#enter(taking, async (gate, signal) => {
         await this.#readers.untilFree(signal);
@@ -59,30 +63,32 @@ export class ReadWriteLock<Tx = never> {
       }),
     );
     this.read = {
-      take: async (taking) => {
+      take: (taking) => this.read.acquire(taking),
+      acquire: async (taking) => {
         this.#refuseWithin([this.#gate.name]);
         return partOf(this.#readAround(taking) ?? (await takeToRead(taking)));
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runAndRelease(place.lines, await this.read.take(taking), inTurn(place, fn, taking));
+        return runAndRelease(place.lines, await this.read.acquire(taking), inTurn(place, fn, taking));
       },
     };
     this.write = {
-      take: async (taking) => {
+      take: (taking) => this.write.acquire(taking),
+      acquire: async (taking) => {
         this.#refuseWithin([this.#gate.name, ...this.#readers.names]);
         return takeToWrite(taking);
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runAndRelease(place.lines, await this.write.take(taking), inTurn(place, fn, taking));
+        return runAndRelease(place.lines, await this.write.acquire(taking), inTurn(place, fn, taking));
       },
     };
   }
 
   /** The place that this code has already. Another might be had only after a writer who waits for that one. */
-  #readAround(options: LockTakeOptions = {}): Held<Tx> | undefined {
-    checkKnown('take', options, TAKE);
+  #readAround(options: LockAcquireOptions = {}): LockHandle<Tx> | undefined {
+    checkKnown('acquire', options, TAKE);
     const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
     if (outer === undefined) return undefined;
     if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
@@ -90,11 +96,11 @@ export class ReadWriteLock<Tx = never> {
     return outer.outermost;
   }
 
-  #takeBy(enter: (options: TakeOptions) => Promise<Held<Tx>>): Access<Tx>['take'] {
+  #takeBy(enter: (options: AcquireOptions) => Promise<LockHandle<Tx>>): Access<Tx>['acquire'] {
     const { holdings } = this.#place;
     const names = [this.#gate.name, ...this.#readers.names];
     return async (options = {}) => {
-      checkKnown('take', options, TAKE);
+      checkKnown('acquire', options, TAKE);
       // Who waits has parts of it as well.
       const ours = options.waitMaxMs === undefined ? [] : holdings.named(names);
       const isOurs = (): boolean => ours.some((held) => holdings.has(held));
@@ -105,12 +111,12 @@ export class ReadWriteLock<Tx = never> {
 
   /** `pass`: what there is to do behind the gate. Who loses that meanwhile cannot know who has come in since, and begins anew. */
   async #enter(
-    options: TakeOptions,
-    pass: (gate: Held<Tx>, signal: AbortSignal) => Promise<Held<Tx>>,
-  ): Promise<Held<Tx>> {
+    options: AcquireOptions,
+    pass: (gate: LockHandle<Tx>, signal: AbortSignal) => Promise<LockHandle<Tx>>,
+  ): Promise<LockHandle<Tx>> {
     for (let losses = 0; ; losses++) {
       checkLosses(this.name, losses);
-      const gate = await (losses > 0 ? this.#regain(options) : this.#gate.take(options));
+      const gate = await (losses > 0 ? this.#regain(options) : this.#gate.acquire(options));
       const stop = new AbortController();
       const abort = {
         handleEvent: () => stop.abort(options.signal?.aborted ? options.signal.reason : gate.signal.reason),
@@ -118,7 +124,7 @@ export class ReadWriteLock<Tx = never> {
       const signals = [options.signal, gate.signal];
       for (const each of signals) onAbort(each, abort);
       if (signals.some((each) => each?.aborted)) abort.handleEvent();
-      let entered: Held<Tx> | undefined;
+      let entered: LockHandle<Tx> | undefined;
       let isIn = false;
       try {
         entered = await pass(gate, stop.signal);
@@ -139,10 +145,10 @@ export class ReadWriteLock<Tx = never> {
   }
 
   /** Who has lost the gate while he waited behind it goes on through the outage, like any who was told to wait. */
-  async #regain(options: TakeOptions): Promise<Held<Tx>> {
+  async #regain(options: AcquireOptions): Promise<LockHandle<Tx>> {
     for (;;) {
       try {
-        return await this.#gate.take(options);
+        return await this.#gate.acquire(options);
       } catch (error) {
         if (options.signal?.aborted === true || !(error instanceof EngineError && error.retryable)) throw error;
       }
@@ -164,7 +170,7 @@ export class ReadWriteLock<Tx = never> {
 const users = new WeakMap<object, number>();
 
 /** A hold of its own, of a place that others may have as well. The last one gives that back. */
-function partOf<Tx>(place: Held<Tx>): Held<Tx> {
+function partOf<Tx>(place: LockHandle<Tx>): LockHandle<Tx> {
   users.set(place, (users.get(place) ?? 0) + 1);
   const end = async (): Promise<void> => {
     const left = users.get(place)! - 1;

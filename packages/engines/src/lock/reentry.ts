@@ -2,7 +2,7 @@
 import { EngineError, invalid, leaseLost, shown } from '../engine-error.ts';
 import type { Fence } from '../ports.ts';
 import { limited, orAborted, rest } from '../world.ts';
-import { Held } from './held.ts';
+import { LockHandle } from './held.ts';
 import { holderOf } from './holder.ts';
 import type { Place } from './place.ts';
 
@@ -16,7 +16,7 @@ const LOOK_MS = 1000;
 const ADVICE = ', or never was: pass the token of who holds it now, or leave token out to wait for the lock';
 
 /** Rejects with `lease-lost` unless the token is that of the present holder. */
-export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: AbortSignal): Promise<Held<Tx>> {
+export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: AbortSignal): Promise<LockHandle<Tx>> {
   const { name, token } = asked;
   if (typeof token !== 'bigint')
     throw invalid(`token must be a bigint, as held.token is, not ${shown(token)}: BigInt(text) makes one of text`);
@@ -29,7 +29,11 @@ export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: Abo
   throw leaseLost(asked, ADVICE);
 }
 
-async function underOther<Tx>(place: Place<Tx>, asked: Reentry, signal: AbortSignal | undefined): Promise<Held<Tx>> {
+async function underOther<Tx>(
+  place: Place<Tx>,
+  asked: Reentry,
+  signal: AbortSignal | undefined,
+): Promise<LockHandle<Tx>> {
   const { engine, lines, holdings } = place;
   if (lines.closing.aborted) await lines.refuse();
   const isPresent = await orAborted(isHolder(place, asked), signal);
@@ -41,14 +45,14 @@ async function underOther<Tx>(place: Place<Tx>, asked: Reentry, signal: AbortSig
     left.abort();
   };
   const { name, token } = asked;
-  const inner: Held<Tx> = new Held({ name, token, engine, isGuest: true, end: async () => {}, leave });
+  const inner: LockHandle<Tx> = new LockHandle({ name, token, engine, isGuest: true, end: async () => {}, leave });
   holdings.add(inner);
   void follow(place, asked, inner, left.signal);
   return inner;
 }
 
 /** Ends `inner` when its holder has gone, or when the engine has not said otherwise for as long as a lease lasts. */
-async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: Held<Tx>, left: AbortSignal): Promise<void> {
+async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: LockHandle<Tx>, left: AbortSignal): Promise<void> {
   const { env } = place;
   const { ttlMs } = asked;
   for (let seenAt = env.clock.monotonic(); ; ) {

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import type { Held } from '../index.ts';
+import type { LockHandle } from '../index.ts';
 import { memory } from '../memory/index.ts';
 import { Lines } from './line.ts';
 import { allAround, runAndRelease } from './scopes.ts';
@@ -9,13 +9,13 @@ import { allAround, runAndRelease } from './scopes.ts';
 test('work that plans its own next round does not keep the rounds before it', async () => {
   await using shared = memory();
   const lines = new Lines();
-  const [outer, rounds] = [await shared.lock('outer').take(), [] as Held<unknown>[]];
+  const [outer, rounds] = [await shared.lock('outer').acquire(), [] as LockHandle<unknown>[]];
   let tell: (isKept: boolean[]) => void;
   const kept = new Promise<boolean[]>((resolve) => {
     tell = resolve;
   });
   const round = async (): Promise<void> =>
-    runAndRelease(lines, await shared.lock('poll').take(), (held) => {
+    runAndRelease(lines, await shared.lock('poll').acquire(), (held) => {
       if (rounds.push(held) < 3) void round();
       else tell([outer, ...rounds].map((each) => allAround().includes(each)));
     });

@@ -1,12 +1,12 @@
 /** What code runs within: whoever takes that again would wait for itself, for ever. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import { handedOut } from '../undone.ts';
-import type { Held } from './held.ts';
+import type { LockHandle } from './held.ts';
 import type { Lines } from './line.ts';
 
 interface Scope {
   readonly lines?: Lines;
-  held?: Held<never> | undefined;
+  held?: LockHandle<never> | undefined;
   outer: Scope | undefined;
 }
 
@@ -19,11 +19,11 @@ const scopes: AsyncLocalStorage<Scope | undefined> | undefined = (() => {
 /** Runs `fn` within `held`, and gives what that gives. */
 export async function runWithin<Tx, T>(
   lines: Lines,
-  held: Held<Tx>,
-  fn: (held: Held<Tx>) => T | Promise<T>,
+  held: LockHandle<Tx>,
+  fn: (held: LockHandle<Tx>) => T | Promise<T>,
 ): Promise<T> {
   if (scopes === undefined) return fn(held);
-  const scope = { lines, held: held as unknown as Held<never>, outer: scopes.getStore() };
+  const scope = { lines, held: held as unknown as LockHandle<never>, outer: scopes.getStore() };
   dropReleased(scope);
   return scopes.run(scope, () => fn(held));
 }
@@ -42,8 +42,8 @@ const isOver = ({ lines, held }: Scope): boolean => lines !== undefined && held?
 /** The same, and then gives it back. */
 export async function runAndRelease<Tx, T>(
   lines: Lines,
-  held: Held<Tx>,
-  fn: (held: Held<Tx>) => T | Promise<T>,
+  held: LockHandle<Tx>,
+  fn: (held: LockHandle<Tx>) => T | Promise<T>,
 ): Promise<T> {
   try {
     return handedOut(await runWithin(lines, held, fn));
@@ -76,12 +76,12 @@ export function allAround(): readonly object[] {
 }
 
 /** What this code runs within and still has, the innermost first, of those that are called so. Nothing after `close`, of which everybody is to be told. */
-export function heldAround<Tx>(lines: Lines, isMeant: (name: string) => boolean): Held<Tx>[] {
-  const found: Held<Tx>[] = [];
+export function heldAround<Tx>(lines: Lines, isMeant: (name: string) => boolean): LockHandle<Tx>[] {
+  const found: LockHandle<Tx>[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer) {
     const { held } = scope;
     if (held === undefined || scope.lines !== lines) continue;
-    if (isMeant(held.name) && held.isHad && !lines.closing.aborted) found.push(held as unknown as Held<Tx>);
+    if (isMeant(held.name) && held.isHad && !lines.closing.aborted) found.push(held as unknown as LockHandle<Tx>);
   }
   return found;
 }

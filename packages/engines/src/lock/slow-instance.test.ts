@@ -16,18 +16,18 @@ test.each([6000, 250])('a waiter whose questions end after %i ms without an answ
     const leases = new Proxy(engine.leases, {
       get(port, name) {
         const part = Reflect.get(port, name);
-        if (name !== 'take') return typeof part === 'function' ? part.bind(port) : part;
+        if (name !== 'acquire') return typeof part === 'function' ? part.bind(port) : part;
         return (request: unknown) => part.call(port, request).finally(lose);
       },
     });
     const slow = new Coordinator(Object.create(engine, { leases: { value: leases } }), env);
-    const first = await shared.lock('x').take();
+    const first = await shared.lock('x').acquire();
     const waiting = slow.lock('x').run(({ token }) => token);
     await pause(env, 1000);
     lateMs = ms;
     await first.release();
     await pause(env, 7000);
-    const next = await shared.lock('x').take({ waitMaxMs: 20_000 });
+    const next = await shared.lock('x').acquire({ waitMaxMs: 20_000 });
     lateMs = 0;
     await next.release();
     expect(await waiting).toBeGreaterThan(next.token);
@@ -65,11 +65,11 @@ test('a waiter that wakes with two questions under way does not give back what t
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   await using shared = memory();
-  const { leases } = shared.engine;
+  const { leases } = shared.backend;
   const silence = () => new Promise<never>(() => {});
-  const take = vi.spyOn(leases, 'take').mockResolvedValueOnce({ kind: 'busy', retryAfterMs: 50 });
-  take.mockImplementationOnce(silence).mockImplementationOnce(silence);
-  const waiting = shared.lock('x').take();
+  const acquire = vi.spyOn(leases, 'acquire').mockResolvedValueOnce({ kind: 'busy', retryAfterMs: 50 });
+  acquire.mockImplementationOnce(silence).mockImplementationOnce(silence);
+  const waiting = shared.lock('x').acquire();
   await vi.advanceTimersByTimeAsync(6000);
   // No promise goes on between these timers.
   vi.advanceTimersByTime(10_000);
@@ -93,7 +93,7 @@ test('who hears no answer in time leaves the last number of ids to another', () 
     const others = await Promise.race([shared.ids('x', options), pause(env, 20_000)]);
     expect(others?.worker).toBe(0);
     lateMs = 1;
-    await others?.end();
+    await others?.close();
     await using ids = await waiting;
     expect(ids.worker).toBe(0);
   }));

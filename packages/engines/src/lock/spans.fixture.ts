@@ -5,7 +5,7 @@ import type { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
 import { troubledWorld } from '../memory/troubled-world.fixture.ts';
 import { pause } from '../world.ts';
-import type { Held } from './held.ts';
+import type { LockHandle } from './held.ts';
 
 const OPTIONS = { ttlMs: 1000 };
 
@@ -17,7 +17,7 @@ interface Span {
   readonly to: number;
 }
 
-type Role = (shared: Coordinator, work: (held: Held) => Promise<void>) => Promise<unknown>;
+type Role = (shared: Coordinator, work: (held: LockHandle) => Promise<void>) => Promise<unknown>;
 
 /** Each process plays each role, all at once. Throws unless each of these has its turn again after the troubles. */
 async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Promise<Span[]> {
@@ -26,7 +26,7 @@ async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Pro
   const all = 3 * Object.keys(roles).length;
   let events = 0;
   let isCalm = false;
-  const hold = async (env: Env, role: string, { token, signal }: Held): Promise<void> => {
+  const hold = async (env: Env, role: string, { token, signal }: LockHandle): Promise<void> => {
     const from = ++events;
     // A moment counts once the signal has outlived it: what was due while the process stood still comes in a burst, the end of the lease among it.
     for (let i = 0, to = from; i < 4; i++, to = ++events) {

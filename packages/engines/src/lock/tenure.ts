@@ -5,7 +5,7 @@
 import { Instant } from '@quorate/patterns/base';
 import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from '@quorate/patterns/election';
 import { asUnknown, EngineError } from '../engine-error.ts';
-import type { Leases, Taken } from '../ports.ts';
+import type { AcquireResult, LeaseStore } from '../ports.ts';
 import { drawId, type EngineEnv, limited } from '../world.ts';
 import { Admission, type Lane, type Ticket } from './admission.ts';
 import { type Owed, owe, releaseOrOwe, releaseOwed } from './owed.ts';
@@ -47,7 +47,7 @@ const SPREAD = 0.25;
 const AT_ONCE_MS = 40;
 
 export class Tenure {
-  readonly #leases: Leases;
+  readonly #leases: LeaseStore;
   readonly #env: EngineEnv;
   readonly #options: TenureOptions;
   readonly #events: TenureEvents;
@@ -91,7 +91,7 @@ export class Tenure {
   #isInDoubt = false;
   #taking: Promise<unknown> = Promise.resolve();
 
-  constructor(leases: Leases, env: EngineEnv, options: TenureOptions, events: TenureEvents) {
+  constructor(leases: LeaseStore, env: EngineEnv, options: TenureOptions, events: TenureEvents) {
     const { ttlMs, timeoutMs } = options;
     this.#leases = leases;
     this.#env = env;
@@ -105,7 +105,7 @@ export class Tenure {
       ttlMs,
       marginMs: ttlMs * MARGIN,
       // Not quite a third: three thirds may add up to more than the whole.
-      renewMs: ttlMs * (leases.unheardMs === undefined ? 0.333 : 0.166),
+      renewMs: ttlMs * (leases.renewalLagMs === undefined ? 0.333 : 0.166),
       // Every question is answered before, if only by `limited`.
       retryMs: Math.min(2 * timeoutMs, Number.MAX_VALUE),
     });
@@ -125,7 +125,7 @@ export class Tenure {
     // With hardly any time left it would only stand in the way of those who come later.
     if (silentMs < timeoutMs * (1 - MARGIN)) return this.#step({ kind: 'stand' });
     this.#finish();
-    const why = this.#leases.obstacle ?? 'the server is silent';
+    const why = this.#leases.unavailableReason ?? 'the server is silent';
     const message = `taking ${name}: none of those before it has had an answer for ${silentMs} ms: ${why}`;
     this.#events.failed(new EngineError('timed-out', message, { outcome: 'not-applied' }));
   }
@@ -242,7 +242,7 @@ export class Tenure {
   #carryOut(effect: LeaseElectionEffect): void {
     switch (effect.kind) {
       case 'acquire':
-        return this.#take(effect.id);
+        return this.#acquire(effect.id);
       case 'renew':
         return void this.#renew(effect.id);
       case 'leader':
@@ -253,7 +253,7 @@ export class Tenure {
         const { name, ttlMs } = this.#options;
         const others = 'the engine was silent, its client had no connection free, or this process stood still';
         const revoked = 'the engine has ended or forgotten it, as in a failover';
-        const why = this.#isRevoked ? revoked : (this.#leases.obstacle ?? others);
+        const why = this.#isRevoked ? revoked : (this.#leases.unavailableReason ?? others);
         const message = `${name}: the lease has ended before it could be renewed within its ttlMs of ${ttlMs}: ${why}`;
         return this.#events.lost(new EngineError('lease-lost', message));
       }
@@ -263,7 +263,7 @@ export class Tenure {
     }
   }
 
-  #take(id: number): void {
+  #acquire(id: number): void {
     const { name, ttlMs, timeoutMs, waits } = this.#options;
     if (this.#yields) {
       this.#yields = false;
@@ -276,11 +276,11 @@ export class Tenure {
     this.#asking = 'under way';
     const sentAt = this.#env.clock.monotonic();
     const attempt = this.#attempt;
-    const take = async (): Promise<Taken> => {
-      let taken: Taken | undefined;
+    const acquire = async (): Promise<AcquireResult> => {
+      let taken: AcquireResult | undefined;
       try {
         const { mayOverlap = false } = this.#options;
-        taken = await this.#leases.take({ name, attempt, ttlMs, waits, mayOverlap });
+        taken = await this.#leases.acquire({ name, attempt, ttlMs, waits, mayOverlap });
         // Also when it is too late: the engine is slow, and not silent.
         this.#admission.answered();
         return taken;
@@ -291,14 +291,14 @@ export class Tenure {
       }
     };
     const behind = this.#silentMs > 0 ? `, after ${this.#silentMs} ms behind others` : '';
-    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}${behind}`, take).then(
+    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}${behind}`, acquire).then(
       (taken) => this.#answered(id, sentAt, taken),
       (error: unknown) => this.#failed(id, sentAt, error),
     );
     this.#silentMs = 0;
   }
 
-  #answered(id: number, sentAt: Instant, taken: Taken): void {
+  #answered(id: number, sentAt: Instant, taken: AcquireResult): void {
     this.#makeWay();
     releaseOwed(this.#env, this.#leases);
     if (taken.kind === 'busy') return this.#busy(id, taken);
@@ -316,10 +316,10 @@ export class Tenure {
   }
 
   #granted(id: number): void {
-    this.#step({ kind: 'granted', id, token: this.#ordinal, ageMs: this.#leases.unheardMs?.(this.#token!) ?? 0 });
+    this.#step({ kind: 'granted', id, token: this.#ordinal, ageMs: this.#leases.renewalLagMs?.(this.#token!) ?? 0 });
   }
 
-  #busy(id: number, { retryAfterMs, holder, isTold }: Taken & { readonly kind: 'busy' }): void {
+  #busy(id: number, { retryAfterMs, holder, willNotify }: AcquireResult & { readonly kind: 'busy' }): void {
     this.#hasAnswered = true;
     this.#hasWaited = true;
     this.#isInDoubt = false;
@@ -339,8 +339,8 @@ export class Tenure {
     this.#holder = holder;
     if (!isHinted && this.#leases.released !== undefined) this.#listen();
     // Also with hints it asks often at first: the subscription may still be on its way to the engine.
-    const often = isTold === true ? POLL_HINTED_MS : PAUSE_MIN_MS * 2 ** this.#refusals;
-    const pollMs = Math.min(isHinted || isTold === true ? POLL_HINTED_MS : POLL_MS, often);
+    const often = willNotify === true ? POLL_HINTED_MS : PAUSE_MIN_MS * 2 ** this.#refusals;
+    const pollMs = Math.min(isHinted || willNotify === true ? POLL_HINTED_MS : POLL_MS, often);
     this.#refusals = Math.min(this.#refusals + 1, 10);
     const pauseMs = Math.min(retryAfterMs, pollMs);
     this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(Math.max(pauseMs, PAUSE_MIN_MS)) });

@@ -9,6 +9,6 @@ test('where leases last longer than usual, none needs a ttlMs', () =>
     await shared.register('web', 1);
     const ids = await shared.ids('orders');
     expect(() => shared.lock('x', { ttlMs: 10_000 })).toThrow('at least 45000');
-    await ids.end();
+    await ids.close();
     await shared.close();
   }));

@@ -1,13 +1,13 @@
 import { checkAbove, withinReach } from '../arguments.ts';
 import { invalid } from '../engine-error.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 
 /** Of a lease, unless its holder says otherwise. */
 export const TTL_MS = 10_000;
 
 /** What was asked for; else what is usual, or the least that the engine grants. */
 export function ttlOn<Tx>(
-  { name, guarantees }: Engine<Tx>,
+  { name, guarantees }: Backend<Tx>,
   askedMs: number | undefined,
   usualMs: number = TTL_MS,
 ): number {

@@ -1,2 +1,3 @@
+export { MemoryEngine } from './deprecated.ts';
 export { memory } from './memory.ts';
-export { MemoryEngine } from './memory-engine.ts';
+export { MemoryBackend } from './memory-engine.ts';

@@ -1,9 +1,9 @@
 import type { Env } from '@quorate/env';
 import type { SimNode } from '@quorate/sim/world';
 import { EngineError } from '../engine-error.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import { pause } from '../world.ts';
-import type { MemoryEngine } from './memory-engine.ts';
+import type { MemoryBackend } from './memory-engine.ts';
 
 /** Requests and answers take their time, each in the process that it reaches, and some never arrive. */
 export class LossyLink {
@@ -37,7 +37,7 @@ export class LossyLink {
   }
 
   /** The engine, seen through this link. It gives no hints. `taken`: told of each lease that the server gives. */
-  before(engine: MemoryEngine, taken: (token: bigint) => void = () => {}): Engine {
+  before(engine: MemoryBackend, taken: (token: bigint) => void = () => {}): Backend {
     const { name, guarantees, leases } = engine;
     const ports = {
       name,
@@ -48,16 +48,16 @@ export class LossyLink {
       outboxes: this.#through(engine.outboxes),
       now: () => this.ask(() => engine.now()),
       leases: {
-        take: (request) =>
+        acquire: (request) =>
           this.ask(async () => {
-            const answer = await leases.take(request);
+            const answer = await leases.acquire(request);
             if (answer.kind === 'taken') taken(answer.token);
             return answer;
           }),
         renew: (name, token, ttlMs) => this.ask(() => leases.renew(name, token, ttlMs)),
         release: (...parameters) => this.ask(() => leases.release(...parameters)),
       },
-    } satisfies Engine & Pick<MemoryEngine, 'outboxes'>;
+    } satisfies Backend & Pick<MemoryBackend, 'outboxes'>;
     return ports;
   }
 

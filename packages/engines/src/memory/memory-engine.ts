@@ -1,12 +1,12 @@
 import type { Clock } from '@quorate/env';
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
-import type { Fence, Guarantees, Logs, Meters, Records } from '../ports.ts';
+import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../ports.ts';
 import { MemoryLeases } from './memory-leases.ts';
 import { MemoryMeters } from './memory-meters.ts';
 import { MemoryOutboxes } from './memory-outboxes.ts';
 import { MemoryRecords } from './memory-records.ts';
 
-class MemoryLogs implements Logs {
+class MemoryLogs implements LogStore {
   readonly #leases: MemoryLeases;
   readonly #logs = new Map<string, Uint8Array[]>();
 
@@ -35,7 +35,7 @@ class MemoryLogs implements Logs {
 }
 
 /** Everything in this process's memory, gone with it: for programs that run once, for tests, and for simulations. */
-export class MemoryEngine implements OutboxEngine<never> {
+export class MemoryBackend implements OutboxEngine<never> {
   readonly name = 'memory';
   readonly guarantees: Guarantees = {
     guard: 'same-store',
@@ -45,9 +45,9 @@ export class MemoryEngine implements OutboxEngine<never> {
     ttlMinMs: 10,
   };
   readonly leases: MemoryLeases;
-  readonly records: Records;
-  readonly logs: Logs;
-  readonly meters: Meters;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
   readonly outboxes: OutboxStore<never>;
 
   readonly #clock: Clock;

@@ -2,7 +2,7 @@ import type { Clock } from '@quorate/env';
 import { LockTable, type LockTableEffect } from '@quorate/patterns/leases';
 import { Bells } from '../bells.ts';
 import { EngineError, leaseLost } from '../engine-error.ts';
-import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../ports.ts';
 
 interface Lease {
   readonly attempt: string;
@@ -15,7 +15,7 @@ interface Lease {
 const SWEEP_MIN = 1024;
 
 /** Leases of one process, timed by its own clock. */
-export class MemoryLeases implements Leases {
+export class MemoryLeases implements LeaseStore {
   readonly #clock: Clock;
   readonly #bells = new Bells();
   readonly #leases = new Map<string, Lease>();
@@ -26,7 +26,7 @@ export class MemoryLeases implements Leases {
     this.#clock = clock;
   }
 
-  async take({ name, attempt, ttlMs }: TakeRequest): Promise<Taken> {
+  async acquire({ name, attempt, ttlMs }: AcquireRequest): Promise<AcquireResult> {
     const now = this.#clock.monotonic();
     const present = this.#leases.get(name);
     if (present !== undefined && present.until > now) {

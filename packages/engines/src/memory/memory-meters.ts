@@ -1,10 +1,10 @@
 import type { Clock } from '@quorate/env';
-import { TokenBucket } from '@quorate/patterns/resilience';
-import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import { TokenBucket as Bucket } from '@quorate/patterns/resilience';
+import type { ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../ports.ts';
 
 interface Rate {
-  readonly bucket: TokenBucket;
-  limit: MeterLimit;
+  readonly bucket: Bucket;
+  limit: TokenBucket;
 }
 
 interface Window {
@@ -16,7 +16,7 @@ interface Window {
 /** Below this none that nobody uses any more is looked for. */
 const SWEEP_MIN = 1024;
 
-export class MemoryMeters implements Meters {
+export class MemoryMeters implements RateLimitStore {
   readonly #clock: Clock;
   readonly #rates = new Map<string, Rate>();
   readonly #windows = new Map<string, Window>();
@@ -26,7 +26,7 @@ export class MemoryMeters implements Meters {
     this.#clock = clock;
   }
 
-  async spend(name: string, amount: number, limit: MeterLimit, ahead: boolean = false): Promise<Spent> {
+  async consume(name: string, amount: number, limit: TokenBucket, ahead: boolean = false): Promise<ConsumeResult> {
     const now = this.#clock.monotonic();
     const { bucket } = this.#rate(name, limit, now);
     if (bucket.take(amount, now)) return { waitMs: 0 };
@@ -34,7 +34,7 @@ export class MemoryMeters implements Meters {
     return { waitMs: Math.max(1, bucket.waitMs(amount, now)) };
   }
 
-  async spendWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
+  async consumeWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
     const now = this.#clock.monotonic();
     let window = this.#windows.get(name);
     if (window === undefined) {
@@ -52,7 +52,7 @@ export class MemoryMeters implements Meters {
     return { waitMs: 0 };
   }
 
-  async left(name: string, limit: MeterLimit | Quota): Promise<number> {
+  async left(name: string, limit: TokenBucket | Quota): Promise<number> {
     const now = this.#clock.monotonic();
     if ('perSecond' in limit) return this.#rate(name, limit, now).bucket.tokens(now);
     const { spentAt = [] } = this.#windows.get(name) ?? {};
@@ -65,12 +65,12 @@ export class MemoryMeters implements Meters {
   }
 
   /** One for a name, whatever its limit was before. */
-  #rate(name: string, limit: MeterLimit, now: number): Rate {
+  #rate(name: string, limit: TokenBucket, now: number): Rate {
     const { perSecond, burst } = limit;
     let rate = this.#rates.get(name);
     if (rate === undefined) {
       this.#sweep(now);
-      rate = { bucket: new TokenBucket({ ratePerSecond: perSecond, burst }), limit };
+      rate = { bucket: new Bucket({ ratePerSecond: perSecond, burst }), limit };
       this.#rates.set(name, rate);
     }
     if (rate.limit.perSecond !== perSecond) rate.bucket.setRate(perSecond, now);

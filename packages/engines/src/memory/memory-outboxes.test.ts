@@ -9,6 +9,6 @@ test('memory has room for any number of parked messages, as a table has', () =>
     const refusal = Object.assign(new Error('never'), { retryable: false });
     void outbox.relay(() => Promise.reject(refusal));
     await pause(env, 60_000);
-    expect((await outbox.parked({ limit: 20_000 })).length).toBe(10_050);
+    expect((await outbox.deadLetters({ limit: 20_000 })).length).toBe(10_050);
     await shared.close();
   }));

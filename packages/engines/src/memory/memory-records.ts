@@ -1,5 +1,5 @@
 import type { Clock } from '@quorate/env';
-import type { Fence, Records, Stored } from '../ports.ts';
+import type { Fence, RecordStore, StoredRecord } from '../ports.ts';
 import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
@@ -9,11 +9,11 @@ const SWEEP_MIN = 16;
 /** Or after so long: a burst may be followed by few. */
 const SWEEP_MS = 60_000;
 
-export class MemoryRecords implements Records {
+export class MemoryRecords implements RecordStore {
   readonly #changes = new RecordChanges();
   readonly #clock: Clock;
   readonly #leases: MemoryLeases;
-  readonly #records = new Map<string, Stored>();
+  readonly #records = new Map<string, StoredRecord>();
   /** When each may go. */
   readonly #ends = new Map<string, number>();
   #sweepAt = SWEEP_MIN;
@@ -55,7 +55,7 @@ export class MemoryRecords implements Records {
     if (this.#records.delete(key)) this.#changes.add({ key, revision: undefined });
   }
 
-  async get(key: string): Promise<Stored | undefined> {
+  async get(key: string): Promise<StoredRecord | undefined> {
     const stored = this.#records.get(key);
     return stored && { ...stored, value: stored.value.slice() };
   }

@@ -44,7 +44,7 @@ describe('the engine in memory', () => {
   });
 
   test('keeps what it was given, also when that Buffer is written to afterwards', async () => {
-    const { records } = memory().engine;
+    const { records } = memory().backend;
     const given = Buffer.from('one');
     await records.put('a', given, 0n);
     given.write('two');

@@ -2,24 +2,24 @@ import type { Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
 import { type EngineClient, type EngineSubject, PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
-import { MemoryEngine } from './index.ts';
+import { MemoryBackend } from './index.ts';
 
 /** The engine in memory as a server that all clients reach over links. `seen`: as one of them sees it. */
 export class MemorySubject implements EngineSubject {
   readonly env: Env;
   readonly ttlMs: number;
-  readonly #engine: MemoryEngine;
-  readonly #seen: (engine: MemoryEngine, env: EngineEnv) => Engine;
+  readonly #engine: MemoryBackend;
+  readonly #seen: (engine: MemoryBackend, env: EngineEnv) => Backend;
 
   constructor(
     env: Env,
-    seen: (engine: MemoryEngine, env: EngineEnv) => Engine = (engine) => engine,
+    seen: (engine: MemoryBackend, env: EngineEnv) => Backend = (engine) => engine,
     { server = env, ttlMs = 300 }: { readonly server?: Env; readonly ttlMs?: number } = {},
   ) {
     this.env = env;
-    this.#engine = new MemoryEngine(server);
+    this.#engine = new MemoryBackend(server);
     this.ttlMs = ttlMs;
     this.#seen = seen;
   }

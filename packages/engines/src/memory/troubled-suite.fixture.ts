@@ -6,9 +6,9 @@ import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
 import type { EngineCase } from '../conformance/index.ts';
 import { EngineError } from '../engine-error.ts';
-import type { Engine, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, Backend } from '../ports.ts';
 import { pause } from '../world.ts';
-import type { MemoryEngine } from './memory-engine.ts';
+import type { MemoryBackend } from './memory-engine.ts';
 import { MemorySubject } from './subject.fixture.ts';
 
 const TTL_MS = 3000;
@@ -46,7 +46,7 @@ export async function runTroubled(each: EngineCase, seed: bigint, troubles: Trou
   const run = (env: Env): Promise<void> => {
     const hasHints = dice.below(2) === 0;
     const way = { client: env, server: server.env, delayMaxMs: 1 + dice.below(DELAY_MAX_MS) };
-    const seen = (engine: MemoryEngine): Engine => carried(engine, carrier(way, dice, troubles), hasHints);
+    const seen = (engine: MemoryBackend): Backend => carried(engine, carrier(way, dice, troubles), hasHints);
     return each.run(new MemorySubject(env, seen, { server: server.env, ttlMs: TTL_MS }));
   };
   try {
@@ -76,7 +76,8 @@ function carrier({ client, server, delayMaxMs }: Way, dice: Dice, troubles: Trou
     const [answer] = await Promise.allSettled([call()]);
     await pause(client, 1 + dice.below(delayMaxMs));
     if (answer.status === 'rejected') throw answer.reason;
-    const mayBeLost = method === 'take' ? (request as TakeRequest).waits : method === 'renew' && answer.value === true;
+    const mayBeLost =
+      method === 'acquire' ? (request as AcquireRequest).waits : method === 'renew' && answer.value === true;
     if (!mayBeLost) return answer.value;
     wasLost = !wasLost && dice.below(6) === 0;
     if (!wasLost) return answer.value;
@@ -85,7 +86,7 @@ function carrier({ client, server, delayMaxMs }: Way, dice: Dice, troubles: Trou
   };
 }
 
-function carried(engine: MemoryEngine, carry: Carry, hasHints: boolean): Engine {
+function carried(engine: MemoryBackend, carry: Carry, hasHints: boolean): Backend {
   const through = <Port extends object>(port: Port): Port =>
     new Proxy(port, {
       get(_target, name) {

@@ -6,7 +6,7 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { Coordinator } from '../coordinator.ts';
 import { LossyLink } from './lossy-link.fixture.ts';
-import { MemoryEngine } from './memory-engine.ts';
+import { MemoryBackend } from './memory-engine.ts';
 
 const PROCESSES = ['a', 'b', 'c'];
 
@@ -30,9 +30,9 @@ export async function troubledWorld({ seed, troubleMs, main, until }: TroubledOp
   const world = new World({ seed });
   const random = world.stream('troubles');
   const server = world.node('server');
-  let engine: MemoryEngine | undefined;
+  let engine: MemoryBackend | undefined;
   server.start((env) => {
-    engine = new MemoryEngine(env);
+    engine = new MemoryBackend(env);
   });
   await world.run({ forMs: 1 });
   const isLost = (): boolean => world.nowMs < troubleMs && random.below(12) === 0;

@@ -91,8 +91,8 @@ test('somebody who waited for a lock as long as he wanted to has not failed', as
   const registry = new Registry();
   using _ = measureOperations(registry);
   const lock = memory().lock('door');
-  await using __ = await lock.take();
-  await expect(lock.take({ waitMaxMs: 1 })).rejects.toMatchObject({ code: 'timed-out' });
+  await using __ = await lock.acquire();
+  await expect(lock.acquire({ waitMaxMs: 1 })).rejects.toMatchObject({ code: 'timed-out' });
   expect(await registry.metrics()).toMatch(/_count{engine="memory",operation="lock.take",name="",outcome="refused"} 1/);
 });
 
@@ -101,7 +101,7 @@ test.each([1, 7])('%i who wait for a semaphore are counted as so many', async (c
   using _ = measureOperations(registry);
   await using shared = memory();
   const calls = shared.semaphore('calls', { size: 2 });
-  const held = [await calls.take(), await calls.take()];
+  const held = [await calls.acquire(), await calls.acquire()];
   const waiting = Array.from({ length: count }, () => calls.run(() => {}));
   await sleep(20);
   expect(await registry.metrics()).toContain(`running{engine="memory",operation="lock.take",name=""} ${count}\n`);
@@ -128,8 +128,8 @@ test('a job that ends at a limit has failed', async () => {
   using _ = measureOperations(registry);
   await using shared = memory();
   const limit = shared.limit('calls', { max: 1, windowMs: 1e9 });
-  await limit.take();
-  await (await shared.job('report', { cron: '0 0 1 1 *' }, () => limit.take({ waitMaxMs: 1 }))).runNow();
+  await limit.acquire();
+  await (await shared.job('report', { cron: '0 0 1 1 *' }, () => limit.acquire({ waitMaxMs: 1 }))).runNow();
   const failed = '_count{engine="memory",operation="job.run",name="report",outcome="failed"} 1';
   await expect.poll(() => registry.metrics(), { timeout: 10_000 }).toContain(failed);
 });
@@ -152,7 +152,7 @@ test('a lock that the engine has forgotten counts as lost, however short the wor
   const registry = new Registry();
   using _ = measureOperations(registry);
   const shared = memory();
-  shared.engine.leases.release = async () => false;
+  shared.backend.leases.release = async () => false;
   await shared.lock('door').run(() => {});
   expect(await registry.metrics()).toMatch(/_count.*"lock.hold".*"failed"} 1/);
 });

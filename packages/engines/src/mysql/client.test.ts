@@ -38,7 +38,7 @@ test.each([
   ['no connection', undefined, undefined, 'unavailable', true],
 ])('%s is reported by its code', async (_what, errno, sqlState, code, retryable) => {
   const client = { query: () => Promise.reject(Object.assign(new Error('as it is'), { errno, sqlState })) };
-  const { leases } = mysql(client as MysqlClient).engine;
+  const { leases } = mysql(client as MysqlClient).backend;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code, retryable });
 });
 
@@ -48,7 +48,7 @@ test.each([
   ['Unknown error', 'refused'],
 ])('the general error %j is %s', async (message, code) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { errno: 1105, sqlState: 'HY000' })) };
-  await expect(mysql(client as MysqlClient).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code });
+  await expect(mysql(client as MysqlClient).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code });
 });
 
 test.each([
@@ -58,7 +58,7 @@ test.each([
   ['outside', 2, 'tx must be a connection within a transaction'],
 ])('%s, a guard is as good as the connection', async (_where, serverStatus, expected) => {
   const tx = { query: async () => [[{ held: 1 }], []], connection: { serverStatus } } as unknown as MysqlClient;
-  const guarded = mysql(tx).engine.joined!.guard(tx, 'x', 1n);
+  const guarded = mysql(tx).backend.joined!.guard(tx, 'x', 1n);
   const said = await guarded.then(
     () => 'in time',
     (error: Error) => error.message,
@@ -79,7 +79,7 @@ test.each([
       if (asked % 2 === 1) throw Object.assign(new Error('as it is'), { errno, sqlState });
       return [{ affectedRows: 1 }, undefined];
     };
-    const renewed = (client: object): Promise<boolean> => mysql(client as MysqlClient).engine.leases.renew('x', 1n, 1);
+    const renewed = (client: object): Promise<boolean> => mysql(client as MysqlClient).backend.leases.renew('x', 1n, 1);
     expect(await renewed({ query, getConnection() {} })).toBe(true);
     await expect(renewed({ query })).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
     expect(asked).toBe(3);
@@ -89,7 +89,7 @@ test.each([
 test('rows have the form that is expected here, whatever the application has chosen for its own', async () => {
   const asked: unknown[] = [];
   const query = async (...parameters: unknown[]): Promise<unknown> => asked.push(parameters) && [[], []];
-  await mysql({ query } as unknown as MysqlClient).engine.records.get('x');
+  await mysql({ query } as unknown as MysqlClient).backend.records.get('x');
   const form = { rowsAsArray: false, nestTables: false, typeCast: expect.any(Function) };
   expect(asked).toEqual([[{ sql: expect.any(String), values: [Buffer.from('x')], ...form }]]);
 });
@@ -104,7 +104,7 @@ test.each([
   await expect(
     mysql(client as MysqlClient)
       .lock('x')
-      .take(),
+      .acquire(),
   ).rejects.toMatchObject(refusal);
 });
 
@@ -123,7 +123,7 @@ test('a message that a proxy has let through outside a transaction is not called
 });
 
 test('a connection that breaks under a large value names the limit that it may have met', async () => {
-  const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }).engine;
+  const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }).backend;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toThrow('max_allowed_packet is above 2000002');
   await expect(records.put('x', new Uint8Array(1), 0n)).rejects.toThrow(/ECONNRESET$/);
 });
@@ -141,7 +141,7 @@ test.each([
 ])('a pool that hangs up on a megabyte, and takes packets of %i, counts as %s', async (most, code) => {
   const query = async ({ sql }: { sql: string }) =>
     sql.includes('@@max_allowed_packet') ? [[{ most }]] : Promise.reject(new Error('write ECONNRESET'));
-  const { records } = mysql({ query, getConnection() {} } as never).engine;
+  const { records } = mysql({ query, getConnection() {} } as never).backend;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toMatchObject({ code });
 });
 

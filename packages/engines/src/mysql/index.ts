@@ -1,2 +1,3 @@
 export type { MysqlCallbackClient, MysqlClient, MysqlPool, MysqlPromiseClient } from './client.ts';
-export { MysqlEngine, type MysqlOptions, mysql } from './mysql.ts';
+export { MysqlEngine } from './deprecated.ts';
+export { MysqlBackend, type MysqlOptions, mysql } from './mysql.ts';

@@ -1,6 +1,6 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it counts. */
 
-import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
+import type { ConsumeResult, PoolLimits, Quota, RateLimitStore, TokenBucket } from '../ports.ts';
 import { moreRows, RACES_MAX, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import { broughtBack, type Query, untilDone } from './client.ts';
@@ -43,14 +43,14 @@ function unusedIn(query: Query, table: string, time: string): UnusedNames {
   }, LIMITS_LOOK_AT);
 }
 
-export class MysqlMeters implements Meters {
-  readonly pool: PoolUse | undefined;
+export class MysqlMeters implements RateLimitStore {
+  readonly pool: PoolLimits | undefined;
   readonly #query: Query;
   readonly #tables: MeterTables;
   readonly #unusedRates: UnusedNames;
   readonly #unusedQuotas: UnusedNames;
 
-  constructor(query: Query, tables: MeterTables, pool?: PoolUse) {
+  constructor(query: Query, tables: MeterTables, pool?: PoolLimits) {
     this.pool = pool;
     this.#query = query;
     this.#tables = tables;
@@ -62,14 +62,19 @@ export class MysqlMeters implements Meters {
    * The generic cell rate algorithm: one time per name, up to which everything has been spent. One row is one queue. Who spends ahead may do so while that time is no further away
    * than the whole burst; so it is never further than twice that, unless the server's clock was set back or the rate was lower before.
    */
-  async spend(name: string, amount: number, { perSecond, burst }: MeterLimit, ahead: boolean = false): Promise<Spent> {
+  async consume(
+    name: string,
+    amount: number,
+    { perSecond, burst }: TokenBucket,
+    ahead: boolean = false,
+  ): Promise<ConsumeResult> {
     const { meter } = this.#tables;
     const key = bytes(name);
     const [cost, most] = [amount, burst].map((units) => (units / perSecond) * 1_000_000) as [number, number];
     const spent = `greatest(tat - ${NOW}, 0)`;
-    const spend = `update ${meter} set tat = ${NOW} + last_insert_id(${spent} + ?) where name = ? and ${spent} + ? <= ?`;
+    const consume = `update ${meter} set tat = ${NOW} + last_insert_id(${spent} + ?) where name = ? and ${spent} + ? <= ?`;
     for (let isCorrected = false, races = 0; ; ) {
-      const { count, id } = await this.#query(spend, [
+      const { count, id } = await this.#query(consume, [
         Math.ceil(cost),
         key,
         ahead ? 0 : Math.floor(cost),
@@ -99,7 +104,7 @@ export class MysqlMeters implements Meters {
    * Each place counts one call at a time, for the length of the window: so it does not matter where a window begins. Takes as many as are wanted or none, and at first waits for nobody: what
    * others are just taking is not there.
    */
-  async spendWithin(
+  async consumeWithin(
     name: string,
     amount: number,
     { max, windowMs }: Quota,
@@ -108,7 +113,7 @@ export class MysqlMeters implements Meters {
     const { quota } = this.#tables;
     const [key, window] = [bytes(name), microseconds(windowMs)];
     const isMuch = amount >= Math.max(IN_TURN_FROM, max / 10);
-    const take = (waits: boolean): string => `update (
+    const acquire = (waits: boolean): string => `update (
   select place, count(*) over () as found from (
     select place from ${quota} force index (free) where name = ? and place < ? and free_at <= ${NOW}
     order by free_at limit ? for update${waits ? '' : ' skip locked'}) f
@@ -118,7 +123,7 @@ export class MysqlMeters implements Meters {
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let made: Rows | undefined, races = 0; ; ) {
       again?.();
-      const { count } = await this.#query(unchecked(take(isMuch && races > 0)), [
+      const { count } = await this.#query(unchecked(acquire(isMuch && races > 0)), [
         key,
         max,
         amount,
@@ -153,7 +158,7 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
     }
   }
 
-  async left(name: string, limit: MeterLimit | Quota): Promise<number> {
+  async left(name: string, limit: TokenBucket | Quota): Promise<number> {
     const { meter, quota } = this.#tables;
     if ('perSecond' in limit) {
       const spent = `select greatest(tat - ${NOW}, 0) as spent from ${meter} where name = ?`;

@@ -13,17 +13,17 @@ import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
 import { has, metered, obstacleOf, takesMaxOn } from '../pool.ts';
 import type {
+  AcquireRequest,
+  AcquireResult,
   Fence,
   Guarantees,
   HeldLease,
-  Joined,
-  Leases,
-  Logs,
-  Meters,
-  Records,
-  Stored,
-  Taken,
-  TakeRequest,
+  LeaseStore,
+  LogStore,
+  RateLimitStore,
+  RecordStore,
+  StoredRecord,
+  TransactionalStore,
 } from '../ports.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
 import { hearErrors } from '../unheard-errors.ts';
@@ -106,8 +106,8 @@ const RACES_MAX = 4;
 /** The time is that at which a statement began. One that has waited for a locked table may come after its own repetition, on whose answer the holder counts. */
 const atLeast = (until: string): string => `greatest(${until} + 1, ${NOW} + ?)`;
 
-class MysqlLeases implements Leases {
-  readonly takesMax: number;
+class MysqlLeases implements LeaseStore {
+  readonly maxConcurrentAcquires: number;
   readonly #query: Query;
   readonly #tables: Tables;
   readonly #unused = new UnusedNames((after) => this.#removeUnused(after));
@@ -116,20 +116,20 @@ class MysqlLeases implements Leases {
   constructor(query: Query, tables: Tables, client: MysqlClient) {
     this.#query = query;
     this.#tables = tables;
-    this.takesMax = takesMaxOn(client);
+    this.maxConcurrentAcquires = takesMaxOn(client);
     this.#client = client;
   }
 
-  get obstacle(): string | undefined {
+  get unavailableReason(): string | undefined {
     return obstacleOf(this.#client);
   }
 
-  async take({ name, attempt, ttlMs, waits }: TakeRequest): Promise<Taken> {
+  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
     const { lease, fence } = this.#tables;
     const key = bytes(name);
     // An attempt that has the lease already lost the answer: it gets the same token.
     const token = `if(s.owner = ? and s.until >= ${NOW}, last_insert_id(s.token), ${GROWN('s.token')})`;
-    const take = `update (
+    const acquire = `update (
   select f.name, f.token, l.owner, l.until from ${fence} f join ${lease} l on l.name = f.name
   where f.name = ? and (l.until < ${NOW} or l.owner = ?) limit 1 for update skip locked
 ) s join ${fence} f on f.name = s.name join ${lease} l on l.name = s.name
@@ -139,7 +139,7 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${atLeast('s.
     const owner = bytes(attempt);
     const values = [key, owner, owner, owner, owner, microseconds(ttlMs)];
     for (let isKnown = false, races = 0; ; ) {
-      const { count, id } = await this.#query(take, values);
+      const { count, id } = await this.#query(acquire, values);
       if (count > 0) return { kind: 'taken', token: broughtBack(id, `${lease} and ${fence}`) };
       const { rows } = await this.#query(look, [key]);
       if (rows.length > 0 || isKnown) {
@@ -222,7 +222,7 @@ async function write(query: Query, sql: string, values: unknown[]): Promise<Resu
   return result.count === 0 && sql.includes(' exists (') ? query(sql, values) : result;
 }
 
-class MysqlRecords implements Records {
+class MysqlRecords implements RecordStore {
   readonly #query: Query;
   readonly #tables: Tables;
 
@@ -231,7 +231,7 @@ class MysqlRecords implements Records {
     this.#tables = tables;
   }
 
-  async get(key: string): Promise<Stored | undefined> {
+  async get(key: string): Promise<StoredRecord | undefined> {
     const { rows } = await this.#query(`select value, rev from ${this.#tables.record} where name = ?`, [bytes(key)]);
     return storedIn(rows);
   }
@@ -277,7 +277,7 @@ class MysqlRecords implements Records {
   }
 }
 
-class MysqlLogs implements Logs {
+class MysqlLogs implements LogStore {
   readonly #query: Query;
   readonly #tables: Tables;
 
@@ -315,7 +315,7 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
   }
 }
 
-export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngine<MysqlClient> {
+export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEngine<MysqlClient> {
   readonly name = 'mysql';
   readonly guarantees: Guarantees = {
     guard: 'caller-transaction',
@@ -325,11 +325,11 @@ export class MysqlEngine implements TransactionalEngine<MysqlClient>, OutboxEngi
     watch: 'hint',
     ttlMinMs: 10,
   };
-  readonly leases: Leases;
-  readonly records: Records;
-  readonly logs: Logs;
-  readonly meters: Meters;
-  readonly joined: Joined<MysqlClient>;
+  readonly leases: LeaseStore;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
+  readonly joined: TransactionalStore<MysqlClient>;
   readonly transactions: Transactions<MysqlClient>;
   readonly outboxes: OutboxStore<MysqlClient>;
   readonly migration: string;
@@ -421,7 +421,7 @@ export function mysql(client: MysqlClient, options?: MysqlOptions): Coordinator<
 export function mysql(given: MysqlClient, options: MysqlOptions = {}): Coordinator<MysqlClient> {
   const client = unwrapped(given);
   return new Coordinator(
-    new MysqlEngine(client, options),
+    new MysqlBackend(client, options),
     options.env ?? ownEnv(),
     hearErrors(has(client, 'getConnection') ? client : undefined),
   );

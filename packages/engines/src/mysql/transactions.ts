@@ -5,7 +5,7 @@
 import { EngineError } from '../engine-error.ts';
 import { Loan, lend } from '../lent.ts';
 import { anotherTransaction, type Claimed, type Pinned, type Transactions, undoing } from '../once/transactions.ts';
-import type { Stored } from '../ports.ts';
+import type { StoredRecord } from '../ports.ts';
 import type { EngineEnv } from '../world.ts';
 import {
   asked,
@@ -141,7 +141,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
    * No plain read: the first one fixes what the transaction sees, and work that waits for a row of its own would not see what it has waited for. A read that locks, and
    * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead. In a transaction of the caller it stays there, for `pin`.
    */
-  async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<Stored | undefined> {
+  async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<StoredRecord | undefined> {
     const { isMine, isNew } = claimed;
     const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
     const [key, mark] = [bytes(name), bytes(String(++this.#calls))];

@@ -2,7 +2,7 @@
 import { Instant } from '@quorate/patterns/base';
 import { IdempotencyKeys } from '@quorate/patterns/transactions';
 import { EngineError } from '../engine-error.ts';
-import type { Stored } from '../ports.ts';
+import type { StoredRecord } from '../ports.ts';
 
 interface Kept {
   readonly print: string;
@@ -17,15 +17,15 @@ const NOW = Instant.of(0);
 export const encodeAnswer = (print: string, reply: string, begunBy?: bigint): Uint8Array =>
   new TextEncoder().encode(JSON.stringify({ print, reply, begunBy: begunBy?.toString() } satisfies Kept));
 
-const decode = ({ value }: Stored): Kept => JSON.parse(new TextDecoder().decode(value)) as Kept;
+const decode = ({ value }: StoredRecord): Kept => JSON.parse(new TextDecoder().decode(value)) as Kept;
 
-export function begunBy(stored: Stored | undefined): bigint | undefined {
+export function begunBy(stored: StoredRecord | undefined): bigint | undefined {
   const token = stored && decode(stored).begunBy;
   return token === undefined ? undefined : BigInt(token);
 }
 
 /** The answer that `key` has already, or undefined when it is new. Throws `mismatch` when it came with another request. */
-export function answerTo(key: string, fingerprint: string, stored: Stored | undefined): string | undefined {
+export function answerTo(key: string, fingerprint: string, stored: StoredRecord | undefined): string | undefined {
   const keys = new IdempotencyKeys<string>({ keysMax: 1 });
   if (stored !== undefined) {
     const { print, reply } = decode(stored);

@@ -4,7 +4,7 @@
  */
 import { sameBytes } from '@quorate/patterns/integrity';
 import { EngineError } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { prolong } from '../prolong.ts';
 import { limited } from '../world.ts';
@@ -18,16 +18,16 @@ const BETWEEN_MAX_MS = 60_000;
 
 export class Begun<Tx> {
   readonly #place: Place<Tx>;
-  readonly #held: Held<Tx>;
+  readonly #held: LockHandle<Tx>;
   readonly #since: number;
   readonly #keepMs: number | undefined;
   #revision = 0n;
   /** The key may be another's from then on: attempts that were given up, and are answered late, must not set its time. */
   #isReplaced = false;
   /** The engine does so with each write. */
-  #setsEnd = false;
+  #ttlApplied = false;
 
-  constructor(place: Place<Tx>, held: Held<Tx>, keepMs: number | undefined) {
+  constructor(place: Place<Tx>, held: LockHandle<Tx>, keepMs: number | undefined) {
     this.#place = place;
     this.#held = held;
     this.#keepMs = keepMs;
@@ -40,8 +40,8 @@ export class Begun<Tx> {
     const { records } = this.#place.engine;
     const write = async (): Promise<void> => {
       const mark = encodeAnswer(fingerprint, unfinished, token);
-      const { stored, revision, setsEnd = false } = await records.put(name, mark, 0n, this.#held, this.#keepMs);
-      this.#setsEnd = setsEnd;
+      const { stored, revision, ttlApplied = false } = await records.put(name, mark, 0n, this.#held, this.#keepMs);
+      this.#ttlApplied = ttlApplied;
       // A proxy has let a replica say that there is none.
       if (!stored && begunBy(await records.get(name)) !== token) throw inProgress(name);
       this.#revision = revision;
@@ -101,7 +101,7 @@ export class Begun<Tx> {
     const { name, token } = this.#held;
     const { records } = this.#place.engine;
     const isOld = this.#place.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
-    if (isOld && !this.#setsEnd && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
+    if (isOld && !this.#ttlApplied && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
     let ended: Uint8Array | undefined;
     // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
     while (!(await records.put(name, answer, this.#revision, undefined, this.#keepMs)).stored) {
@@ -117,7 +117,7 @@ export class Begun<Tx> {
   }
 
   async #expire(): Promise<void> {
-    if (this.#keepMs === undefined || this.#setsEnd || this.#isReplaced) return;
+    if (this.#keepMs === undefined || this.#ttlApplied || this.#isReplaced) return;
     await this.#place.engine.records.expire!(this.#held.name, this.#keepMs);
   }
 }

@@ -3,12 +3,12 @@ import { sameBytes } from '@quorate/patterns/integrity';
 import { checkAbove } from '../arguments.ts';
 import { isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import type { Pace } from '../pace.ts';
 import { paceOfPool } from '../pool-pace.ts';
-import type { Engine, Fence, Records, Stored } from '../ports.ts';
+import type { Backend, Fence, RecordStore, StoredRecord } from '../ports.ts';
 import type { PutAnswer } from '../put-answer.ts';
 import { limited } from '../world.ts';
 import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
@@ -48,7 +48,7 @@ export interface Claim {
 }
 
 /** Before anything is done. */
-export function checkKeep<Tx>({ name, records }: Engine<Tx>, keepMs: number | undefined): void {
+export function checkKeep<Tx>({ name, records }: Backend<Tx>, keepMs: number | undefined): void {
   if (keepMs === undefined) return;
   checkAbove('keepMs', keepMs, 0);
   if (records.expire === undefined)
@@ -59,12 +59,12 @@ export function checkKeep<Tx>({ name, records }: Engine<Tx>, keepMs: number | un
  * What is kept, unless its time is up: the engine may not have removed it yet. Only who keeps answers for a time asks for that, so that the others need no second question.
  */
 export async function inTime(
-  records: Records,
+  records: RecordStore,
   name: string,
   keepMs: number | undefined,
   ask: 'removeIfOver' | 'isOver' = 'removeIfOver',
   after?: Fence,
-): Promise<Stored | undefined> {
+): Promise<StoredRecord | undefined> {
   const stored = await records.get(name, after);
   if (stored === undefined || keepMs === undefined || records[ask] === undefined) return stored;
   // If it is not, another may just have removed what was read.
@@ -82,7 +82,7 @@ export interface Request {
 /** As long as `once` waits for a connection. */
 const TURN_MS = 30_000;
 
-type Claimed<Tx> = string | (Claim & { readonly lease: Held<Tx> });
+type Claimed<Tx> = string | (Claim & { readonly lease: LockHandle<Tx> });
 
 /** The answer of before, or the right to do the work. Rejects with `in-progress` or `mismatch`. */
 export function claim<Tx>(place: Place<Tx>, request: Request, options?: LockOptions): Promise<Claimed<Tx>> {
@@ -132,7 +132,7 @@ async function claimNow<Tx>(place: Place<Tx>, request: Request, options?: LockOp
     await place.lines.brake();
     throw inProgress(key);
   }
-  const held = await new Lock(place, name, options).tryTake();
+  const held = await new Lock(place, name, options).tryAcquire();
   let isMine = false;
   try {
     // It may have been done between the question and the lease.
@@ -174,7 +174,7 @@ function impatient<Tx>({ env }: Place<Tx>, key: string, claimed: Claim, limitMs:
 }
 
 /** `end`: stores the answer, or that there is none. */
-function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Array) => Promise<void>): Claim {
+function claimOf<Tx>(held: LockHandle<Tx>, fingerprint: string, end: (answer?: Uint8Array) => Promise<void>): Claim {
   return {
     async keep(reply, instead) {
       let answer: Uint8Array | undefined;
@@ -196,7 +196,7 @@ function claimOf<Tx>(held: Held<Tx>, fingerprint: string, end: (answer?: Uint8Ar
 /** The work is done and will not be undone, so this goes on as long as the lease lasts, also when `close` has asked to stop. */
 async function keep<Tx>(
   place: Place<Tx>,
-  held: Held<Tx>,
+  held: LockHandle<Tx>,
   answer: Uint8Array,
   keepMs: number | undefined,
 ): Promise<void> {
@@ -204,7 +204,7 @@ async function keep<Tx>(
   let isKept = false;
   const put = async (): Promise<void> => {
     const write = (under?: Fence): Promise<PutAnswer> => engine.records.put(held.name, answer, 0n, under, keepMs);
-    const { stored, setsEnd } = await write(held).catch(async (error: unknown) => {
+    const { stored, ttlApplied } = await write(held).catch(async (error: unknown) => {
       if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
       // Unless another is at the work by now, the next one shall hear that it is done.
       const isFree = (await holderOf(engine.leases, held.name)) === 'nobody';
@@ -218,7 +218,7 @@ async function keep<Tx>(
     if (found === undefined || !sameBytes(found, answer))
       throw new EngineError('lease-lost', `${held.name} was done by another as well, whose answer counts: ask again`);
     // An attempt that was given up may come here when the key has a later answer, with another time.
-    if (keepMs !== undefined && !setsEnd && !isKept) await engine.records.expire!(held.name, keepMs);
+    if (keepMs !== undefined && !ttlApplied && !isKept) await engine.records.expire!(held.name, keepMs);
     isKept = true;
   };
   const tell = attemptsAt(place, held.name, put);

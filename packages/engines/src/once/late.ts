@@ -1,7 +1,7 @@
 import { DENIED_MS, isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
 import { ANSWER_MS } from '../in-time.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { repeat } from '../repetitions.ts';
 import { limited, pause, rest } from '../world.ts';
@@ -39,7 +39,7 @@ export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => P
 /** For as long as `held` lasts. When it gives up on what may still pass, it calls `later`, and rejects. */
 export async function tellInTime<Tx>(
   { env }: Place<Tx>,
-  held: Held<Tx>,
+  held: LockHandle<Tx>,
   tell: () => Promise<unknown>,
   bytes: number,
   later: () => void,

@@ -18,7 +18,7 @@ test('work whose answer is no JSON is not done again: who asks later is told tha
 
 test('work whose answer is too large for the engine is not done again', async () => {
   const shared = memory();
-  const { records } = shared.engine;
+  const { records } = shared.backend;
   const { put } = records;
   records.put = async (key, value, ...rest) => {
     if (value!.length > 1000) throw new EngineError('refused', 'request is too large');
@@ -33,12 +33,12 @@ test('work whose answer is too large for the engine is not done again', async ()
 
 test('work whose lease the engine has ended meanwhile is not done again', async () => {
   const shared = memory();
-  const { leases } = shared.engine;
-  const take = vi.spyOn(leases, 'take');
+  const { leases } = shared.backend;
+  const acquire = vi.spyOn(leases, 'acquire');
   let charged = 0;
   const charge = (): Promise<number> =>
     shared.once('charge 7', async () => {
-      const { name, attempt } = take.mock.lastCall![0];
+      const { name, attempt } = acquire.mock.lastCall![0];
       await leases.release(name, attempt);
       return ++charged;
     });
@@ -47,7 +47,7 @@ test('work whose lease the engine has ended meanwhile is not done again', async 
 
 test('work whose answer the engine was away for is not done again: not here, nor elsewhere once it has been told', async () => {
   const shared = memory();
-  const { records, leases } = shared.engine;
+  const { records, leases } = shared.backend;
   const away = () => Promise.reject(new EngineError('unavailable', 'away'));
   const broken = [
     vi.spyOn(records, 'put').mockImplementation(away),
@@ -64,7 +64,7 @@ test('work whose answer the engine was away for is not done again: not here, nor
 
 test('work that goes on here is not begun again here, though its lease is over', async () => {
   const shared = memory();
-  const { leases } = shared.engine;
+  const { leases } = shared.backend;
   vi.spyOn(leases, 'renew').mockResolvedValue(false);
   let end = (_answer: number): void => {};
   const work = new Promise<number>((resolve) => (end = resolve));

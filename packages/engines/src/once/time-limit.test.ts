@@ -2,7 +2,7 @@ import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { pause } from '../world.ts';
 import { timeLimit } from './time-limit.ts';
 import type { Transactions } from './transactions.ts';
@@ -23,7 +23,7 @@ test('who waits for a connection for too long is told so, and nothing is done wh
       },
       claim: () => Promise.reject(new Error('never')),
     };
-    const shared = new Coordinator(Object.assign(new MemoryEngine(env), { transactions }), env);
+    const shared = new Coordinator(Object.assign(new MemoryBackend(env), { transactions }), env);
     const done = shared.once('x', () => void late.push('done'));
     await expect(done).rejects.toMatchObject({ code: 'timed-out', outcome: 'not-applied' });
     expect(late).toEqual([]);

@@ -1,5 +1,5 @@
 import { type EngineError, invalid } from '../engine-error.ts';
-import type { Engine, Stored } from '../ports.ts';
+import type { Backend, StoredRecord } from '../ports.ts';
 import { endOf } from '../settled.ts';
 import { type EngineEnv, limited } from '../world.ts';
 
@@ -31,12 +31,12 @@ export interface Transactions<Tx> {
   /** Nobody else gets that name until the transaction has ended. Never waits: false when somebody has it. */
   claim(tx: Tx, name: string): Promise<boolean>;
   /** The committed record of a name, after `claim`: where reading it in the usual way would change what the work sees. */
-  find?(tx: Tx, name: string, claimed: Claimed): Promise<Stored | undefined>;
+  find?(tx: Tx, name: string, claimed: Claimed): Promise<StoredRecord | undefined>;
   /**
    * The record of a name that was claimed, as it was committed last. Servers show a transaction what there was when it began to look, and hide what has come since. `isNew`:
    * nothing was looked at before the claim. Rejects when all that can be known is that there is another: then the transaction must begin anew.
    */
-  latest?(tx: Tx, name: string, isNew: boolean): Promise<Stored | undefined>;
+  latest?(tx: Tx, name: string, isNew: boolean): Promise<StoredRecord | undefined>;
   /** The record of that name was found, and is given as an answer: the commit is to wait for standbys as that of its writer had to, whom a restart may have cut short. */
   confirm?(tx: Tx, name: string): Promise<void>;
   /** For one of `run`: stores the record of a claimed name, unless there is one. Rejects with `invalid-argument` when the work has ended it and begun another. Without it, `run` notices that. */
@@ -45,7 +45,7 @@ export interface Transactions<Tx> {
   pin?(tx: Tx, name: string, claimed: Claimed): Promise<Pinned>;
 }
 
-export interface TransactionalEngine<Tx> extends Engine<Tx> {
+export interface TransactionalEngine<Tx> extends Backend<Tx> {
   readonly transactions?: Transactions<Tx>;
 }
 

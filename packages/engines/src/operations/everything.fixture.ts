@@ -22,13 +22,13 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
   return simulated(async (shared, env) => {
     await shared.lock('door').run(async () => {
       within('lock');
-      await shared.lock('window').tryTake();
-      await shared.lock('window').tryTake();
+      await shared.lock('window').tryAcquire();
+      await shared.lock('window').tryAcquire();
     });
     for (const _ of [1, 2]) await shared.once('charge 7', () => within('once'));
     const limit = shared.limit('bank', { max: 1, windowMs: 1000 });
-    await limit.take();
-    await limit.tryTake();
+    await limit.acquire();
+    await limit.tryAcquire();
     await shared.cache('rates', () => within('cache') ?? 1, { freshMs: 1000 }).get('EUR');
     const sagas = shared.sagas('orders', [
       { name: 'reserve', run: () => within('step'), compensate: () => {} },

@@ -45,7 +45,7 @@ test('a once whose work finds a limit used up has failed', async () => {
   using _ = observe((kind) => (outcome) => kind === 'once' && outcomes.push(outcome));
   await using shared = memory();
   const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
-  await limit.take();
-  await expect(shared.once('k', () => limit.take({ waitMaxMs: 0 }))).rejects.toMatchObject({ code: 'rate-limited' });
+  await limit.acquire();
+  await expect(shared.once('k', () => limit.acquire({ waitMaxMs: 0 }))).rejects.toMatchObject({ code: 'rate-limited' });
   expect(outcomes).toEqual(['failed']);
 });

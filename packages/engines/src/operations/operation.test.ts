@@ -53,8 +53,8 @@ describe('who subscribes to the channels of operations', () => {
   test('is told that a lock was lost, at the moment at which its holder is', async () => {
     const seen = await seenDuring(() =>
       simulated(async (shared, env) => {
-        const held = await shared.lock('door', { ttlMs: 1000 }).take();
-        const { leases } = shared.engine;
+        const held = await shared.lock('door', { ttlMs: 1000 }).acquire();
+        const { leases } = shared.backend;
         leases.renew = () => Promise.reject(new Error('the network is gone'));
         await pause(env, 1500);
         expect(held.signal.aborted).toBe(true);

@@ -3,7 +3,7 @@ import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine } from '../memory/index.ts';
+import { MemoryBackend } from '../memory/index.ts';
 import { LossyLink } from '../memory/lossy-link.fixture.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
@@ -34,9 +34,9 @@ async function night({ seed = 1n, count = 30, instances = 3, options = {}, odd }
   const world = new World({ seed });
   const random = world.stream('links');
   const server = world.node('server');
-  let engine!: MemoryEngine;
+  let engine!: MemoryBackend;
   server.start((env) => {
-    engine = new MemoryEngine(env);
+    engine = new MemoryBackend(env);
   });
   await world.run({ forMs: 1 });
   const outbox = new Coordinator(engine, server.env).outbox<number>();
@@ -62,7 +62,7 @@ async function night({ seed = 1n, count = 30, instances = 3, options = {}, odd }
     });
   }
   await world.run({ forMs: 600_000 });
-  const parked = (await world.settle(server.call(() => outbox.parked()))).map(({ body }) => body);
+  const parked = (await world.settle(server.call(() => outbox.deadLetters()))).map(({ body }) => body);
   return { deaths, parked: parked.sort((a, b) => a - b), taken: taken.size };
 }
 

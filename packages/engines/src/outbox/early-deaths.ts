@@ -3,7 +3,7 @@
  * while. Who finds that two before him have not, lets messages take turns and notes whose it is: the next death counts against that one.
  */
 import { Instant } from '@quorate/patterns/base';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { type EngineEnv, rest } from '../world.ts';
 import { type Note, type NotePlace, RelayNote } from './relay-note.ts';
 
@@ -60,7 +60,7 @@ export class EarlyDeaths<Tx> {
   #latest: Disposable | undefined;
   #removed: Promise<void> | undefined;
 
-  constructor(place: NotePlace, term: Held<Tx>, rules: DeathRules) {
+  constructor(place: NotePlace, term: LockHandle<Tx>, rules: DeathRules) {
     this.#env = place.env;
     this.#rules = rules;
     this.#record = new RelayNote(place, term);

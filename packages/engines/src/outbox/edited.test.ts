@@ -7,6 +7,6 @@ test('a body that is no JSON is parked at once, and listed as text', () =>
     await outboxes.append(undefined as never, 'x', [{ id: '1', key: 'k', body: '{typo' }]);
     void shared.outbox('x').relay(() => {});
     await pause(env, 1000);
-    expect(await shared.outbox('x').parked()).toMatchObject([{ key: 'k', body: '{typo' }]);
+    expect(await shared.outbox('x').deadLetters()).toMatchObject([{ key: 'k', body: '{typo' }]);
     await shared.close();
   }));

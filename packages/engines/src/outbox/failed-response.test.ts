@@ -28,7 +28,7 @@ test.each([302, 404, 500])('a message that always gets status %i is dead-lettere
     void outbox.relay(deliver, { attemptsMax: 3, delayMs: () => 100 });
     await pause(env, 5000);
     expect(deliver).toHaveBeenCalledTimes(3);
-    expect(await outbox.parked()).toMatchObject([{ body: 1, why: expect.stringContaining(`status ${status}`) }]);
+    expect(await outbox.deadLetters()).toMatchObject([{ body: 1, why: expect.stringContaining(`status ${status}`) }]);
     await shared.close();
   }),
 );

@@ -1,4 +1,4 @@
-import type { Engine, Fence } from '../ports.ts';
+import type { Backend, Fence } from '../ports.ts';
 
 export interface OutboxMessage {
   /** 24 hex digits, drawn by who sends it. */
@@ -77,6 +77,6 @@ export interface OutboxStore<Tx> {
   unpark(outbox: string, key: string, drops: boolean): Promise<number>;
 }
 
-export interface OutboxEngine<Tx> extends Engine<Tx> {
+export interface OutboxEngine<Tx> extends Backend<Tx> {
   readonly outboxes?: OutboxStore<Tx>;
 }

@@ -2,7 +2,7 @@ import { World } from '@quorate/sim/world';
 import { describe, expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { memory } from '../memory/index.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import { judged } from './deliveries.fixture.ts';
@@ -123,7 +123,7 @@ describe('an outbox', () => {
       await outbox.send(undefined, ...Object.keys(thrown).map((key) => ({ key, body: 1 })));
       void outbox.relay(({ key }) => Promise.reject(thrown[key]), { attemptsMax: 1 });
       await pause(env, 1000);
-      return outbox.parked();
+      return outbox.deadLetters();
     });
     expect((await world.settle(parked, 60_000)).map(({ key, why }) => [key, why])).toEqual([
       ['fetch', 'fetch failed: no route'],
@@ -168,12 +168,12 @@ describe('an outbox', () => {
     await expect(outbox.relay(() => {}, { whenPoisoned })).rejects.toThrow("whenPoisoned must be 'hold-key' or 'skip'");
     await expect(outbox.send({ key: 'a', body: 1 } as never)).rejects.toThrow('send must get the transaction first');
     await expect(outbox.send(undefined, [] as never)).rejects.toThrow('send(tx, ...messages)');
-    const { name, guarantees, leases, records, logs } = shared.engine;
-    const engine: Engine = { name, guarantees, leases, records, logs };
+    const { name, guarantees, leases, records, logs } = shared.backend;
+    const engine: Backend = { name, guarantees, leases, records, logs };
     expect(() => new Coordinator(engine, {} as never).outbox()).toThrow('memory has no transactions in which messages');
   });
 });
 
 test('what is parked is listed up to a whole number', async () => {
-  await expect(memory().outbox('x').parked({ limit: 1.5 })).rejects.toMatchObject({ code: 'invalid-argument' });
+  await expect(memory().outbox('x').deadLetters({ limit: 1.5 })).rejects.toMatchObject({ code: 'invalid-argument' });
 });

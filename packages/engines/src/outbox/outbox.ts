@@ -14,10 +14,10 @@ import { Calls } from '../calls.ts';
 import { EngineError, invalid, shown } from '../engine-error.ts';
 import { ANSWER_MS, inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import { drawId } from '../world.ts';
 import type { Deliver, Message } from './delivery.ts';
 import type { OutboxEngine, OutboxStore } from './outbox-store.ts';
@@ -33,7 +33,7 @@ const RELAY: Names<RelayOptions> = {
   pollMs: true,
   ttlMs: true,
 };
-const PARKED: Names<ParkedOptions> = { limit: true, timeoutMs: true };
+const PARKED: Names<DeadLetterOptions> = { limit: true, timeoutMs: true };
 
 export type { Deliver, Delivery, Message } from './delivery.ts';
 
@@ -56,7 +56,7 @@ export interface RelayOptions {
   readonly ttlMs?: number;
 }
 
-export interface ParkedOptions {
+export interface DeadLetterOptions {
   /** At most so many. Default 100. */
   readonly limit?: number;
   /** How long the engine may take. Default 5,000. */
@@ -64,7 +64,7 @@ export interface ParkedOptions {
 }
 
 /** A message that nobody took. */
-export interface ParkedMessage<M = unknown> extends Message<M> {
+export interface DeadLetter<M = unknown> extends Message<M> {
   readonly id: string;
   readonly why: string;
   /** Those behind it in its key wait for `retry` or `drop`. */
@@ -74,7 +74,7 @@ export interface ParkedMessage<M = unknown> extends Message<M> {
 /** A transaction of the application; undefined on an engine that has none, which is the one in memory. */
 export type TxOf<Tx> = [Tx] extends [never] ? undefined : Tx;
 
-const bells = new WeakMap<Engine<never>, Bells>();
+const bells = new WeakMap<Backend<never>, Bells>();
 /** Once for each engine. */
 const warned = new WeakSet<object>();
 
@@ -95,7 +95,7 @@ export class Outbox<Tx = never, M = unknown> {
       throw new EngineError('unsupported', message);
     }
     this.#store = outboxes;
-    const key = engine as unknown as Engine<never>;
+    const key = engine as unknown as Backend<never>;
     this.#bells = bells.get(key) ?? new Bells();
     bells.set(key, this.#bells);
   }
@@ -135,7 +135,7 @@ export class Outbox<Tx = never, M = unknown> {
     const lock = new Lock(this.#place, `outbox/${this.name}`, ttlMs === undefined ? {} : { ttlMs });
     const own = { store: this.#store, outbox: this.name, bells: this.#bells };
     const parts = { ...own, env, engine: engine.name, records: engine.records, deliver, pollMs };
-    const serve = async (term: Held<Tx>): Promise<void> => {
+    const serve = async (term: LockHandle<Tx>): Promise<void> => {
       for (let isOver = false; !isOver; ) isOver = await new RelayTerm(parts, rest, term).run();
     };
     try {
@@ -147,14 +147,19 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   /** What nobody took, the oldest first; what `retry` or `drop` has let go on counts from then. A body that was edited into something that is no JSON comes as text. */
-  async parked(options: ParkedOptions = {}): Promise<readonly ParkedMessage<M>[]> {
-    checkKnown('outbox.parked', options, PARKED);
+  async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
+    checkKnown('outbox.deadLetters', options, PARKED);
     const { limit = 100, timeoutMs } = options;
     if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
     if (!Number.isSafeInteger(checkAbove('limit', limit, 0)))
       throw invalid(`limit must be a whole number, not ${limit}`);
     const found = await this.#inTime(timeoutMs).parked(this.name, limit);
     return found.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
+  }
+
+  /** @deprecated Use {@link Outbox.deadLetters}. */
+  parked(options?: DeadLetterOptions): Promise<readonly DeadLetter<M>[]> {
+    return this.deadLetters(options);
   }
 
   /** Delivers again what was parked of a key, and then what waits behind it. Gives how many were parked. */

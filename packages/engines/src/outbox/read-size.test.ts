@@ -1,11 +1,11 @@
 import { expect, test, vi } from 'vitest';
-import type { MemoryEngine } from '../memory/index.ts';
+import type { MemoryBackend } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { ReadSize } from './read-size.ts';
 
 /** How long each read that brings something takes. */
-function behindLink(env: EngineEnv, { outboxes }: MemoryEngine, delayMs: number, bytesPerMs: number): number[] {
+function behindLink(env: EngineEnv, { outboxes }: MemoryBackend, delayMs: number, bytesPerMs: number): number[] {
   const [times, read] = [[] as number[], outboxes.readOf!.bind(outboxes)];
   outboxes.readOf = async (...given) => {
     const found = await read(...given);

@@ -1,6 +1,6 @@
 /** The record `outbox/NAME`, by which a relay tells the next one what it was doing when it ended. A help and no condition: nothing here rejects. */
-import type { Held } from '../lock/held.ts';
-import type { Records } from '../ports.ts';
+import type { LockHandle } from '../lock/held.ts';
+import type { RecordStore } from '../ports.ts';
 import { type EngineEnv, limited } from '../world.ts';
 
 /** Stored as JSON. Messages are called by their position and id, so that `retry` makes a new one. */
@@ -15,7 +15,7 @@ export interface Note {
 
 export interface NotePlace {
   readonly env: EngineEnv;
-  readonly records: Records;
+  readonly records: RecordStore;
   readonly outbox: string;
 }
 
@@ -25,11 +25,11 @@ const ANSWER_MS = 2000;
 /** For one term. */
 export class RelayNote<Tx> {
   readonly #place: NotePlace;
-  readonly #term: Held<Tx>;
+  readonly #term: LockHandle<Tx>;
   #revision = 0n;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(place: NotePlace, term: Held<Tx>) {
+  constructor(place: NotePlace, term: LockHandle<Tx>) {
     this.#place = place;
     this.#term = term;
   }

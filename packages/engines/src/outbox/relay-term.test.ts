@@ -4,7 +4,7 @@ import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine, memory } from '../memory/index.ts';
+import { MemoryBackend, memory } from '../memory/index.ts';
 import { pause } from '../world.ts';
 
 function simulated<T>(run: (env: Env) => Promise<T>): Promise<T> {
@@ -72,7 +72,7 @@ test('a slow key with more messages than are read ahead holds up no other, and k
 
 test('a relay that may not remove what it has delivered rejects, and says why', () =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     engine.outboxes.remove = () => Promise.reject(new EngineError('refused', 'permission denied'));
     const outbox = new Coordinator(engine, env).outbox();
     await outbox.send(undefined, { key: 'a', body: 1 });
@@ -81,7 +81,7 @@ test('a relay that may not remove what it has delivered rejects, and says why', 
 
 test('of large messages a relay reads only some ahead', () =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const read = engine.outboxes.read.bind(engine.outboxes);
     let count = 0;
     engine.outboxes.read = async (...asked) => {
@@ -122,7 +122,7 @@ test.each([0, 200, 700, 5000])(
   'when the answer to parking is lost and the key is retried %i ms later, its messages come in order',
   (retryMs) =>
     simulated(async (env) => {
-      const engine = new MemoryEngine(env);
+      const engine = new MemoryBackend(env);
       const park = engine.outboxes.park.bind(engine.outboxes);
       engine.outboxes.park = async (...asked) => {
         engine.outboxes.park = park;
@@ -140,11 +140,11 @@ test.each([0, 200, 700, 5000])(
         bodies.push(body);
       };
       void outbox.relay(deliver, { attemptsMax: 1, delayMs: () => 3000 });
-      while ((await outbox.parked()).length === 0) await pause(env, 10);
+      while ((await outbox.deadLetters()).length === 0) await pause(env, 10);
       await pause(env, retryMs);
       await outbox.retry('k');
       await pause(env, 10_000);
-      expect(await outbox.parked()).toMatchObject([{ body: 1 }]);
+      expect(await outbox.deadLetters()).toMatchObject([{ body: 1 }]);
       isAway = false;
       await send(4);
       await pause(env, 10_000);
@@ -180,7 +180,7 @@ test.each([
   ['fails for a minute does not', () => Promise.reject(new EngineError('unavailable', 'it only reads')), [1]],
 ])('a message whose removal %s, and the outbox is empty in the end', (_what, instead, expected) =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const remove = engine.outboxes.remove.bind(engine.outboxes);
     const until = env.clock.monotonic() + 60_000;
     const bodies: number[] = [];
@@ -198,7 +198,7 @@ test.each([
 
 test('what was delivered of a key is gone before its next message is parked', () =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
     vi.spyOn(engine.outboxes, 'remove').mockImplementationOnce(() => pause(env, 5000));
     const outbox = shared.outbox('x');
@@ -213,7 +213,7 @@ test('what was delivered of a key is gone before its next message is parked', ()
 
 test('a relay that begins anew parks nothing more of before', () =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
     const park = engine.outboxes.park.bind(engine.outboxes);
     const later = async (...given: Parameters<typeof park>) => {
@@ -237,7 +237,7 @@ test('a relay that begins anew parks nothing more of before', () =>
 
 test('many that are to be parked hold up no other key, are parked once each, and no more after close', () =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
     const park = vi
       .spyOn(engine.outboxes, 'park')
@@ -287,7 +287,7 @@ test.each([
   ['has large messages on such a link', (count: number) => 750 * count, 2_000_000],
 ])('all is delivered from a store that %s', (_what, takesMs, withinMs) =>
   simulated(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
     const read = engine.outboxes.read.bind(engine.outboxes);
     vi.spyOn(engine.outboxes, 'read').mockImplementation(async (...given) => {

@@ -12,7 +12,7 @@ import type { Bells } from '../bells.ts';
 import { withBreath } from '../breath.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { isFinal } from '../failed-work.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { Operation } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 import { orAborted, rest, spreadPauseMs } from '../world.ts';
@@ -90,7 +90,7 @@ type Effect<Kind> = OutboxRelayEffect<NumberedMessage> & { readonly kind: Kind }
 
 export class RelayTerm<Tx, M> {
   readonly #parts: RelayParts<Tx, M>;
-  readonly #term: Held<Tx>;
+  readonly #term: LockHandle<Tx>;
   readonly #questions: StoreQuestions;
   readonly #deaths: EarlyDeaths<Tx>;
   readonly #warnings: FailureWarnings;
@@ -120,7 +120,7 @@ export class RelayTerm<Tx, M> {
   #settle: () => void = () => {};
   #fail: (error: unknown) => void = () => {};
 
-  constructor(parts: RelayParts<Tx, M>, options: Partial<OutboxRelayOptions>, term: Held<Tx>) {
+  constructor(parts: RelayParts<Tx, M>, options: Partial<OutboxRelayOptions>, term: LockHandle<Tx>) {
     this.#parts = parts;
     this.#term = term;
     this.#questions = new StoreQuestions(parts.env, parts.outbox, term.signal);

@@ -24,7 +24,7 @@ test.each([
     using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const [outbox, limit] = [shared.outbox(), shared.limit('mail', { perSecond: 1, burst: 1 })];
     for (let i = 0; i < 64; i++) await outbox.send(undefined, { key: `${i}`, body: i });
-    void outbox.relay(({ signal }) => limit.take({ signal }), { sendingMax });
+    void outbox.relay(({ signal }) => limit.acquire({ signal }), { sendingMax });
     await pause(env, 100_000);
     await shared.close();
     expect(warned.mock.calls.filter(([text]) => /lower sendingMax/.test(`${text}`))).toHaveLength(count);

@@ -46,7 +46,7 @@ test('statements have names only when connections are to keep their plans', asyn
   const asked: unknown[] = [];
   const client = { query: async (query: unknown) => asked.push(query) && { rows: [], rowCount: 0 } } as PostgresClient;
   for (const prepares of [false, true])
-    for (const name of ['x', 'y']) await postgres(client, { prepares }).engine.leases.renew(name, 1n, 1000);
+    for (const name of ['x', 'y']) await postgres(client, { prepares }).backend.leases.renew(name, 1n, 1000);
   const name = expect.stringMatching(/^quorate_[0-9a-f]{32}$/);
   const named = { name, text: asked[0], values: ['x', '1', 1000] };
   expect(asked).toEqual([asked[0], asked[0], named, { ...named, values: ['y', '1', 1000] }]);
@@ -66,7 +66,7 @@ test.each([
   [undefined, 'unavailable', true],
 ])('an error %s of the client is %s', async (code, expected, retryable) => {
   const client = { query: () => Promise.reject(Object.assign(new Error('as it is'), { code })) };
-  const { leases } = postgres(client as PostgresClient).engine;
+  const { leases } = postgres(client as PostgresClient).backend;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: expected, retryable });
 });
 
@@ -95,7 +95,7 @@ test.each([
   ['08P01', 'unsupported startup parameter: search_path', false],
 ])('a pooler that says %s, %s: whether that passes is %s', async (code, message, retryable) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
-  const { leases } = postgres(client as PostgresClient).engine;
+  const { leases } = postgres(client as PostgresClient).backend;
   const expected = retryable ? 'unavailable' : 'refused';
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: expected, retryable });
 });
@@ -111,15 +111,15 @@ test('what the server has undone because of another transaction is asked again w
     return { query, ...more };
   };
   failures = 30;
-  expect(await postgres(client({ totalCount: 1 })).engine.leases.renew('x', 1n, 1)).toBe(false);
+  expect(await postgres(client({ totalCount: 1 })).backend.leases.renew('x', 1n, 1)).toBe(false);
   failures = 3;
-  await expect(postgres(client({})).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(postgres(client({})).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 test('who tried several addresses says what became of each', async () => {
   const refused = new AggregateError([new Error('connect ECONNREFUSED ::1:5432'), new Error('and 127.0.0.1:5432')]);
   const client = { query: () => Promise.reject(refused) };
-  const { leases } = postgres(client as PostgresClient).engine;
+  const { leases } = postgres(client as PostgresClient).backend;
   const message = 'PostgreSQL: connect ECONNREFUSED ::1:5432, and 127.0.0.1:5432';
   await expect(leases.renew('x', 1n, 1)).rejects.toThrow(message);
 });
@@ -132,7 +132,7 @@ test.each([
   ['by postgres.kebab', { name: 'x', token: '5', since: 1, 'left-ms': 7 }],
 ])('columns are found however postgres.js renames them: %s', async (_how, row) => {
   const client = { unsafe: async () => Object.assign([row], { count: 1 }) };
-  expect(await postgres(client).engine.leases.held!('')).toEqual([{ name: 'x', token: 5n, since: 1, leftMs: 7 }]);
+  expect(await postgres(client).backend.leases.held!('')).toEqual([{ name: 'x', token: 5n, since: 1, leftMs: 7 }]);
 });
 
 test.each([
@@ -142,7 +142,7 @@ test.each([
 ])('what will not pass by itself is refused: %s', async (message, code, advice) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
   const refusal = { code: 'refused', retryable: false, message: expect.stringContaining(advice) };
-  await expect(postgres(client).lock('x').take()).rejects.toMatchObject(refusal);
+  await expect(postgres(client).lock('x').acquire()).rejects.toMatchObject(refusal);
 });
 
 test('what means something only in a transaction is not written outside of one', async () => {
@@ -167,25 +167,25 @@ test.each([
   ['text, as the server writes it', '\\x616e6e'],
 ])('what is stored is read when the client gives it as %s', async (_how, value) => {
   const query = async (): Promise<object> => ({ rows: [{ value, rev: '7' }], rowCount: 1 });
-  const { records } = postgres({ query } as PostgresClient).engine;
+  const { records } = postgres({ query } as PostgresClient).backend;
   expect(await records.get('x')).toEqual({ value: new TextEncoder().encode('ann'), revision: 7n });
 });
 
 test('a client that gives bytes in a way in which some are lost is refused', async () => {
   const query = async (): Promise<object> => ({ rows: [{ value: 'ann', rev: '7' }], rowCount: 1 });
-  const { records } = postgres({ query } as PostgresClient).engine;
+  const { records } = postgres({ query } as PostgresClient).backend;
   await expect(records.get('x')).rejects.toThrow('leave out its option binary');
 });
 
 test('the client of Bun has the state of the server in errno', async () => {
   const error = Object.assign(new Error('no such relation'), { code: 'ERR_POSTGRES_SERVER_ERROR', errno: '42P01' });
-  const { records } = postgres({ unsafe: () => Promise.reject(error) }).engine;
+  const { records } = postgres({ unsafe: () => Promise.reject(error) }).backend;
   await expect(records.get('x')).rejects.toMatchObject({ code: 'not-prepared' });
 });
 
 test('a quota of the disk that is used up passes, like a full one', async () => {
   const error = Object.assign(new Error('could not extend file: Disk quota exceeded'), { code: 'XX000' });
-  const { records } = postgres({ query: () => Promise.reject(error) }).engine;
+  const { records } = postgres({ query: () => Promise.reject(error) }).backend;
   await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
 });
 
@@ -194,7 +194,7 @@ test.each(['unable to read data from DB node 0', 'failed to create a backend 0 c
   async (message) => {
     const query = (): Promise<never> =>
       Promise.reject(Object.assign(new Error(message), { code: 'XX000', severity: 'FATAL' }));
-    await expect(postgres({ query }).engine.records.get('x')).rejects.toMatchObject({
+    await expect(postgres({ query }).backend.records.get('x')).rejects.toMatchObject({
       code: 'unavailable',
       outcome: 'unknown',
     });
@@ -203,7 +203,9 @@ test.each(['unable to read data from DB node 0', 'failed to create a backend 0 c
 
 test('reads tell Pgpool-II to leave standbys alone', async () => {
   const asked: string[] = [];
-  await postgres({ query: async (text: string) => ({ rows: [], rowCount: asked.push(text) }) }).engine.records.get('x');
+  await postgres({ query: async (text: string) => ({ rows: [], rowCount: asked.push(text) }) }).backend.records.get(
+    'x',
+  );
   expect(asked).toEqual([expect.stringMatching(/^\/\*NO LOAD BALANCE\*\/ select/)]);
 });
 
@@ -213,7 +215,7 @@ test('bytes are handed to the client as digits', async () => {
     rows: [{ may: true, done: 1 }],
     rowCount: given.push(...values),
   });
-  await postgres({ query }).engine.logs.append('x', 0n, Uint8Array.of(1, 2, 3).subarray(1));
+  await postgres({ query }).backend.logs.append('x', 0n, Uint8Array.of(1, 2, 3).subarray(1));
   expect(given).toContain('0203');
 });
 
@@ -235,7 +237,7 @@ test.each([{ driverAdapterError: { cause: { originalCode: '40001' } } }, { code:
   async (meta) => {
     const tx = { query: () => Promise.reject(Object.assign(new Error('as it is'), { code: 'P2010', meta })) };
     await expect(postgres(tx).once('x', () => 1, { tx })).rejects.toMatchObject({ code: 'unavailable' });
-    await expect(postgres(tx).engine.joined!.guard(tx, 'x', 1n)).rejects.toMatchObject({ code: 'lease-lost' });
+    await expect(postgres(tx).backend.joined!.guard(tx, 'x', 1n)).rejects.toMatchObject({ code: 'lease-lost' });
   },
 );
 
@@ -267,12 +269,12 @@ test('a statement that has met the copy of an index is repeated, also on a pool 
   const errors = [Object.assign(new Error(message), { code: '23505', severity: 'ERROR' })];
   const pool = { totalCount: 0, query: async () => (errors.length > 0 ? Promise.reject(errors.pop()) : { rows: [] }) };
   const lazy = new Proxy({} as PostgresClient, { get: (_target, name) => Reflect.get(pool, name) });
-  expect(await postgres(lazy).engine.records.get('k')).toBeUndefined();
+  expect(await postgres(lazy).backend.records.get('k')).toBeUndefined();
 });
 
 test('a statement whose completion the server calls unknown is called so', async () => {
   const query = () => Promise.reject(Object.assign(new Error('ambiguous'), { code: '40003', severity: 'ERROR' }));
-  const put = postgres({ query }).engine.records.put('x', Uint8Array.of(1), 0n);
+  const put = postgres({ query }).backend.records.put('x', Uint8Array.of(1), 0n);
   await expect(put).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
 

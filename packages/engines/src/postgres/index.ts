@@ -1,3 +1,4 @@
 export type { PgClient, PgPool, PostgresClient, PostgresJsClient, PostgresJsPool } from './client.ts';
-export { PostgresEngine, type PostgresOptions, postgres } from './postgres.ts';
+export { PostgresEngine } from './deprecated.ts';
+export { PostgresBackend, type PostgresOptions, postgres } from './postgres.ts';
 export type { PgSubscriber, PostgresJsSubscriber, PostgresSubscriber } from './subscriber.ts';

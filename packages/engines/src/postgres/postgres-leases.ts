@@ -8,7 +8,7 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import { type EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
 import { obstacleOf, takesMaxOn } from '../pool.ts';
-import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../ports.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
 import { beginning, END, GROWN, LEFT } from './expressions.ts';
@@ -21,13 +21,13 @@ const FLOOR = `repeat('floor ', 101)`;
 /** More names than that are forgotten. */
 const KNOWN_MAX = 10_000;
 
-export class PostgresLeases implements Leases {
-  readonly takesMax: number;
+export class PostgresLeases implements LeaseStore {
+  readonly maxConcurrentAcquires: number;
   readonly #query: Query;
   /** Names that this process had last, as far as it knows: they have a row, and most often nobody else wants them. */
   readonly #known = new LruMap<true>(KNOWN_MAX);
   readonly #takeKnown: string;
-  readonly #take: string;
+  readonly #acquire: string;
   readonly #takeInLine: string;
   readonly #renew: string;
   readonly #release: string;
@@ -37,22 +37,22 @@ export class PostgresLeases implements Leases {
   readonly #line: PostgresLine | undefined;
   readonly #client: PostgresClient | undefined;
   #hasWarned = false;
-  readonly released?: NonNullable<Leases['released']>;
-  readonly awaited?: NonNullable<Leases['awaited']>;
+  readonly released?: NonNullable<LeaseStore['released']>;
+  readonly hadWaiters?: NonNullable<LeaseStore['hadWaiters']>;
 
   constructor(query: Query, tables: Tables, line?: PostgresLine, client?: PostgresClient) {
     const { lease: table, forgetful } = tables;
     this.#query = query;
     this.#client = client;
-    this.takesMax = takesMaxOn(client);
+    this.maxConcurrentAcquires = takesMaxOn(client);
     this.#line = line;
     if (line !== undefined) {
       this.released = (_name, signal, attempt) => line.released(attempt!, signal);
       // Who waits has it already.
-      this.awaited = () => false;
+      this.hadWaiters = () => false;
     }
     // An attempt that has the lease already lost the answer: it gets the same token.
-    const take = (also: string): string => `with free as (
+    const acquire = (also: string): string => `with free as (
   select name from ${table} where name = $1 and (until < clock_timestamp() or owner = $2) for update skip locked
 ), taken as (
   update ${table} l set owner = $2, until = ${END('$3')},
@@ -68,8 +68,8 @@ union all select token::text, null, null, true from born
 union all
 select null, ${LEFT('until')}, token::text, false
 from ${table} where name = $1 and not exists (select from taken)`;
-    this.#take = take('');
-    this.#takeInLine = take(standing(tables));
+    this.#acquire = acquire('');
+    this.#takeInLine = acquire(standing(tables));
     // The same for a free name that has a row: half as long for the server, which spends most of it on the plan.
     this.#takeKnown = `update ${table} set owner = $2, until = ${END('$3')}, token = ${GROWN('token')}
 where name = (select name from ${table} where name = $1 and until < clock_timestamp() for update skip locked) returning token::text as token`;
@@ -102,24 +102,24 @@ select max(name) as last from looked having count(*) = $2::int`;
     this.#guard = `select 1 as held from ${table} where name = $1 and token = $2::bigint and owner is not null for key share`;
   }
 
-  get obstacle(): string | undefined {
+  get unavailableReason(): string | undefined {
     return this.#client && obstacleOf(this.#client);
   }
 
-  async take(request: TakeRequest): Promise<Taken> {
+  async acquire(request: AcquireRequest): Promise<AcquireResult> {
     const { name, attempt, ttlMs } = request;
     const isFree = this.#known.peek(name) === true && this.#line?.isContested(name) !== true;
     let [row] = isFree ? await this.#query(this.#takeKnown, [name, attempt, ttlMs]) : [];
-    let isTold = false;
+    let willNotify = false;
     const line = request.waits ? this.#line : undefined;
-    if (row === undefined && line !== undefined) ({ row, isTold } = await line.take(request, this.#takeInLine));
-    else row ??= (await this.#query(this.#take, [name, attempt, ttlMs]))[0];
+    if (row === undefined && line !== undefined) ({ row, willNotify } = await line.acquire(request, this.#takeInLine));
+    else row ??= (await this.#query(this.#acquire, [name, attempt, ttlMs]))[0];
     const { token, wait, holder } = row ?? {};
     if (typeof token !== 'string') {
       this.#known.delete(name);
       // No row: another was the first ever to want this name, at the same moment.
       const retryAfterMs = Math.min(Number(wait ?? 0), line?.pauseMaxMs ?? Number.POSITIVE_INFINITY);
-      return { kind: 'busy', retryAfterMs, holder: BigInt((holder as string | undefined) ?? 0), isTold };
+      return { kind: 'busy', retryAfterMs, holder: BigInt((holder as string | undefined) ?? 0), willNotify };
     }
     if (row?.['is_new'] === true) this.#unused.added(name);
     // A copy, for a name that was cut out of a large text would keep all of that.

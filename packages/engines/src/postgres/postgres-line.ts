@@ -3,7 +3,7 @@
  * a notification keeps all others waiting that commit at the same moment.
  */
 import { Awaited } from '../awaited.ts';
-import type { TakeRequest } from '../ports.ts';
+import type { AcquireRequest } from '../ports.ts';
 import { TURN_MS, type Turns } from '../turns.ts';
 import { isNull, type Query, type Row } from './client.ts';
 import { END, GROWN, LEFT } from './expressions.ts';
@@ -54,7 +54,7 @@ where name = $1 and owner = $2 and until > clock_timestamp() returning token::te
     this.#look = `select ${LEFT('until')} as wait, token::text as holder,
   (select until > ${END('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
 from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`;
-    // All that `take` does with a name that another has, at a third of its cost.
+    // All that `acquire` does with a name that another has, at a third of its cost.
     this.#stand = `with held as (
   select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
 ), standing as (
@@ -81,8 +81,11 @@ select ${LEFT('until')} as wait, token::text as holder,
     }
   }
 
-  /** What the statement `take` gives, which has `standing` in it, or a shorter one that is enough. `isTold`: see `Taken`. */
-  async take({ name, attempt, ttlMs }: TakeRequest, take: string): Promise<{ row: Row | undefined; isTold: boolean }> {
+  /** What the statement `acquire` gives, which has `standing` in it, or a shorter one that is enough. `willNotify`: see `AcquireResult`. */
+  async acquire(
+    { name, attempt, ttlMs }: AcquireRequest,
+    acquire: string,
+  ): Promise<{ row: Row | undefined; willNotify: boolean }> {
     const request = [name, attempt, ttlMs];
     const ask = async (statement: string): Promise<Row | undefined> => (await this.#query(statement, request))[0];
     if (this.#told.has(attempt)) {
@@ -90,12 +93,12 @@ select ${LEFT('until')} as wait, token::text as holder,
       const row = await ask(this.#answer);
       if (row !== undefined) {
         this.#standing.set(attempt, false);
-        return { row, isTold: false };
+        return { row, willNotify: false };
       }
     } else if (this.#standing.has(attempt)) {
       const willHear = this.#turns.isLive;
       const row = await ask(this.#look);
-      if (row?.['lasts'] === true) return { row, isTold: willHear };
+      if (row?.['lasts'] === true) return { row, willNotify: willHear };
       if (row !== undefined && isNull(row['lasts'])) this.#turns.missed();
     } else if (this.#contested.has(name)) {
       const willHear = this.#turns.isLive;
@@ -103,15 +106,15 @@ select ${LEFT('until')} as wait, token::text as holder,
       if (row !== undefined) {
         this.#standing.set(attempt, true);
         // Who gives it back at this moment hands it to one who stood there before, and that one finds this one.
-        return { row, isTold: willHear && row['behind'] === true };
+        return { row, willNotify: willHear && row['behind'] === true };
       }
     }
-    const [row] = await this.#query(take, [...request, this.#channel]);
+    const [row] = await this.#query(acquire, [...request, this.#channel]);
     const isRefused = typeof row?.['token'] !== 'string';
     this.#standing.set(attempt, isRefused);
     if (isRefused) this.#contested.set(name, true);
     // Who gives it back at this moment may not have seen who has just come to stand there: so that one asks once more.
-    return { row, isTold: false };
+    return { row, willNotify: false };
   }
 
   /** Who died while it waited has left its place. */

@@ -1,6 +1,6 @@
 /** Limits in tables. A limit is one row, a quota one for each call that it counts. */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { MeterLimit, Meters, PoolUse, Quota, Spent } from '../ports.ts';
+import type { ConsumeResult, PoolLimits, Quota, RateLimitStore, TokenBucket } from '../ports.ts';
 import { moreRows, RACES_MAX, ROWS_FIRST, type Rows } from '../quota-rows.ts';
 import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
 import type { Query } from './client.ts';
@@ -9,8 +9,8 @@ import type { Tables } from './schema.ts';
 
 interface Statements {
   /** What succeeds most often, in a statement that is quickly planned. Changes nothing otherwise. */
-  readonly take: string;
-  readonly spend: string;
+  readonly acquire: string;
+  readonly consume: string;
   readonly correct: string;
   readonly unused: UnusedNames;
 }
@@ -50,8 +50,8 @@ const msUntil = (time: string): string => `extract(epoch from ${time} - clock_ti
  * The generic cell rate algorithm: one time per name, up to which everything has been spent. One row is one queue. Who spends ahead may do so while that time is no
  * further away than the whole burst; so it is never further than twice that, unless the server's clock was set back.
  */
-export class PostgresMeters implements Meters {
-  readonly pool: PoolUse | undefined;
+export class PostgresMeters implements RateLimitStore {
+  readonly pool: PoolLimits | undefined;
   readonly #query: Query;
   readonly #tables: Pick<Tables, 'meter' | 'quota'>;
   readonly #random: () => number;
@@ -63,7 +63,7 @@ export class PostgresMeters implements Meters {
   readonly #places = new LruMap<number>(PLACES_MAX);
 
   /** `random`: from 0 to 1. */
-  constructor(query: Query, tables: Tables, random: () => number, pool?: PoolUse) {
+  constructor(query: Query, tables: Tables, random: () => number, pool?: PoolLimits) {
     const { meter, quota, forgetful } = tables;
     this.#query = query;
     this.#tables = tables;
@@ -72,8 +72,8 @@ export class PostgresMeters implements Meters {
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {
-      take: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${forgetful} as taken`,
-      spend: `with spent as (
+      acquire: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${forgetful} as taken`,
+      consume: `with spent as (
   update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${forgetful}
 ), made as (
   insert into ${meter} (name, tat) select $1, clock_timestamp() + $2::float8 * interval '1 millisecond'
@@ -93,9 +93,9 @@ union all select false, false, greatest(1, ${wait})::float8 from ${meter} where 
     const free = `${places} and free_at <= clock_timestamp()`;
     this.#afterSweep = `select from ${quota} where name = $1 and free_at < ${LONG_AGO} limit 1 for key share`;
     this.#quota = {
-      take: `update ${quota} set free_at = ${END('$3')}
+      acquire: `update ${quota} set free_at = ${END('$3')}
 where name = $1 and place = $2::int and free_at <= clock_timestamp() returning 1 as taken`,
-      spend: `with free as materialized (
+      consume: `with free as materialized (
   select place ${free} and (select count(*) from (select ${free} limit $2::int) as some_free) = $2::int limit $2::int for update skip locked
 ), spent as (
   update ${quota} q set free_at = ${END('$4')}
@@ -111,13 +111,18 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     };
   }
 
-  async spend(name: string, amount: number, { perSecond, burst }: MeterLimit, ahead: boolean = false): Promise<Spent> {
+  async consume(
+    name: string,
+    amount: number,
+    { perSecond, burst }: TokenBucket,
+    ahead: boolean = false,
+  ): Promise<ConsumeResult> {
     const [costMs, burstMs] = [(amount / perSecond) * 1000, (burst / perSecond) * 1000];
     // Who asks ahead has just been refused.
-    if (!ahead && (await this.#query(this.#rate.take, [name, costMs, burstMs - costMs + ROUNDING_MS])).length > 0)
+    if (!ahead && (await this.#query(this.#rate.acquire, [name, costMs, burstMs - costMs + ROUNDING_MS])).length > 0)
       return { waitMs: 0 };
     const ask = async (): Promise<{ isSpent: boolean; waitMs: number } | undefined> => {
-      const [row] = await this.#query(this.#rate.spend, [name, costMs, burstMs, ahead]);
+      const [row] = await this.#query(this.#rate.consume, [name, costMs, burstMs, ahead]);
       if (row?.['made'] === true) this.#rate.unused.addedNow(name);
       return row && { isSpent: row['spent'] === true, waitMs: Number(row['wait']) };
     };
@@ -132,7 +137,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     return ahead && waitMs > 0 ? { waitMs, isAhead: true } : { waitMs: 0 };
   }
 
-  async spendWithin(
+  async consumeWithin(
     name: string,
     amount: number,
     { max, windowMs }: Quota,
@@ -141,7 +146,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     if (amount === 1 && (await this.#takePlace(name, max, windowMs))) return { waitMs: 0 };
     const ask = async (): Promise<{ waitMs: number; places: number; outlasts: boolean; isSwept: boolean }> => {
       again?.();
-      const [row] = await this.#query(this.#quota.spend, [name, amount, max, windowMs]);
+      const [row] = await this.#query(this.#quota.consume, [name, amount, max, windowMs]);
       // All who have met are given the first free places, and would meet again at each call.
       const apart = Number(row?.['wait']) === 0 ? Math.max(0, Math.floor((2 * this.#random() - 1) * APART_MAX)) : 0;
       if (typeof row?.['next'] === 'number') this.#places.set(name, row['next'] + apart);
@@ -172,7 +177,7 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
     return { waitMs: Math.min(answer.waitMs, windowMs) };
   }
 
-  async left(name: string, limit: MeterLimit | Quota): Promise<number> {
+  async left(name: string, limit: TokenBucket | Quota): Promise<number> {
     const { meter, quota } = this.#tables;
     if ('perSecond' in limit) {
       const spent = `select ${msUntil('greatest(tat, clock_timestamp())')} as ms from ${meter} where name = $1`;
@@ -196,6 +201,6 @@ from (select place, free_at ${places} order by free_at limit $2::int) as first w
   async #takePlace(name: string, max: number, windowMs: number): Promise<boolean> {
     const place = (this.#places.peek(name) ?? Math.floor(this.#random() * Math.min(max, ROWS_FIRST))) % max;
     this.#places.set(name, place + 1);
-    return (await this.#query(this.#quota.take, [name, place, windowMs])).length > 0;
+    return (await this.#query(this.#quota.acquire, [name, place, windowMs])).length > 0;
   }
 }

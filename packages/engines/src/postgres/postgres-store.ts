@@ -1,7 +1,7 @@
 /** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
 import { leaseLost } from '../engine-error.ts';
 import { inProgress } from '../once/answers.ts';
-import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../ports.ts';
 import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import { bytesOf, digitsOf, isNull, type Query, type Row } from './client.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
@@ -51,7 +51,7 @@ const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): str
 ), forgotten as (delete from ${expiry} where key = any (array(select key from due))
   and (key in (select key from old) or not exists (select from ${record} r where r.key = ${expiry}.key)))`;
 
-export class PostgresRecords implements Records {
+export class PostgresRecords implements RecordStore {
   readonly #query: Query;
   readonly #record: string;
   readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
@@ -152,7 +152,7 @@ select exists (select from removed) as done, not exists (select from due)
     }
   }
 
-  async get(key: string): Promise<Stored | undefined> {
+  async get(key: string): Promise<StoredRecord | undefined> {
     const [row] = await this.#query(`select value, rev::text as rev from ${this.#record} where key = $1`, [key]);
     return row && { value: bytesOf(row['value']), revision: BigInt(row['rev'] as string) };
   }
@@ -211,7 +211,7 @@ select exists (select from removed) as done, not exists (select from due)
   }
 }
 
-export class PostgresLogs implements Logs {
+export class PostgresLogs implements LogStore {
   readonly #query: Query;
   readonly #append: string;
   readonly #read: string;

@@ -6,7 +6,7 @@ import type { TransactionalEngine, Transactions } from '../once/transactions.ts'
 import type { OutboxEngine, OutboxStore } from '../outbox/outbox-store.ts';
 import { ownEnv } from '../own-env.ts';
 import { has, hasOnlyOne, metered } from '../pool.ts';
-import type { Guarantees, Joined, Logs, Meters, Records } from '../ports.ts';
+import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../ports.ts';
 import type { TypedCoordinator } from '../typed-coordinator.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import type { EngineEnv } from '../world.ts';
@@ -52,7 +52,7 @@ export interface PostgresOptions {
   readonly env?: EngineEnv;
 }
 
-export class PostgresEngine implements TransactionalEngine<PostgresClient>, OutboxEngine<PostgresClient> {
+export class PostgresBackend implements TransactionalEngine<PostgresClient>, OutboxEngine<PostgresClient> {
   readonly name = 'postgres';
   readonly guarantees: Guarantees = {
     guard: 'caller-transaction',
@@ -63,10 +63,10 @@ export class PostgresEngine implements TransactionalEngine<PostgresClient>, Outb
     ttlMinMs: 10,
   };
   readonly leases: PostgresLeases;
-  readonly records: Records;
-  readonly logs: Logs;
-  readonly meters: Meters;
-  readonly joined: Joined<PostgresClient>;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
+  readonly joined: TransactionalStore<PostgresClient>;
   readonly transactions: Transactions<PostgresClient>;
   readonly outboxes: OutboxStore<PostgresClient>;
   readonly migration: string;
@@ -156,7 +156,7 @@ export function postgres(given: PostgresClient, options: PostgresOptions = {}): 
   const client = unwrapped(given);
   const own = owning(options?.subscriber);
   if (own !== undefined) for (const name of ['schema', 'prepares'] as const) warnIfInherited(options, name);
-  const engine = new PostgresEngine(client, own === undefined ? options : { ...options, subscriber: own.connect });
+  const engine = new PostgresBackend(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
   const pool = has(client, 'totalCount') ? client : undefined;
   const ears = hearErrors(pool, options.subscriber);

@@ -11,7 +11,7 @@ test.each([
 ])('%s of the client is %s', async (message, expected) => {
   const fail = () => Promise.reject(Object.assign(new Error(message), { code: message.split(':')[0] }));
   const client = { txn: fail, lease: fail, cluster: { keepLeaseAlive: fail } } as unknown as QuorateClient;
-  await expect(quorate(client).engine.records.put('x', new Uint8Array(1), 0n)).rejects.toMatchObject({
+  await expect(quorate(client).backend.records.put('x', new Uint8Array(1), 0n)).rejects.toMatchObject({
     code: expected,
   });
 });

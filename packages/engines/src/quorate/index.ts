@@ -1,3 +1,4 @@
 export type { KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 export type { QuorateClient } from './client.ts';
-export { QuorateEngine, quorate } from './quorate.ts';
+export { QuorateEngine } from './deprecated.ts';
+export { QuorateBackend, quorate } from './quorate.ts';

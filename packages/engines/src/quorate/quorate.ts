@@ -9,7 +9,7 @@ const OPTIONS: Names<KeyspaceOptions> = { prefix: true, env: true };
 /** Leases have whole seconds. */
 const TTL_MIN_MS = 1000;
 
-export class QuorateEngine extends KeyspaceEngine {
+export class QuorateBackend extends KeyspaceEngine {
   constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
     warnIfInherited(options, 'prefix');
@@ -19,5 +19,5 @@ export class QuorateEngine extends KeyspaceEngine {
 
 /** Shared by all who use that cluster of Quorate. `client`: what `connect()` gives, or `node.client()` in a process that is a node itself. It stays open. */
 export function quorate(client: QuorateClient, options: KeyspaceOptions = {}): Coordinator {
-  return new Coordinator(new QuorateEngine(client, options), options.env ?? ownEnv());
+  return new Coordinator(new QuorateBackend(client, options), options.env ?? ownEnv());
 }

@@ -18,7 +18,7 @@ test.each(["READONLY You can't write against a read only replica.", 'ERR Script 
   async (message) => {
     const renameNX = vi.fn(() => Promise.reject(new Error('ERR no such key')));
     const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(message))), masters: [], renameNX };
-    await expect(redis(cluster).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
     const [[from, to]] = renameNX.mock.calls as unknown as [[string, string]];
     expect([from, to]).toEqual([expect.stringContaining('x'), from]);
   },
@@ -55,7 +55,7 @@ test.each([
   ['MOVED 3999 127.0.0.1:6381', 'refused', 'not-applied'],
 ])('the error “%s” is %s', async (message, code, outcome) => {
   const client = clientOf(MEMORY, () => Promise.reject(new Error(message)));
-  await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code, outcome });
+  await expect(redis(client).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code, outcome });
 });
 
 test.each(['one server', 'a cluster'])(
@@ -70,7 +70,7 @@ test.each(['one server', 'a cluster'])(
       nodes: () => [connection],
     };
     const client = kind === 'a cluster' ? cluster : connection;
-    const { leases } = redis(client).engine;
+    const { leases } = redis(client).backend;
     await leases.renew('x', 1n, 1);
     const answers: ((answer: number) => void)[] = [];
     call.mockImplementation(() => new Promise((resolve) => answers.push(resolve)));
@@ -96,7 +96,7 @@ test('a script that the server does not know is sent in full', async () => {
       return 1;
     },
   };
-  expect(await redis(client).engine.leases.renew('x', 1n, 1)).toBe(true);
+  expect(await redis(client).backend.leases.renew('x', 1n, 1)).toBe(true);
   expect(sent).toEqual(['evalsha', 'eval']);
 });
 
@@ -107,7 +107,7 @@ test('a server that deletes any key when it is full is refused, until that is ch
   client.evalSha = async (sha1, options) =>
     options.arguments.length === 0 ? `maxmemory:1000\r\nmaxmemory_policy:${policy}\r\n` : evalSha(sha1, options);
   const shared = redis(client);
-  const renew = (): Promise<boolean> => shared.engine.leases.renew('x', 1n, 1);
+  const renew = (): Promise<boolean> => shared.backend.leases.renew('x', 1n, 1);
   await expect(shared.prepare()).rejects.toThrow('set its maxmemory-policy to noeviction, not allkeys-lru');
   await expect(renew()).rejects.toMatchObject({ code: 'refused', retryable: false });
   await redis(client, { eviction: 'accept' }).prepare();
@@ -133,7 +133,7 @@ test('a cluster of ioredis that gathers commands by itself gets each script in a
     call: () => Promise.reject(new Error('All keys in the pipeline should belong to the same slots allocation group')),
     pipeline: () => ({ call: () => ({ exec: async () => [outcomes.shift()] }) }),
   };
-  const { leases } = redis(cluster, { eviction: 'accept' }).engine;
+  const { leases } = redis(cluster, { eviction: 'accept' }).backend;
   expect(await leases.renew('x', 1n, 1)).toBe(true);
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'refused' });
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
@@ -168,7 +168,7 @@ test('a user who may not ask what the server deletes is warned, and served', asy
 
 test('a cluster of redis 4 is told the key by which it finds the node', async () => {
   const sendCommand = vi.fn(async (_key: string, _onlyReads: boolean, _command: string[]) => 1);
-  await redis({ ...clientOf(MEMORY), getSlotMaster() {}, sendCommand } as RedisClient).engine.leases.renew('x', 1n, 1);
+  await redis({ ...clientOf(MEMORY), getSlotMaster() {}, sendCommand } as RedisClient).backend.leases.renew('x', 1n, 1);
   expect(sendCommand).toHaveBeenLastCalledWith(
     '{quorate}:lease:x',
     false,
@@ -177,7 +177,7 @@ test('a cluster of redis 4 is told the key by which it finds the node', async ()
 });
 
 test('what falls into a MULTI of the application has an unknown outcome', async () => {
-  const { leases } = redis(clientOf(MEMORY, async () => 'QUEUED')).engine;
+  const { leases } = redis(clientOf(MEMORY, async () => 'QUEUED')).backend;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
 
@@ -205,7 +205,7 @@ test('the Sentinel client of redis is not trusted to keep the order of calls', (
 test('a client that selects another database is one warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = { ...clientOf(MEMORY, async () => 1), status: 'ready', condition: { select: 2 } };
-  const { leases } = redis(client).engine;
+  const { leases } = redis(client).backend;
   for (client.condition.select of [2, 2, 3, 4]) await leases.renew('x', 1n, 1);
   expect(warn.mock.calls).toEqual([[expect.stringContaining('from database 2 to 3'), { code: 'QUORATE_POOL' }]]);
 });
@@ -223,7 +223,7 @@ test.each([
     };
     const server = Object.assign(new EventEmitter(), clientOf(MEMORY, refuse), { status });
     const client = isCluster ? { ...clientOf(MEMORY, refuse), status, nodes: () => [server] } : server;
-    await expect(redis(client).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
+    await expect(redis(client).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
   }
 });
 
@@ -241,5 +241,5 @@ test('a subscriber with callbacks is refused to who listens', async () => {
 
 test.each(['ASK', 'MOVED'])('a cluster that gives up with %s while its slot moves is unavailable', async (code) => {
   const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(`${code} 1 127.0.0.1:1`))), masters: [] };
-  await expect(redis(cluster).engine.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
 });

@@ -1,7 +1,7 @@
 /** A lease is a key that the server deletes when its time is up. */
 import { Awaited } from '../awaited.ts';
 import { allHeld } from '../lists/all-held.ts';
-import type { HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../ports.ts';
 import { TURN_MISSED_MS, TURN_MS, type Turns } from '../turns.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
@@ -96,15 +96,15 @@ const HOLDER = scriptOf(`return redis.call('hget', KEYS[1], 'token') or ''`);
 
 const whole = (ms: number): string => String(Math.ceil(ms));
 
-export class RedisLeases implements Leases {
-  readonly takesMax = 256;
+export class RedisLeases implements LeaseStore {
+  readonly maxConcurrentAcquires = 256;
   readonly #run: Run;
   readonly #keys: Keys;
-  readonly #awaited = new Awaited();
+  readonly #hadWaiters = new Awaited();
   /** Attempts that have been told to wait. */
   readonly #standing = new Awaited();
   readonly #turns: Turns | undefined;
-  readonly released?: NonNullable<Leases['released']>;
+  readonly released?: NonNullable<LeaseStore['released']>;
 
   constructor(run: Run, keys: Keys, turns?: Turns) {
     this.#run = run;
@@ -113,19 +113,19 @@ export class RedisLeases implements Leases {
     if (turns !== undefined) this.released = (_name, signal, attempt) => turns.of(attempt!, signal);
   }
 
-  async take({ name, attempt, ttlMs, waits }: TakeRequest): Promise<Taken> {
+  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
     const keys = [this.#keys.lease(name), this.#keys.last, this.#keys.waiting(name)];
-    const isTold = this.#turns !== undefined;
+    const willNotify = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
-    const answer = await this.#run(TAKE, keys, [attempt, whole(ttlMs), waits ? (isTold ? 'told' : 'asks') : '']);
+    const answer = await this.#run(TAKE, keys, [attempt, whole(ttlMs), waits ? (willNotify ? 'told' : 'asks') : '']);
     const [token, leftMs, holder, joined] = answer as unknown[];
     if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
     this.#standing.set(attempt, waits && token === null);
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
     // Who does not wait is told all that is left: a cache goes by that.
-    const mostMs = waits && isTold ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
+    const mostMs = waits && willNotify ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
     const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
-    return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), isTold: willHear };
+    return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), willNotify: willHear };
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
@@ -136,12 +136,12 @@ export class RedisLeases implements Leases {
     this.#standing.set(attempt, false);
     const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
     const released = Number(await this.#run(RELEASE, keys, [attempt, this.#keys.turns, String(TURN_MS)]));
-    this.#awaited.set(name, released === 2);
+    this.#hadWaiters.set(name, released === 2);
     return released > 0;
   }
 
-  awaited(name: string): boolean {
-    return this.#awaited.has(name);
+  hadWaiters(name: string): boolean {
+    return this.#hadWaiters.has(name);
   }
 
   async holder(name: string): Promise<bigint | undefined> {

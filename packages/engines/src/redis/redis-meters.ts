@@ -1,5 +1,5 @@
 /** Limits, each under a key that ends when it is as if nobody had ever come. A script that ioredis sends twice, after a lost answer, spends twice. */
-import type { MeterLimit, Meters, Quota, Spent } from '../ports.ts';
+import type { ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../ports.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
@@ -70,7 +70,7 @@ return counted`);
 
 const REMOVE = scriptOf(`return redis.call('del', KEYS[1])`);
 
-export class RedisMeters implements Meters {
+export class RedisMeters implements RateLimitStore {
   readonly #run: Run;
   readonly #keys: Keys;
 
@@ -79,19 +79,24 @@ export class RedisMeters implements Meters {
     this.#keys = keys;
   }
 
-  async spend(name: string, amount: number, { perSecond, burst }: MeterLimit, ahead: boolean = false): Promise<Spent> {
+  async consume(
+    name: string,
+    amount: number,
+    { perSecond, burst }: TokenBucket,
+    ahead: boolean = false,
+  ): Promise<ConsumeResult> {
     const [cost, most] = [amount, burst].map((units) => String((units / perSecond) * 1_000_000));
     const answer = await this.#run(SPEND, [this.#keys.meter(name)], [cost!, most!, ahead ? '1' : '0']);
     const [waitMs, isAhead] = (answer as unknown[]).map(Number);
     return isAhead === 1 ? { waitMs: waitMs!, isAhead: true } : { waitMs: waitMs! };
   }
 
-  async spendWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
+  async consumeWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
     const args = [amount, max, windowMs * 1000].map(String);
     return { waitMs: Number(await this.#run(SPEND_WITHIN, [this.#keys.quota(name)], args)) };
   }
 
-  async left(name: string, limit: MeterLimit | Quota): Promise<number> {
+  async left(name: string, limit: TokenBucket | Quota): Promise<number> {
     if ('perSecond' in limit) {
       const spent = Number(await this.#run(SPENT, [this.#keys.meter(name)], []));
       return limit.burst - (spent * limit.perSecond) / 1_000_000;

@@ -3,7 +3,7 @@
  * second run must not say that somebody else was faster.
  */
 import { leaseLost } from '../engine-error.ts';
-import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../ports.ts';
 import { type PutAnswer, putAnswer } from '../put-answer.ts';
 import { type Run, saysFull, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
@@ -137,7 +137,7 @@ const tokenOf = (under: Fence | undefined): string => (under === undefined ? '' 
 /** New for each write. */
 type DrawId = () => string;
 
-export class RedisRecords implements Records {
+export class RedisRecords implements RecordStore {
   readonly isVolatile = true;
   readonly #run: Run;
   readonly #keys: Keys;
@@ -149,7 +149,7 @@ export class RedisRecords implements Records {
     this.#drawId = drawId;
   }
 
-  async get(key: string): Promise<Stored | undefined> {
+  async get(key: string): Promise<StoredRecord | undefined> {
     const { revisions, values } = this.#keys;
     const found = (await this.#run(GET, [revisions, values], [key])) as [unknown, unknown] | null;
     return found === null ? undefined : { value: fromText(String(found[1])), revision: BigInt(String(found[0])) };
@@ -198,7 +198,7 @@ export class RedisRecords implements Records {
   }
 }
 
-export class RedisLogs implements Logs {
+export class RedisLogs implements LogStore {
   readonly #run: Run;
   readonly #keys: Keys;
   readonly #drawId: DrawId;

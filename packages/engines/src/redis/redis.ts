@@ -3,7 +3,7 @@ import { checkKnown, type Names } from '../arguments.ts';
 import { type CloseOptions, Coordinator } from '../coordinator.ts';
 import { invalid, shown } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
-import type { Engine, Guarantees, Leases, Logs, Meters, Records } from '../ports.ts';
+import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../ports.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../sharing.ts';
 import { hearErrors } from '../unheard-errors.ts';
 import { drawId, type EngineEnv } from '../world.ts';
@@ -42,7 +42,7 @@ const NOW = scriptOf(`
 local time = redis.call('time')
 return string.format('%.0f', time[1] * 1000 + time[2] / 1000)`);
 
-export class RedisEngine implements Engine {
+export class RedisBackend implements Backend {
   readonly name = 'redis';
   readonly guarantees: Guarantees = {
     guard: 'same-store',
@@ -52,10 +52,10 @@ export class RedisEngine implements Engine {
     watch: 'hint',
     ttlMinMs: 10,
   };
-  readonly leases: Leases;
-  readonly records: Records;
-  readonly logs: Logs;
-  readonly meters: Meters;
+  readonly leases: LeaseStore;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
   readonly #check: () => Promise<void>;
   readonly #asksInfo: boolean;
   readonly #run: Run;
@@ -115,7 +115,7 @@ function onceDone(work: () => Promise<void>): () => Promise<void> {
 export class RedisCoordinator extends Coordinator implements Sharing {
   readonly #sharing: RedisSharing;
 
-  constructor(engine: RedisEngine, env: EngineEnv, own?: Disposable) {
+  constructor(engine: RedisBackend, env: EngineEnv, own?: Disposable) {
     super(engine, env, own);
     this.#sharing = engine.sharing;
   }
@@ -155,7 +155,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
  * none busy while it waits.
  */
 export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoordinator {
-  const engine = new RedisEngine(client, options);
+  const engine = new RedisBackend(client, options);
   // Errors of ioredis that nobody hears end no process, and it prints them itself.
   const clients = [client, options.subscriber].filter((each) => each && !('call' in each));
   return new RedisCoordinator(engine, options.env ?? ownEnv(), hearErrors(...clients));

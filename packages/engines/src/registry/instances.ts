@@ -5,7 +5,7 @@ import { EngineError } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import type { Records, Stored } from '../ports.ts';
+import type { RecordStore, StoredRecord } from '../ports.ts';
 import { type EngineEnv, rest } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 import { checkService, type Registered, signsOf, valuesOf } from './registration.ts';
@@ -47,7 +47,7 @@ const LAST_SIGN = new TextEncoder().encode('{}');
 export class Instances<V> implements AsyncDisposable {
   readonly service: string;
   readonly #env: EngineEnv;
-  readonly #records: Records;
+  readonly #records: RecordStore;
   readonly #onChange: InstancesOptions<V>['onChange'];
   readonly #pollMs: number;
   readonly #closing = new AbortController();
@@ -214,7 +214,7 @@ export class Instances<V> implements AsyncDisposable {
   }
 }
 
-function registeredIn<V>({ value }: Stored): Registered<V> | undefined {
+function registeredIn<V>({ value }: StoredRecord): Registered<V> | undefined {
   try {
     const found = JSON.parse(new TextDecoder().decode(value)) as Registered<V> | null;
     return found !== null && found.ttlMs > 0 ? found : undefined;

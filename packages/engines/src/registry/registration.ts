@@ -3,11 +3,11 @@ import { checkJson, checkName } from '../arguments.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { Election } from '../lock/election.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock, type Place } from '../lock/lock.ts';
 import { ttlOn } from '../lock/ttl.ts';
-import type { Records } from '../ports.ts';
+import type { RecordStore } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
 
 export interface RegisterOptions {
@@ -60,7 +60,7 @@ class Shown {
   }
 
   /** False when it was not there as this instance had left it. */
-  async write(records: Records, term: Held<unknown>, value: unknown): Promise<boolean> {
+  async write(records: RecordStore, term: LockHandle<unknown>, value: unknown): Promise<boolean> {
     const bytes = new TextEncoder().encode(JSON.stringify(value));
     const wasThere = this.#revision !== 0n;
     for (let attempt = 0; attempt < WRITES_MAX; attempt++) {
@@ -72,11 +72,11 @@ class Shown {
   }
 
   /** Needs no lease. */
-  async removeUnlessChanged(records: Records): Promise<boolean> {
+  async removeUnlessChanged(records: RecordStore): Promise<boolean> {
     return this.#revision !== 0n && (await records.put(this.key, undefined, this.#revision)).stored;
   }
 
-  async remove(records: Records, term: Held<unknown> | undefined): Promise<void> {
+  async remove(records: RecordStore, term: LockHandle<unknown> | undefined): Promise<void> {
     const { stored, revision } = await records.put(this.key, undefined, this.#revision, term);
     // On etcd a record gets another revision when it is told to expire.
     if (!stored && revision !== 0n) await records.put(this.key, undefined, revision, term);
@@ -137,13 +137,18 @@ export class Registration<V> implements AsyncDisposable {
   }
 
   /** Takes it out of the registry. Idempotent. */
-  async end(): Promise<void> {
+  async deregister(): Promise<void> {
     this.#ending.abort();
     await this.#running;
   }
 
+  /** @deprecated Use {@link Registration.deregister}. */
+  end(): Promise<void> {
+    return this.deregister();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.end();
+    await this.deregister();
   }
 
   async #run(seen: () => void): Promise<void> {
@@ -152,7 +157,7 @@ export class Registration<V> implements AsyncDisposable {
     // Only one can write under it in any case, and an instance that lives must not be kept from its own id.
     const lock = new Lock(this.#place, this.#name, { ttlMs: this.#ttlMs }, true);
     let isSeen = false;
-    const show = (term: Held<unknown>): Promise<void> =>
+    const show = (term: LockHandle<unknown>): Promise<void> =>
       this.#show(term, () => {
         isSeen = true;
         seen();
@@ -210,13 +215,13 @@ export class Registration<V> implements AsyncDisposable {
     }
   }
 
-  async #isOver({ name, token }: Held<unknown>): Promise<boolean> {
+  async #isOver({ name, token }: LockHandle<unknown>): Promise<boolean> {
     const { env, engine } = this.#place;
     const holder = await limited(env, this.#ttlMs, `asking who has ${name}`, () => holderOf(engine.leases, name));
     return holder !== 'unknown' && holder !== token;
   }
 
-  async #show(term: Held<unknown>, seen: () => void): Promise<void> {
+  async #show(term: LockHandle<unknown>, seen: () => void): Promise<void> {
     const { env, engine, lines } = this.#place;
     const records = inTime(env, engine.records);
     const [value, sign] = [valuesOf, signsOf].map((keysOf) => new Shown(keysOf(this.service) + this.id));

@@ -4,8 +4,8 @@ import { describe, expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine, memory } from '../memory/index.ts';
-import type { Records } from '../ports.ts';
+import { MemoryBackend, memory } from '../memory/index.ts';
+import type { RecordStore } from '../ports.ts';
 import { pause } from '../world.ts';
 import { registryInTrouble, settingsInTrouble } from './agreement.fixture.ts';
 import type { Instances } from './instances.ts';
@@ -17,13 +17,13 @@ interface Process {
 
 /** Two processes around one engine, simulated in one. */
 async function simulated(
-  run: (env: Env, first: Process, second: Process, engine: MemoryEngine) => Promise<void>,
+  run: (env: Env, first: Process, second: Process, engine: MemoryBackend) => Promise<void>,
 ): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
   node.start(() => {});
   const called = node.call(async (env) => {
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const open = (): Process => {
       const link = new PortLink();
       return { link, shared: new Coordinator(link.before<never>(engine), env) };
@@ -58,7 +58,7 @@ test('who waits for an id that a living instance has says so, and goes on when t
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining('another one has this id'), { code: 'QUORATE_REGISTRY' }],
     ]);
-    await earlier.end();
+    await earlier.deregister();
     await later;
   }));
 
@@ -152,8 +152,8 @@ describe('settings', () => {
 
   test('follow an engine that was put back to an older copy, and can be changed there', () =>
     simulated(async (env, { shared }) => {
-      const { records } = shared.engine;
-      const copy = new MemoryEngine(env).records;
+      const { records } = shared.backend;
+      const copy = new MemoryBackend(env).records;
       await copy.put('settings/shop', new TextEncoder().encode('{"discount":1}'), 0n);
       await pause(env, 1000);
       const shop = await shared.settings('shop', { discount: 0 });
@@ -168,7 +168,7 @@ describe('settings', () => {
 
   test('are not taken back by an answer that the first change has overtaken', () =>
     simulated(async (env, { shared }) => {
-      const { records } = shared.engine;
+      const { records } = shared.backend;
       const told: number[] = [];
       const shop = await shared.settings('shop', { n: 0 }, { onChange: ({ n }) => told.push(n) });
       const get = records.get.bind(records);
@@ -200,12 +200,12 @@ describe('the registry', () => {
   test('keeps an instance that shows itself at the moment at which it is removed', () =>
     simulated(async (env, first, second) => {
       await first.shared.register('web', 'a', { ttlMs: 60_000 });
-      const { records } = first.shared.engine;
-      const [own, list] = [second.shared.engine.records, second.shared.engine.records.list];
+      const { records } = first.shared.backend;
+      const [own, list] = [second.shared.backend.records, second.shared.backend.records.list];
       const signs = await records.list('instances/web/sign/');
       // Until the observer has given it up, no sign of life is seen.
       let isBlind = true;
-      const seen: Records = {
+      const seen: RecordStore = {
         get: own.get,
         list: async (prefix) => (isBlind && prefix.endsWith('/sign/') ? signs : list(prefix)),
         put(...written) {
@@ -213,7 +213,7 @@ describe('the registry', () => {
           return own.put(...written);
         },
       };
-      await using observer = new Coordinator({ ...second.shared.engine, records: seen }, env);
+      await using observer = new Coordinator({ ...second.shared.backend, records: seen }, env);
       const instances = await observer.instances('web');
       await pause(env, 120_000);
       expect([isBlind, instances.all.length]).toEqual([false, 1]);
@@ -238,11 +238,11 @@ describe('the registry', () => {
       first.link.set('pass');
       await pause(env, 6000);
       expect(shown(web.all)).toBe('a:three b:two');
-      await a.end();
+      await a.deregister();
       await b[Symbol.asyncDispose]();
       await pause(env, 1500);
       expect(told).toEqual(['a:one', 'a:one b:two', 'a:three b:two', 'b:two', 'a:three b:two', 'b:two', '']);
-      expect(await second.shared.engine.records.list('instances/')).toEqual([]);
+      expect(await second.shared.backend.records.list('instances/')).toEqual([]);
     }));
 
   test('when the engine was away, nobody is gone for that', () =>
@@ -264,7 +264,7 @@ describe('the registry', () => {
       let changes = 0;
       const web = await second.shared.instances('web', { onChange: () => (changes += 1) });
       const [held] = await second.shared.locks();
-      await second.shared.engine.leases.renew(held!.name, held!.token!, 20_000);
+      await second.shared.backend.leases.renew(held!.name, held!.token!, 20_000);
       for (const { link } of [first, second]) link.set('cut');
       await pause(env, 10_000);
       for (const { link } of [second, first]) link.set('pass');
@@ -291,7 +291,7 @@ describe('the registry', () => {
       const counts: number[] = [];
       await second.shared.instances('web', { onChange: (all) => counts.push(all.length) });
       second.link.set('cut');
-      await earlier.end();
+      await earlier.deregister();
       await first.shared.register('web', 1, { id: 'a', ttlMs: 60_000 });
       second.link.set('pass');
       await pause(env, 60_000);

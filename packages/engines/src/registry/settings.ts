@@ -5,7 +5,7 @@ import { inTime } from '../in-time.ts';
 import { lossIn, partOf } from '../json.ts';
 import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import type { Records } from '../ports.ts';
+import type { RecordStore } from '../ports.ts';
 import { Rounds } from '../rounds.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
@@ -29,7 +29,7 @@ const PAUSE_MS = 50;
 export class Settings<T extends object> implements AsyncDisposable {
   readonly name: string;
   readonly #env: EngineEnv;
-  readonly #records: Records;
+  readonly #records: RecordStore;
   readonly #defaults: T;
   readonly #onChange: SettingsOptions<T>['onChange'];
   readonly #closing = new AbortController();
@@ -95,7 +95,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       const text = JSON.stringify({ ...this.#changed, ...changes });
       const known = this.#revision;
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
-      if (stored) return this.#take(text, revision, known);
+      if (stored) return this.#apply(text, revision, known);
       if (attempt >= ATTEMPTS_AT_ONCE)
         await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
     }
@@ -123,11 +123,11 @@ export class Settings<T extends object> implements AsyncDisposable {
     if (unwanted?.aborted) return;
     const revision = stored?.revision ?? 0n;
     const text = stored === undefined ? '{}' : new TextDecoder().decode(stored.value);
-    if (revision !== this.#revision || text !== this.#text) this.#take(text, revision, known);
+    if (revision !== this.#revision || text !== this.#text) this.#apply(text, revision, known);
   }
 
   /** `known`: the revision that was known here when the engine was asked. */
-  #take(text: string, revision: bigint, known: bigint): void {
+  #apply(text: string, revision: bigint, known: bigint): void {
     // An answer that was overtaken. Any other counts, whatever its revision: the record may have been removed, or the engine put back to an older copy.
     if (known !== this.#revision && revision <= this.#revision) return;
     const changed = changedIn(this.name, text);

@@ -3,8 +3,8 @@ import { expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/index.ts';
 import { Coordinator } from '../coordinator.ts';
 import { EngineError } from '../engine-error.ts';
-import { MemoryEngine } from '../memory/index.ts';
-import type { Engine } from '../ports.ts';
+import { MemoryBackend } from '../memory/index.ts';
+import type { Backend } from '../ports.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 
@@ -24,7 +24,7 @@ test('a question that is never answered ends in time, and settings and instances
           return (...parameters: unknown[]) => (isSilent ? new Promise(() => {}) : method.apply(port, parameters));
         },
       });
-    const engine = new MemoryEngine(env);
+    const engine = new MemoryBackend(env);
     const { name, guarantees, leases, records, logs, outboxes } = engine;
     const ports = {
       leases: through(leases),
@@ -32,7 +32,7 @@ test('a question that is never answered ends in time, and settings and instances
       logs: through(logs),
       outboxes: through(outboxes),
     };
-    const cut = new Coordinator({ name, guarantees, ...ports } as Engine, env);
+    const cut = new Coordinator({ name, guarantees, ...ports } as Backend, env);
     const other = new Coordinator(engine, env);
     const [here, there] = [await cut.settings('shop', { discount: 0 }), await other.settings('shop', { discount: 0 })];
     const [seen, seenThere] = [await cut.instances('web'), await other.instances('web')];
@@ -43,18 +43,18 @@ test('a question that is never answered ends in time, and settings and instances
       cut.jobs(),
       cut.openSagas(),
       sagas.stuck(),
-      cut.outbox().parked(),
+      cut.outbox().deadLetters(),
       cut.outbox().retry('a'),
       here.set({ discount: 1 }),
       cut.settings('other', {}),
       cut.instances('other'),
       cut.locks(),
-      cut.cache('a', () => 1, { freshMs: 1000 }).forget('x'),
+      cut.cache('a', () => 1, { freshMs: 1000 }).invalidate('x'),
     ];
     const ended = Promise.allSettled(calls);
     const patient = cut
       .outbox()
-      .parked({ timeoutMs: 9000 })
+      .deadLetters({ timeoutMs: 9000 })
       .catch(() => env.clock.monotonic());
     await pause(env, 6000);
     const soonest = env.clock.monotonic() + 2900;
@@ -66,7 +66,7 @@ test('a question that is never answered ends in time, and settings and instances
     expect(await patient).toBeGreaterThan(soonest);
     expect(here.values).toEqual({ discount: 5 });
     expect([seen.all.length, seenThere.all.length]).toEqual([2, 2]);
-    await registered.end();
+    await registered.deregister();
     await pause(env, 2000);
     expect(seenThere.all.length).toBe(1);
     await Promise.all([cut.close(), other.close()]);
@@ -95,7 +95,7 @@ test.each([
 );
 
 /** Fails the writes of values for which `errorFor` gives an error; those of instances are under a lease. */
-function failWrites({ records }: MemoryEngine, errorFor: (isOfInstance: boolean) => EngineError | undefined): void {
+function failWrites({ records }: MemoryBackend, errorFor: (isOfInstance: boolean) => EngineError | undefined): void {
   const put = records.put.bind(records);
   records.put = (key, value, revision, under) => {
     const error = value && errorFor(under !== undefined);
@@ -175,8 +175,8 @@ test('many that die together are gone about as soon as one, also where writes ta
 
 test('close takes an instance out whose lease the engine has kept through an outage', () =>
   simulated(async (shared, env, engine) => {
-    const [take, put] = [engine.leases.take.bind(engine.leases), engine.records.put.bind(engine.records)];
-    engine.leases.take = (request) => take({ ...request, ttlMs: 60_000 });
+    const [acquire, put] = [engine.leases.acquire.bind(engine.leases), engine.records.put.bind(engine.records)];
+    engine.leases.acquire = (request) => acquire({ ...request, ttlMs: 60_000 });
     engine.leases.renew = () => new Promise(() => {});
     engine.records.put = (...asked) => pause(env, 10).then(() => put(...asked));
     await shared.register('web', 1);
@@ -188,11 +188,11 @@ test('close takes an instance out whose lease the engine has kept through an out
 test('an instance that ends before it has its id again is not left behind', () =>
   simulated(async (shared, env, engine) => {
     const me = await shared.register('web', 1, { id: 'a' });
-    for (const call of ['renew', 'take'] as const)
+    for (const call of ['renew', 'acquire'] as const)
       vi.spyOn(engine.leases, call).mockRejectedValue(new EngineError('unavailable', 'away'));
     await pause(env, 15_000);
     expect((await shared.instances('web')).all).toHaveLength(1);
-    await me.end();
+    await me.deregister();
     expect((await shared.instances('web')).all).toEqual([]);
   }));
 

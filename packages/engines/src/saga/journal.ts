@@ -2,9 +2,9 @@
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
 import { DENIED_MS, isDenied } from '../denial.ts';
 import { EngineError } from '../engine-error.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { Pace } from '../pace.ts';
-import type { Engine } from '../ports.ts';
+import type { Backend } from '../ports.ts';
 import { drawId, type EngineEnv, limited, pause } from '../world.ts';
 import type { Edition } from './steps.ts';
 
@@ -44,12 +44,12 @@ export async function readJournal<I, R>(
 }
 
 export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
-  readonly #engine: Engine<Tx>;
+  readonly #engine: Backend<Tx>;
   readonly #env: EngineEnv;
-  readonly #held: Held<Tx>;
+  readonly #held: LockHandle<Tx>;
   readonly #pace: Pace;
 
-  constructor(engine: Engine<Tx>, env: EngineEnv, held: Held<Tx>, pace: Pace) {
+  constructor(engine: Backend<Tx>, env: EngineEnv, held: LockHandle<Tx>, pace: Pace) {
     this.#pace = pace;
     this.#engine = engine;
     this.#env = env;

@@ -108,7 +108,7 @@ export async function ordered(seed: bigint): Promise<void> {
   }
   // Those who died between the end and the tidying up are found by others.
   await world.run({ forMs: 60_000 });
-  const left = await shared.engine.records.list('saga/orders/open/');
+  const left = await shared.backend.records.list('saga/orders/open/');
   expect(left, `seed ${seed}: what is left`).toEqual([]);
-  expect(await shared.engine.logs.read('saga/orders/log/a1', 0n, 1)).toEqual([]);
+  expect(await shared.backend.logs.read('saga/orders/log/a1', 0n, 1)).toEqual([]);
 }

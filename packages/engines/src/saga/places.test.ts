@@ -31,8 +31,8 @@ test('a place is found with few questions beside 200 that are taken', () =>
   simulated(async (shared, env, engine) => {
     const others = Array.from({ length: 200 }, (_, i) => sagasOf(new Coordinator(engine, env), env).run(`${i}`, 2000));
     await pause(env, 1000);
-    const take = vi.spyOn(engine.leases, 'take');
+    const acquire = vi.spyOn(engine.leases, 'acquire');
     await sagasOf(shared, env).run('one more', 0);
-    expect(take.mock.calls.length).toBeLessThan(20);
+    expect(acquire.mock.calls.length).toBeLessThan(20);
     expect(new Set((await Promise.all(others)).map(({ kind }) => kind))).toEqual(new Set(['completed']));
   }));

@@ -65,7 +65,7 @@ export class SagaPlaces<Tx, I, R> {
       if (!this.#strange.has(id.join('/'))) numbers.add(Number(number));
     }
     for (const number of numbers) {
-      const worker = await this.#take(number);
+      const worker = await this.#acquire(number);
       if (worker !== undefined) void this.#adopt(worker).then(() => worker.leave());
     }
   }
@@ -110,7 +110,7 @@ export class SagaPlaces<Tx, I, R> {
     for (let tries = 0; tries < NUMBERS_MAX; tries++) {
       const among = Math.min(NUMBERS_MAX - FIRST_NUMBERS, FIRST_NUMBERS * 2 ** (tries - FIRST_NUMBERS));
       const number = tries < FIRST_NUMBERS ? tries : FIRST_NUMBERS + random.below(among);
-      const worker = this.#avoided.has(number) ? undefined : await this.#take(number);
+      const worker = this.#avoided.has(number) ? undefined : await this.#acquire(number);
       if (worker === undefined) continue;
       // Whoever was here before may have left something.
       this.#uses += 1;
@@ -121,9 +121,9 @@ export class SagaPlaces<Tx, I, R> {
     throw new EngineError('unavailable', `${NUMBERS_MAX} instances run sagas ${name}, which is as many as may`);
   }
 
-  async #take(number: number): Promise<SagaWorker<Tx, I, R> | undefined> {
+  async #acquire(number: number): Promise<SagaWorker<Tx, I, R> | undefined> {
     const { name, place } = this.#parts;
-    const held = await new Lock(place, `saga/${name}/${number}`, this.#lockOptions).tryTake();
+    const held = await new Lock(place, `saga/${name}/${number}`, this.#lockOptions).tryAcquire();
     if (held === undefined) return undefined;
     const worker = new SagaWorker(this.#parts, number, held);
     // Everything may have been closed since it was won.

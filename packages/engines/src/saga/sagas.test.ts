@@ -6,9 +6,9 @@ import { memory } from '../memory/index.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { pause } from '../world.ts';
 import { ordered } from './orders.fixture.ts';
-import type { Ended } from './worker.ts';
+import type { SagaResult } from './worker.ts';
 
-const shown = (end: Ended<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);
+const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);
 
 describe('sagas', () => {
   test('whatever stands still, dies or is lost: each is carried out once, or undone, and its end is the same for all', async () => {
@@ -95,7 +95,7 @@ describe('sagas', () => {
 
   test('a step that finds a lock busy comes again under the same key, and is undone', () =>
     simulated(async (shared) => {
-      await using _held = await shared.lock('stock').take();
+      await using _held = await shared.lock('stock').acquire();
       const keys: string[] = [];
       const sagas = shared.sagas('order', [
         {
@@ -114,8 +114,10 @@ describe('sagas', () => {
   test('a step waits for as long as its error asks', () =>
     simulated(async (shared) => {
       const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
-      await limit.take();
-      const sagas = shared.sagas('order', [{ name: 'pay', run: () => limit.take({ waitMaxMs: 0 }), compensate() {} }]);
+      await limit.acquire();
+      const sagas = shared.sagas('order', [
+        { name: 'pay', run: () => limit.acquire({ waitMaxMs: 0 }), compensate() {} },
+      ]);
       expect((await sagas.run('1', 0)).kind).toBe('completed');
     }));
 
@@ -436,9 +438,9 @@ test('a thousand that begin at once leave an engine that answers one question at
     };
     slowly(engine.records, 'get', 'put');
     slowly(engine.logs, 'read', 'append');
-    slowly(engine.leases, 'take', 'renew');
+    slowly(engine.leases, 'acquire', 'renew');
     const shared = new Coordinator(engine, env);
-    const { signal } = await shared.lock('leader').take();
+    const { signal } = await shared.lock('leader').acquire();
     let steps = 0;
     const orders = shared.sagas('orders', [{ name: 'pay', run: () => void steps++ }]);
     await Promise.all(Array.from({ length: 1000 }, (_, id) => orders.run(String(id), 0)));

@@ -6,19 +6,19 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
 import { readEach } from '../lists/read-each.ts';
 import { Election } from '../lock/election.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
 import { Pace } from '../pace.ts';
 import { paceOfPool } from '../pool-pace.ts';
-import type { Records } from '../ports.ts';
+import type { RecordStore } from '../ports.ts';
 import { orAborted, rest, wait } from '../world.ts';
 import { type Begun, type Claim, decode, readJournal } from './journal.ts';
 import { SagaPlaces } from './places.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
 import { Suspects } from './suspects.ts';
-import type { Ended, KeptEnd, SagaKeys, SagaParts } from './worker.ts';
+import type { KeptEnd, SagaKeys, SagaParts, SagaResult } from './worker.ts';
 
 const RUN: Names<SagaRunOptions> = { signal: true };
 const RECOVER: Names<RecoverOptions> = { signal: true, pollMs: true };
@@ -72,7 +72,7 @@ const UNCONFIRMED_MAX = 1000;
 export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly name: string;
   readonly #place: Place<Tx>;
-  readonly #records: Records;
+  readonly #records: RecordStore;
   readonly #parts: SagaParts<Tx, I, R>;
   readonly #lockOptions: LockOptions;
   readonly #places: SagaPlaces<Tx, I, R>;
@@ -81,7 +81,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   /** Of all versions. */
   readonly #stepNames: ReadonlySet<string>;
   /** What has been asked for here, so that nobody else in this process begins it too. */
-  readonly #going = new Map<string, Promise<Ended<R> | undefined>>();
+  readonly #going = new Map<string, Promise<SagaResult<R> | undefined>>();
   /** Verdicts whose call has failed, with where the saga was stuck: said again, they are about the same step. */
   readonly #unconfirmed = new LruMap<StuckAt>(UNCONFIRMED_MAX);
 
@@ -130,7 +130,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
    * Begins the saga `id`, unless there is one, and gives its end, which is the same for all who ask. Should this process die, the saga goes on elsewhere, where `recover` is
    * called. `signal` ends the waiting, not the saga; so does `close()`, at which this rejects with `closed` and `outcome: 'unknown'`.
    */
-  async run(id: string, input: I, options: SagaRunOptions = {}): Promise<Ended<R>> {
+  async run(id: string, input: I, options: SagaRunOptions = {}): Promise<SagaResult<R>> {
     checkKnown('sagas.run', options, RUN);
     const { signal } = options;
     this.#checkId(id);
@@ -139,7 +139,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const { closing, closed } = this.#place.lines;
     const isTooLate = closing.aborted;
     let mayHaveBegun = false;
-    const end = async (): Promise<Ended<R> | undefined> => {
+    const end = async (): Promise<SagaResult<R> | undefined> => {
       const asking = this.#parts.pace.run(() => this.#endOf(id));
       const found = await orAborted(isTooLate ? asking : orAborted(asking, closed), signal);
       mayHaveBegun = !isTooLate;
@@ -153,7 +153,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     }
   }
 
-  async #lookFor(look: () => Promise<Ended<R> | undefined>, signal: AbortSignal | undefined): Promise<Ended<R>> {
+  async #lookFor(
+    look: () => Promise<SagaResult<R> | undefined>,
+    signal: AbortSignal | undefined,
+  ): Promise<SagaResult<R>> {
     let failures = 0;
     for (let lookMs = LOOK_MIN_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MAX_MS)) {
       signal?.throwIfAborted();
@@ -181,7 +184,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     checkAbove('pollMs', pollMs, 0);
     const { env } = this.#place;
     this.#places.adoptHere();
-    const serve = async (term: Held<Tx>): Promise<void> => {
+    const serve = async (term: LockHandle<Tx>): Promise<void> => {
       while (!term.signal.aborted) {
         try {
           await this.#places.adoptAll();
@@ -211,7 +214,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /** Lets a stuck saga go on, and gives its end. `verdict`: what has become of its step; without it, the step is tried again. After `lease-lost`, ask again. */
-  async retry(id: string, verdict?: StepVerdict<R>): Promise<Ended<R>> {
+  async retry(id: string, verdict?: StepVerdict<R>): Promise<SagaResult<R>> {
     this.#checkId(id);
     if (verdict !== undefined) checkVerdict(verdict);
     const { keys } = this.#parts;
@@ -271,7 +274,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     checkName(`${this.name}/${id}`, 'the name of the sagas with the id');
   }
 
-  async #endOf(id: string): Promise<Ended<R> | undefined> {
+  async #endOf(id: string): Promise<SagaResult<R> | undefined> {
     const { keys } = this.#parts;
     const records = this.#records;
     const stored = await records.get(keys.ended(id));
@@ -302,18 +305,21 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     );
   }
 
-  #go(id: string, input: I): Promise<Ended<R> | undefined> {
+  #go(id: string, input: I): Promise<SagaResult<R> | undefined> {
     const going = this.#going.get(id) ?? this.#begin(id, input).finally(() => this.#going.delete(id));
     this.#going.set(id, going);
     return going;
   }
 
   /** A step may not heed its signal. */
-  #endAt(worker: { go(id: string): Promise<Ended<R> | undefined> }, id: string): Promise<Ended<R> | undefined> {
+  #endAt(
+    worker: { go(id: string): Promise<SagaResult<R> | undefined> },
+    id: string,
+  ): Promise<SagaResult<R> | undefined> {
     return orAborted(worker.go(id), this.#place.lines.closed);
   }
 
-  async #begin(id: string, input: I): Promise<Ended<R> | undefined> {
+  async #begin(id: string, input: I): Promise<SagaResult<R> | undefined> {
     try {
       return await this.#places.working(async (worker) => {
         const { closed } = this.#place.lines;

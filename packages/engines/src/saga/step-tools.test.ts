@@ -131,7 +131,7 @@ test.each([
     const step: Step = {
       name: 'reserve',
       async run(_scope, { key, once }) {
-        await leases.take({ name: `once/${key}`, attempt: 'a'.repeat(24), ttlMs, waits: false });
+        await leases.acquire({ name: `once/${key}`, attempt: 'a'.repeat(24), ttlMs, waits: false });
         await once(() => {});
       },
       compensate() {},
@@ -142,11 +142,11 @@ test.each([
 
 test('a once that gets no connection uses up no attempt of its step', () =>
   simulated(async (shared, env, { leases }) => {
-    const [take, until] = [leases.take.bind(leases), env.clock.monotonic() + 30_000];
-    leases.take = (request) =>
+    const [acquire, until] = [leases.acquire.bind(leases), env.clock.monotonic() + 30_000];
+    leases.acquire = (request) =>
       request.name.startsWith('once/') && env.clock.monotonic() < until
         ? Promise.reject(new EngineError('unavailable', 'no connection', { outcome: 'not-applied' }))
-        : take(request);
+        : acquire(request);
     const step: Step = { name: 'reserve', attemptsMax: 1, run: (_scope, { once }) => once(() => 1) };
     expect(await shared.sagas('order', [step]).run('1', 0)).toMatchObject({ kind: 'completed' });
     expect(env.clock.monotonic()).toBeGreaterThan(until);
@@ -154,11 +154,11 @@ test('a once that gets no connection uses up no attempt of its step', () =>
 
 test('a once that got no connection does not ask again after its step has ended', () =>
   simulated(async (shared, env, { leases }) => {
-    const [take, until] = [leases.take.bind(leases), env.clock.monotonic() + 30_000];
-    leases.take = (request) =>
+    const [acquire, until] = [leases.acquire.bind(leases), env.clock.monotonic() + 30_000];
+    leases.acquire = (request) =>
       request.name.startsWith('once/') && env.clock.monotonic() < until
         ? Promise.reject(new EngineError('unavailable', 'no connection', { outcome: 'not-applied' }))
-        : take(request);
+        : acquire(request);
     let done = 0;
     const late = () => pause(env, 8000).then(() => Promise.reject(new Error('too late')));
     const run: Step['run'] = (_scope, { once }) => Promise.race([once(() => ++done), late()]);

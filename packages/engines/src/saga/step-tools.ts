@@ -3,7 +3,7 @@ import { NAME_MAX_BYTES } from '../arguments.ts';
 import { withBreath } from '../breath.ts';
 import { EngineError, invalid } from '../engine-error.ts';
 import { inTime } from '../in-time.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import { recordName } from '../once/claims.ts';
 import { fingerprintOf } from '../once/fingerprint.ts';
@@ -108,7 +108,7 @@ async function afterFormer<Tx, T>(
  * For one call of a step. All its `once` have one key. Numbering them would do the work twice for a step that repeats itself, so one that comes after another is
  * refused if it is other code, and warned of if it is the same: a repetition cannot be told from a loop over several things.
  */
-export function stepTools<Tx>(place: Place<Tx>, held: Held<Tx>, key: string, notes: StepNotes): CallTools<Tx> {
+export function stepTools<Tx>(place: Place<Tx>, held: LockHandle<Tx>, key: string, notes: StepNotes): CallTools<Tx> {
   /** Under way, or done. */
   let first: unknown;
   let hasEnded = false;

@@ -2,7 +2,7 @@ import { runSaga, type SagaEnd, type SagaPlan, type SagaRecord } from '@quorate/
 import { askedPauseMs } from '../asked-pause.ts';
 import { isTooLarge } from '../denial.ts';
 import { inTime } from '../in-time.ts';
-import type { Held } from '../lock/held.ts';
+import type { LockHandle } from '../lock/held.ts';
 import type { Place } from '../lock/lock.ts';
 import type { Pace } from '../pace.ts';
 import { drawId, rest, spreadPauseMs } from '../world.ts';
@@ -11,11 +11,11 @@ import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
 import type { Suspects } from './suspects.ts';
 
-export type Ended<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
+export type SagaResult<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
 
 /** Results as JSON can hold them: without a value, only the name. No `results`: they are too large for one record, and the journal has them. */
 export type KeptEnd<R> =
-  | Exclude<Ended<R>, { readonly kind: 'completed' }>
+  | Exclude<SagaResult<R>, { readonly kind: 'completed' }>
   | { readonly kind: 'completed'; readonly results?: readonly (readonly [string, R?])[] };
 
 /** Where things stand, by the name of the sagas. */
@@ -53,14 +53,14 @@ const ADOPTED_TURN_MS = 2000;
 export class SagaWorker<Tx, I, R> {
   readonly number: number;
   readonly #parts: SagaParts<Tx, I, R>;
-  readonly #held: Held<Tx>;
+  readonly #held: LockHandle<Tx>;
   readonly #journal: SagaJournal<Tx, I, R>;
-  readonly #running = new Map<string, Promise<Ended<R> | undefined>>();
+  readonly #running = new Map<string, Promise<SagaResult<R> | undefined>>();
   /** Open, and perhaps without a journal yet, or with one that still says stuck: not left over. */
   readonly #beginning = new Map<string, Promise<boolean>>();
   readonly #needs = new Set<Promise<unknown>>();
 
-  constructor(parts: SagaParts<Tx, I, R>, number: number, held: Held<Tx>) {
+  constructor(parts: SagaParts<Tx, I, R>, number: number, held: LockHandle<Tx>) {
     this.number = number;
     this.#parts = parts;
     this.#held = held;
@@ -156,11 +156,11 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** To its end. Undefined when it is not this worker's any more. */
-  go(id: string): Promise<Ended<R> | undefined> {
+  go(id: string): Promise<SagaResult<R> | undefined> {
     return this.#join(id, () => this.#run(id));
   }
 
-  #join(id: string, run: () => Promise<Ended<R> | undefined>): Promise<Ended<R> | undefined> {
+  #join(id: string, run: () => Promise<SagaResult<R> | undefined>): Promise<SagaResult<R> | undefined> {
     const running = this.#running.get(id) ?? run().finally(() => this.#running.delete(id));
     this.#running.set(id, running);
     return running;
@@ -180,7 +180,7 @@ export class SagaWorker<Tx, I, R> {
         if (hasRunner || this.#running.has(id)) continue;
         const ended = new AbortController();
         // Since it was listed, it may have turned out to be another's.
-        const run = async (): Promise<Ended<R> | undefined> => {
+        const run = async (): Promise<SagaResult<R> | undefined> => {
           const claim = await this.#claimOf(id);
           return claim && this.#run(id, claim);
         };
@@ -198,7 +198,7 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** `left`: by who had this place before. */
-  async #run(id: string, left?: Claim): Promise<Ended<R> | undefined> {
+  async #run(id: string, left?: Claim): Promise<SagaResult<R> | undefined> {
     const { keys, place } = this.#parts;
     const log = keys.log(id);
     const records = await this.#journal.read(log);
@@ -260,7 +260,7 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** The journal goes when all of the end is known without it, and only then. */
-  async #close(id: string, end: Ended<R>, onceKeys: ReadonlySet<string>): Promise<void> {
+  async #close(id: string, end: SagaResult<R>, onceKeys: ReadonlySet<string>): Promise<void> {
     const { keys, keepMs, place, pace } = this.#parts;
     if (end.kind === 'stuck') await this.#noteStuck(id, end);
     else if (await this.#noteEnd(keys.ended(id), end)) {
@@ -279,11 +279,11 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** Another may have let it go on meanwhile, and it may be stuck anew: so until the note says what the journal does. */
-  async #noteStuck(id: string, end: Ended<R>): Promise<void> {
+  async #noteStuck(id: string, end: SagaResult<R>): Promise<void> {
     const [journal, { keys }] = [this.#journal, this.#parts];
     await journal.note(keys.stuck(id), end);
     for (;;) {
-      const noted = await journal.get<Ended<R> & { kind: 'stuck' }>(keys.stuck(id));
+      const noted = await journal.get<SagaResult<R> & { kind: 'stuck' }>(keys.stuck(id));
       const last = (await journal.read(keys.log(id))).at(-1);
       const stuck = last?.kind === 'stuck' ? last : undefined;
       if (noted?.step === stuck?.step && noted?.direction === stuck?.direction) return;
@@ -301,7 +301,7 @@ export class SagaWorker<Tx, I, R> {
   }
 
   /** False when the record is without the results. */
-  async #noteEnd(key: string, end: Ended<R>): Promise<boolean> {
+  async #noteEnd(key: string, end: SagaResult<R>): Promise<boolean> {
     if (end.kind !== 'completed') return this.#journal.note(key, end).then(() => true);
     const results = [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value]));
     try {

@@ -183,13 +183,13 @@ export class Connection {
       const end = 4 + (rest.length < 4 ? 0 : rest.readInt32BE(0));
       this.#missingBytes = end - rest.length;
       if (this.#missingBytes > 0) break;
-      this.#take(rest.subarray(4, end));
+      this.#receiveFrame(rest.subarray(4, end));
       rest = rest.subarray(end);
     }
     this.#chunks = rest.length === 0 ? [] : [rest];
   }
 
-  #take(frame: Buffer): void {
+  #receiveFrame(frame: Buffer): void {
     const reader = new WireReader(frame);
     // The answer to the greeting has no header.
     if (this.#xid === 0 && this.#waiting.length === 1) return this.#next()!.resolve(reader, 0n);

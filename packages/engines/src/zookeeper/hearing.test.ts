@@ -11,7 +11,7 @@ function session() {
     const end = begin();
     now += 10;
     end();
-    return now - hearing.unheardMs;
+    return now - hearing.renewalLagMs;
   };
   const connect = (at: number): number => timed(at, () => hearing.connects());
   connect(0);

@@ -32,7 +32,7 @@ export class Hearing {
     this.#tellsMs = tellsMs;
   }
 
-  get unheardMs(): number {
+  get renewalLagMs(): number {
     return this.#clock.monotonic() - this.#heardAt;
   }
 

@@ -1,1 +1,2 @@
-export { ZooKeeperEngine, type ZooKeeperOptions, zookeeper } from './zookeeper.ts';
+export { ZooKeeperEngine } from './deprecated.ts';
+export { ZooKeeperBackend, type ZooKeeperOptions, zookeeper } from './zookeeper.ts';

@@ -14,7 +14,7 @@ test.each([
     const sessions = { on: (_ms: number, work: (session: unknown) => unknown) => work(session) };
     const leases = new ZooKeeperLeases(sessions as never, '/q', env.clock, 1_000_000);
     for (let i = 0; i < 4; i++) {
-      await leases.take({ name: 'x', attempt: 'now', ttlMs: 1000, waits: false });
+      await leases.acquire({ name: 'x', attempt: 'now', ttlMs: 1000, waits: false });
       await pause(env, 600);
     }
     expect(remove.mock.calls).toEqual(removals);

@@ -75,8 +75,8 @@ export class Session {
   }
 
   /** How much of its time may have passed. */
-  get unheardMs(): number {
-    return this.#hearing.unheardMs;
+  get renewalLagMs(): number {
+    return this.#hearing.renewalLagMs;
   }
 
   /** Unless an answer is waited for. The next question connects to the same server again. */

@@ -36,7 +36,7 @@ function waitingBehindOther() {
     /** The times of the sessions that were asked by. */
     used,
     release: () => leases.release('x', 'mine'),
-    take: () => leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: true }),
+    acquire: () => leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: true }),
     renew: (token: bigint) => leases.renew('x', token, 1000),
     /** Any call does. */
     sweep: () => leases.renew('y', 0n, 1000),
@@ -50,11 +50,11 @@ function waitingBehindOther() {
 }
 
 test('a place whose time runs out while its waiter asks is not removed under him', async () => {
-  const { nodes, state, take, sweep, letGo } = waitingBehindOther();
-  expect((await take()).kind).toBe('busy');
+  const { nodes, state, acquire, sweep, letGo } = waitingBehindOther();
+  expect((await acquire()).kind).toBe('busy');
   nodes.delete('other-0');
   Object.assign(state, { nowMs: 900, slow: 'stat' });
-  const taken = take();
+  const taken = acquire();
   await setImmediate();
   state.nowMs = 1500;
   await sweep();
@@ -63,22 +63,22 @@ test('a place whose time runs out while its waiter asks is not removed under him
 });
 
 test('a place whose removal is on its way is not had: its waiter gets a new one', async () => {
-  const { nodes, state, take, sweep, letGo } = waitingBehindOther();
-  await take();
+  const { nodes, state, acquire, sweep, letGo } = waitingBehindOther();
+  await acquire();
   nodes.delete('other-0');
   Object.assign(state, { nowMs: 1500, slow: 'remove' });
   await sweep();
-  const taken = take();
+  const taken = acquire();
   await letGo();
   expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 3n }, [3n]]);
 });
 
 test('a server that does not reach a majority neither gives a lease nor renews one', async () => {
-  const { nodes, state, take, renew, letGo } = waitingBehindOther();
-  await take();
+  const { nodes, state, acquire, renew, letGo } = waitingBehindOther();
+  await acquire();
   nodes.delete('other-0');
   for (const [ask, answer] of [
-    [take, { kind: 'taken', token: 2n }],
+    [acquire, { kind: 'taken', token: 2n }],
     [() => renew(2n), true],
   ] as const) {
     state.slow = 'confirm';
@@ -90,29 +90,29 @@ test('a server that does not reach a majority neither gives a lease nor renews o
 });
 
 test('a question and its repetition that both go on make one node', async () => {
-  const { nodes, state, take, letGo } = waitingBehindOther();
+  const { nodes, state, acquire, letGo } = waitingBehindOther();
   state.slow = 'children';
-  const both = Promise.all([take(), take()]);
+  const both = Promise.all([acquire(), acquire()]);
   await letGo();
   await both;
   expect([...nodes.keys()]).toEqual(['other-0', 'mine-1']);
 });
 
 test('a node that was asked for without an answer is looked for by the session that may still make it', async () => {
-  const { session, used, take, release } = waitingBehindOther();
+  const { session, used, acquire, release } = waitingBehindOther();
   session.queue = () => Promise.reject(new Error('the connection has ended'));
-  await expect(take()).rejects.toThrow('the connection has ended');
+  await expect(acquire()).rejects.toThrow('the connection has ended');
   await release();
   await release();
   expect(used).toEqual([1000, 1000, 10_000]);
 });
 
 test('a node that is made by the next session, after one has ended at that question, is not removed', async () => {
-  const { nodes, state, session, sessions, take, sweep, letGo } = waitingBehindOther();
+  const { nodes, state, session, sessions, acquire, sweep, letGo } = waitingBehindOther();
   const ended = { ...session, queue: () => Promise.reject(new Error('the session has ended')) };
   sessions.on = (_ms, work) => (work(ended) as Promise<unknown>).catch(() => work(session));
   nodes.delete('other-0');
-  expect((await take()).kind).toBe('taken');
+  expect((await acquire()).kind).toBe('taken');
   state.nowMs = 600;
   await sweep();
   await letGo();
@@ -125,47 +125,50 @@ test('a session gets no more paths than a server can read back when it has ended
   state.count = 1e9;
   const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never, 1_000_000);
   const name = '請'.repeat(170);
-  const take = (n: number) => leases.take({ name, attempt: String(n).padStart(24, '0'), ttlMs: 1000, waits: true });
-  const outcomes = await Promise.allSettled(Array.from({ length: 700 }, (_, n) => take(n)));
+  const acquire = (n: number) =>
+    leases.acquire({ name, attempt: String(n).padStart(24, '0'), ttlMs: 1000, waits: true });
+  const outcomes = await Promise.allSettled(Array.from({ length: 700 }, (_, n) => acquire(n)));
   const taken = outcomes.filter(({ status }) => status === 'fulfilled').length;
   expect(taken).toBe(
     Math.floor(1_000_000 / `/q/lock/=${encodeURIComponent(name)}/${'0'.repeat(24)}-0000000000....`.length),
   );
-  await expect(take(700)).rejects.toMatchObject({ code: 'refused', message: expect.stringContaining('hold fewer') });
+  await expect(acquire(700)).rejects.toMatchObject({ code: 'refused', message: expect.stringContaining('hold fewer') });
   await leases.release(name, '0'.repeat(24));
-  expect(await take(700)).toMatchObject({ kind: 'busy' });
+  expect(await acquire(700)).toMatchObject({ kind: 'busy' });
 });
 
 test('who does not wait gets a lock of whose release a follower has not heard yet', async () => {
   const { nodes, session, sessions } = waitingBehindOther();
   session.sync = async () => void nodes.delete('other-0');
   const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never, 1_000_000);
-  expect(await leases.take({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: false })).toMatchObject({ kind: 'taken' });
+  expect(await leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: false })).toMatchObject({
+    kind: 'taken',
+  });
 });
 
 test('who came first has it, also when the count of the queue has overflowed', async () => {
-  const { nodes, state, take } = waitingBehindOther();
+  const { nodes, state, acquire } = waitingBehindOther();
   nodes.clear();
   nodes.set('other--2147483648', 1n);
   state.count = 2 ** 31 - 1;
-  expect(await take()).toMatchObject({ kind: 'busy' });
+  expect(await acquire()).toMatchObject({ kind: 'busy' });
   nodes.delete('other--2147483648');
-  expect(await take()).toMatchObject({ kind: 'taken' });
+  expect(await acquire()).toMatchObject({ kind: 'taken' });
 });
 
 test('a waiter whose session has ended stands again, though his node is still listed', async () => {
-  const { nodes, session, sessions, take } = waitingBehindOther();
-  await take();
+  const { nodes, session, sessions, acquire } = waitingBehindOther();
+  await acquire();
   const next = { ...session, id: 8n };
   Object.assign(session, { isOver: true });
   sessions.on = (_ms, work) => work(next);
-  expect(await take()).toEqual({ kind: 'busy', retryAfterMs: 0 });
+  expect(await acquire()).toEqual({ kind: 'busy', retryAfterMs: 0 });
   expect([...nodes.keys()]).toEqual(['other-0']);
 });
 
 test('a release that is repeated at a server that is behind still removes its node', async () => {
-  const { nodes, session, take, release } = waitingBehindOther();
-  await take();
+  const { nodes, session, acquire, release } = waitingBehindOther();
+  await acquire();
   const well = { ...session };
   session.remove = () => Promise.reject(new Error('cut'));
   await expect(release()).rejects.toThrow('cut');
@@ -176,10 +179,10 @@ test('a release that is repeated at a server that is behind still removes its no
 });
 
 test('a node whose creation is committed only before the next write is removed', async () => {
-  const { nodes, session, take, release } = waitingBehindOther();
+  const { nodes, session, acquire, release } = waitingBehindOther();
   session.queue = () => Promise.reject(new Error('cut'));
   session.confirm = async () => void nodes.set('mine-1', 2n);
-  await expect(take()).rejects.toThrow('cut');
+  await expect(acquire()).rejects.toThrow('cut');
   expect([await release(), ...nodes.keys()]).toEqual([true, 'other-0']);
 });
 
@@ -187,7 +190,7 @@ async function afterUnansweredCreation() {
   const line = waitingBehindOther();
   const { queue } = line.session;
   line.session.queue = () => Promise.reject(new Error('cut'));
-  await expect(line.take()).rejects.toThrow('cut');
+  await expect(line.acquire()).rejects.toThrow('cut');
   line.session.queue = queue;
   const pass = async (ms: number, meanwhile: () => unknown = line.sweep): Promise<void> => {
     for (const end = line.state.nowMs + ms; line.state.nowMs < end; line.state.nowMs += 500) {
@@ -209,11 +212,11 @@ test('a node that is made a minute after its attempt has ended is removed, by fe
 });
 
 test('an attempt with two nodes has the lock by the first, and leaves neither', async () => {
-  const { nodes, state, take, renew, release, pass } = await afterUnansweredCreation();
+  const { nodes, state, acquire, renew, release, pass } = await afterUnansweredCreation();
   state.count = 2;
-  await take();
+  await acquire();
   nodes.set('mine-1', 2n).delete('other-0');
-  expect(await take()).toEqual({ kind: 'taken', token: 2n });
+  expect(await acquire()).toEqual({ kind: 'taken', token: 2n });
   await pass(10_000, async () => expect(await renew(2n)).toBe(true));
   await release();
   await pass(1000);

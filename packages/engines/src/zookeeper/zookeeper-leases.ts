@@ -7,7 +7,7 @@ import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../engine-error.ts';
 import { readEach } from '../lists/read-each.ts';
 import { nameOf, pathPart } from '../path-part.ts';
-import type { Fence, HeldLease, Leases, Taken, TakeRequest } from '../ports.ts';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../ports.ts';
 import { codeOf, type Session, type Sessions } from './session.ts';
 import { Stragglers } from './stragglers.ts';
 import { UnderWay } from './under-way.ts';
@@ -39,9 +39,9 @@ const LENGTH_BYTES = 4;
 /** Of a node, beside the path of its queue: the attempt and its number. */
 const NODE_BYTES = LENGTH_BYTES + 36;
 
-export class ZooKeeperLeases implements Leases {
+export class ZooKeeperLeases implements LeaseStore {
   readonly isTimeFixed = true;
-  readonly takesMax = 64;
+  readonly maxConcurrentAcquires = 64;
   readonly #sessions: Sessions;
   readonly #prefix: string;
   readonly #clock: Clock;
@@ -72,15 +72,15 @@ export class ZooKeeperLeases implements Leases {
     this.#clock = clock;
   }
 
-  take(request: TakeRequest): Promise<Taken> {
+  acquire(request: AcquireRequest): Promise<AcquireResult> {
     const { name, attempt, ttlMs } = request;
-    const take = async (): Promise<Taken> => {
+    const acquire = async (): Promise<AcquireResult> => {
       // One that was given up may still go on, and both would make a node.
       if (this.#takes.has(attempt)) await this.#takes.ended(attempt);
       while (this.#releases.has(attempt)) await this.#releases.ended(attempt);
       if (this.#owed.has(attempt)) await this.release(name, attempt);
       try {
-        const taken = await this.#sessions.on(ttlMs, (session) => this.#take(session, request));
+        const taken = await this.#sessions.on(ttlMs, (session) => this.#acquire(session, request));
         // If there was such a question, its session has ended.
         this.#unanswered.delete(attempt);
         return taken;
@@ -90,12 +90,12 @@ export class ZooKeeperLeases implements Leases {
         throw error;
       }
     };
-    const taking = this.#takes.add(attempt, take());
+    const taking = this.#takes.add(attempt, acquire());
     this.#sweep();
     return taking;
   }
 
-  async #take(session: Session, request: TakeRequest): Promise<Taken> {
+  async #acquire(session: Session, request: AcquireRequest): Promise<AcquireResult> {
     const { name, attempt, ttlMs, waits } = request;
     const line = this.#line(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEW_PART } as const;
@@ -124,7 +124,7 @@ export class ZooKeeperLeases implements Leases {
   }
 
   /** Servers that have lost their last writes have a node again that was removed, and its session keeps it alive. */
-  async #findOrphan(session: Session, { name, ttlMs }: TakeRequest, queue: readonly string[]): Promise<void> {
+  async #findOrphan(session: Session, { name, ttlMs }: AcquireRequest, queue: readonly string[]): Promise<void> {
     const node = (await firstOf(session, this.#line(name), queue))!;
     const [head, now] = [this.#heads.get(name), this.#clock.monotonic()];
     if (head?.node === node && now < head.askAt) return;
@@ -136,7 +136,7 @@ export class ZooKeeperLeases implements Leases {
     if (stat?.owner === session.id && !isWanted) this.#owed.set(attempt, name);
   }
 
-  async #enqueueIfRoom(session: Session, request: TakeRequest): Promise<Place> {
+  async #enqueueIfRoom(session: Session, request: AcquireRequest): Promise<Place> {
     const bytes = this.#line(request.name).length + NODE_BYTES;
     let all = this.#comingBytes + bytes;
     for (const place of this.#places.values()) if (place.session === session) all += place.path.length + LENGTH_BYTES;
@@ -152,7 +152,7 @@ export class ZooKeeperLeases implements Leases {
     }
   }
 
-  async #enqueue(session: Session, request: TakeRequest): Promise<Place> {
+  async #enqueue(session: Session, request: AcquireRequest): Promise<Place> {
     const line = this.#line(request.name);
     for (let attempt = 1; ; attempt++) {
       try {
@@ -171,7 +171,7 @@ export class ZooKeeperLeases implements Leases {
   }
 
   /** A node of this attempt, whose creation may not have been answered. */
-  async #found(session: Session, request: TakeRequest, path: string): Promise<Place | undefined> {
+  async #found(session: Session, request: AcquireRequest, path: string): Promise<Place | undefined> {
     const stat = await session.stat(path);
     if (stat === undefined) return undefined;
     if (stat.owner === session.id)
@@ -184,7 +184,7 @@ export class ZooKeeperLeases implements Leases {
     return undefined;
   }
 
-  #remember(session: Session, { name, attempt, ttlMs }: TakeRequest, path: string, token: bigint): Place {
+  #remember(session: Session, { name, attempt, ttlMs }: AcquireRequest, path: string, token: bigint): Place {
     const place = { name, attempt, session, path, token, until: this.#clock.monotonic() + ttlMs };
     // It went with an earlier session.
     for (const other of this.#places.values())
@@ -211,8 +211,8 @@ export class ZooKeeperLeases implements Leases {
     return false;
   }
 
-  unheardMs(token: bigint): number {
-    return this.#places.get(token)?.session.unheardMs ?? 0;
+  renewalLagMs(token: bigint): number {
+    return this.#places.get(token)?.session.renewalLagMs ?? 0;
   }
 
   release(name: string, attempt: string): Promise<boolean> {

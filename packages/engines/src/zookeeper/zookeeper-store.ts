@@ -5,7 +5,7 @@
 import { leaseLost } from '../engine-error.ts';
 import { readEach } from '../lists/read-each.ts';
 import { nameOf, pathPart } from '../path-part.ts';
-import type { Fence, Logs, Records, Stored } from '../ports.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../ports.ts';
 import type { Session, Sessions } from './session.ts';
 import { type Change, Refused } from './wire.ts';
 import type { ZooKeeperLeases } from './zookeeper-leases.ts';
@@ -54,12 +54,12 @@ async function write(
   }
 }
 
-interface Found extends Stored {
+interface Found extends StoredRecord {
   readonly child: string;
   readonly version: number;
 }
 
-export class ZooKeeperRecords implements Records {
+export class ZooKeeperRecords implements RecordStore {
   readonly #place: Place;
   readonly #parent: string;
 
@@ -68,7 +68,7 @@ export class ZooKeeperRecords implements Records {
     this.#parent = `${place.prefix}/record`;
   }
 
-  async get(key: string): Promise<Stored | undefined> {
+  async get(key: string): Promise<StoredRecord | undefined> {
     const found = await this.#place.sessions.on(SESSION_MS, (session) => this.#find(session, key));
     return found && { value: found.value, revision: found.revision };
   }
@@ -150,7 +150,7 @@ export class ZooKeeperRecords implements Records {
   }
 }
 
-export class ZooKeeperLogs implements Logs {
+export class ZooKeeperLogs implements LogStore {
   readonly #place: Place;
 
   constructor(place: Place) {

@@ -74,7 +74,7 @@ test.each([
   ['what is not allowed', -102, 'refused', 'not-applied'],
 ])('%s is reported by its code', async (_what, refusal, code, outcome) => {
   const { shared, end } = await serve((socket, request) => refuse(socket, request, refusal));
-  await expect(shared.engine.records.get('x')).rejects.toMatchObject({ code, outcome });
+  await expect(shared.backend.records.get('x')).rejects.toMatchObject({ code, outcome });
   await end();
 });
 
@@ -83,7 +83,7 @@ test('a login that the server does not take is no outage', async () => {
     (socket, request) => request.readInt32BE(8) === Op.auth && refuse(socket, request, -115),
     { digest: 'a:b' },
   );
-  await expect(shared.engine.records.get('x')).rejects.toMatchObject({ code: 'refused' });
+  await expect(shared.backend.records.get('x')).rejects.toMatchObject({ code: 'refused' });
   await end();
 });
 
@@ -98,7 +98,7 @@ test('a write that is not allowed is no race that was lost', async () => {
     answer.writeInt32BE(-102, 29);
     socket.write(answer);
   });
-  await expect(shared.engine.records.put('x', Buffer.of(1), 0n)).rejects.toThrow('not allowed');
+  await expect(shared.backend.records.put('x', Buffer.of(1), 0n)).rejects.toThrow('not allowed');
   await end();
 });
 
@@ -107,7 +107,7 @@ test('a value that is too large, at which servers cut the connection, is refused
     if (request.readInt32BE(0) > 1_048_575) socket.destroy();
     else refuse(socket, request, request.readInt32BE(8) === Op.sync ? 0 : -101); // no such node
   });
-  await expect(shared.engine.records.put('x', new Uint8Array(2_000_000), 0n)).rejects.toMatchObject({
+  await expect(shared.backend.records.put('x', new Uint8Array(2_000_000), 0n)).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('keep less in one record'),
   });
@@ -115,12 +115,15 @@ test('a value that is too large, at which servers cut the connection, is refused
 });
 
 test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
-  ['a record', ({ engine }) => engine.records.get('x')],
-  ['the revision of a record', ({ engine }) => engine.records.put('x', undefined, 5n)],
-  ['a list of records', ({ engine }) => engine.records.list('x')],
-  ['a log', ({ engine }) => engine.logs.read('x', 0n, 1)],
+  ['a record', ({ backend: engine }) => engine.records.get('x')],
+  ['the revision of a record', ({ backend: engine }) => engine.records.put('x', undefined, 5n)],
+  ['a list of records', ({ backend: engine }) => engine.records.list('x')],
+  ['a log', ({ backend: engine }) => engine.logs.read('x', 0n, 1)],
   ['who has a lock', (shared) => shared.locks()],
-  ['a fence', ({ engine }) => engine.logs.append('x', 0n, Buffer.of(1), { name: 'x', token: 5n }).catch(() => {})],
+  [
+    'a fence',
+    ({ backend: engine }) => engine.logs.append('x', 0n, Buffer.of(1), { name: 'x', token: 5n }).catch(() => {}),
+  ],
 ])('a server that may be behind catches up before it is asked for %s', async (_what, ask) => {
   const asked: number[] = [];
   const { shared, end } = await serve((socket, request) => {
@@ -135,7 +138,7 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
 test('a server that is silent is left, however often it is asked meanwhile', async () => {
   const sockets = new Set<Socket>();
   const { shared, end } = await serve((socket) => void sockets.add(socket));
-  const asking = setInterval(() => void shared.engine.records.get('a').catch(() => {}), 100);
+  const asking = setInterval(() => void shared.backend.records.get('a').catch(() => {}), 100);
   await expect.poll(() => sockets.size, { timeout: 60_000 }).toBeGreaterThan(1);
   clearInterval(asking);
   for (const socket of sockets) socket.destroy();
@@ -162,17 +165,17 @@ test('a connection that has ended while the process stood still is not asked', a
     sockets.add(socket);
     refuse(socket, request, request.readInt32BE(8) === Op.sync ? 0 : -101); // no such node
   });
-  await shared.engine.records.get('x');
+  await shared.backend.records.get('x');
   for (const socket of sockets) socket.destroy();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 8100);
-  expect(await shared.engine.records.get('x')).toBeUndefined();
+  expect(await shared.backend.records.get('x')).toBeUndefined();
   await end();
 });
 
 test('a process that is busy before it has connected does not take the server for silent', async () => {
   const { shared, end } = await serve((socket) => socket.destroy());
   await new Promise(setImmediate);
-  const asked = shared.engine.records.get('k');
+  const asked = shared.backend.records.get('k');
   await new Promise(process.nextTick);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1600);
   await expect(asked).rejects.toThrow('the connection has ended');

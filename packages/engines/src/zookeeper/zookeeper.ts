@@ -4,7 +4,7 @@ import { checkAbove, checkFrom, checkKnown, type Names } from '../arguments.ts';
 import { Coordinator } from '../coordinator.ts';
 import { invalid, shown, shownAddress } from '../engine-error.ts';
 import { ownEnv } from '../own-env.ts';
-import type { Engine, Guarantees, Leases, Logs, Records } from '../ports.ts';
+import type { Backend, Guarantees, LeaseStore, LogStore, RecordStore } from '../ports.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 import type { Address } from './connection.ts';
 import { Sessions } from './session.ts';
@@ -46,12 +46,12 @@ export interface ZooKeeperOptions {
 }
 
 /** No meters: each call would be a write that a majority has to keep. */
-export class ZooKeeperEngine implements Engine {
+export class ZooKeeperBackend implements Backend {
   readonly name = 'zookeeper';
   readonly guarantees: Guarantees;
-  readonly leases: Leases;
-  readonly records: Records;
-  readonly logs: Logs;
+  readonly leases: LeaseStore;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
   readonly #sessions: readonly Sessions[];
 
   constructor(options: ZooKeeperOptions) {
@@ -98,7 +98,7 @@ export class ZooKeeperEngine implements Engine {
 export function zookeeper(options: ZooKeeperOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("zookeeper() takes an object: zookeeper({ endpoints: ['127.0.0.1:2181'] })");
-  return new Coordinator(new ZooKeeperEngine(options), options.env ?? ownEnv());
+  return new Coordinator(new ZooKeeperBackend(options), options.env ?? ownEnv());
 }
 
 function addressesIn(endpoints: readonly string[]): readonly Address[] {

@@ -5,7 +5,7 @@ import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { checkAbove } from '../../arguments.ts';
 import { invalid, shown } from '../../engine-error.ts';
-import type { EndOptions, ListenedStore, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet } from '../../sharing.ts'; // biome-ignore format: one import
+import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet, WatchableStore } from '../../sharing.ts'; // biome-ignore format: one import
 import { type EngineEnv, limited } from '../../world.ts';
 import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
 import type { Ears } from './ears.ts';
@@ -93,7 +93,7 @@ export interface StoreParts {
   readonly stretch: Stretch;
 }
 
-export abstract class RedisStore<V> implements ListenedStore<V> {
+export abstract class RedisStore<V> implements WatchableStore<V> {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #run: Run;
@@ -305,20 +305,20 @@ export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implement
     return valueOf(await this.ask(GET, key, options));
   }
 
-  async set(key: string, value: T, options?: EndOptions): Promise<void> {
+  async set(key: string, value: T, options?: ExpiryOptions): Promise<void> {
     await this.change(SET_UNTIL, key, options, textOf(value), leftOf(options));
   }
 
-  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: EndOptions): Promise<void> {
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiryOptions): Promise<void> {
     return setMany(entries, (key, value) => this.set(key, value, options));
   }
 
-  async touch(key: string, options: EndOptions): Promise<boolean> {
+  async touch(key: string, options: ExpiryOptions): Promise<boolean> {
     return (await this.change(TOUCH, key, options, leftOf(options))) > 0;
   }
 }
 
 /** What is longer than the server can count is for ever all the same. */
-function leftOf({ ttlMs }: EndOptions = {}): string {
+function leftOf({ ttlMs }: ExpiryOptions = {}): string {
   return ttlMs === undefined ? '' : String(Math.min(Math.ceil(checkAbove('ttlMs', ttlMs, 0)), Number.MAX_SAFE_INTEGER));
 }

@@ -165,7 +165,7 @@ const outbox: Listing = {
       });
     const limit = (await shared.outboxes(time)).find(({ name }) => name === only)?.parked ?? 0;
     // What is in a message is nobody's business here.
-    const parked = (await shared.outbox(only).parked({ limit: Math.max(1, limit), ...time })).map(
+    const parked = (await shared.outbox(only).deadLetters({ limit: Math.max(1, limit), ...time })).map(
       ({ id, key, why, holdsKey }) => ({
         id,
         key,
