@@ -70,7 +70,7 @@ dependencies() {
 
 # Packs once, for every step that installs the package.
 pack() {
-  npm pack --silent --ignore-scripts --pack-destination "$WORK"
+  npm pack --silent --pack-destination "$WORK"
   mv "$WORK"/quorate-*.tgz "$TARBALL"
 }
 

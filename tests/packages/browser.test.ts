@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { runSeed, type SeedOptions } from '@quorate/scenarios/core';
 import { describe, expect, test } from 'vitest';
-import { bundle } from '../../tools/bundle.js';
+import { bundle } from '../../tools/build/browser-bundle.js';
 import { openRepo } from '../../tools/check/repo.js';
 import { examplesOf, moduleOf } from '../../tools/docs/readme-examples.js';
 import { globalsOf, runInBrowserRealm, WEB_GLOBALS } from '../../tools/test/browser-realm.js';
@@ -9,38 +9,38 @@ import { scenario } from './cluster-in-browser.fixture.ts';
 
 const repo = openRepo(fileURLToPath(new URL('../..', import.meta.url)));
 
-/** Every subpath that must run where there is no Node.js: all of them but the implementation for Node.js. */
+/** The entry points that must run without Node.js. */
 const SUBPATHS = repo.paths.flatMap((path) => {
   const found = /^packages\/(patterns|env|ready|sim|cluster|scenarios)\/src\/(?:(.+)\/)?index\.ts$/.exec(path);
   if (found === null || path === 'packages/env/src/node/index.ts') return [];
   return [found[2] === undefined ? `@quorate/${found[1]}` : `@quorate/${found[1]}/${found[2]}`];
 });
 
-/** Asked for, and done without where they are missing, as they are in these realms. */
+/** Globals that these packages use only if they exist. The test realms do not define them. */
 const OPTIONAL: Record<string, readonly string[]> = {
   SuppressedError: ['@quorate/cluster', '@quorate/scenarios'],
   process: ['@quorate/sim/world', '@quorate/scenarios'],
-  // Bound to them: every browser has these.
+  // Every browser has these.
   clearTimeout: ['@quorate/ready'],
   crypto: ['@quorate/ready'],
   performance: ['@quorate/ready'],
   setTimeout: ['@quorate/ready'],
-  // Taken as a whole, to put stubs in place of whatever clocks and chance it has while a simulation runs.
+  // The simulator replaces the global clocks and random number generators with stubs while it runs.
   globalThis: ['@quorate/sim/world', '@quorate/scenarios'],
 };
 
-/** What an application takes from the browser, and hands to patterns. */
+/** Browser globals that the examples pass to patterns. */
 const FOR_EXAMPLES = ['clearTimeout', 'crypto', 'performance', 'setTimeout'];
 
-const mayDoWithout = (subpath: string, name: string): boolean =>
+const isOptional = (subpath: string, name: string): boolean =>
   OPTIONAL[name]?.some((prefix) => subpath === prefix || subpath.startsWith(`${prefix}/`)) ?? false;
 
-describe('in a realm with nothing of Node.js', () => {
-  test.each(SUBPATHS)('%s has all its exports, and asks for nothing that a browser lacks', async (subpath) => {
+describe('in a realm without Node.js APIs', () => {
+  test.each(SUBPATHS)('%s has all its exports, and uses only browser globals', async (subpath) => {
     const { code, exports } = await bundle(`export * from '${subpath}';`);
-    const asked = globalsOf(code).filter((name) => !mayDoWithout(subpath, name));
-    expect(asked.filter((name) => !WEB_GLOBALS.includes(name))).toEqual([]);
-    const module = await runInBrowserRealm(code, asked);
+    const used = globalsOf(code).filter((name) => !isOptional(subpath, name));
+    expect(used.filter((name) => !WEB_GLOBALS.includes(name))).toEqual([]);
+    const module = await runInBrowserRealm(code, used);
     expect(Object.keys(module).sort()).toEqual([...exports].sort());
     expect(exports.filter((name) => module[name] === undefined)).toEqual([]);
   });
@@ -56,10 +56,10 @@ describe('in a realm with nothing of Node.js', () => {
     },
   );
 
-  test('a cluster of three survives its leader, step by step as it does on Node.js', async () => {
+  test('a three-node cluster survives the loss of its leader, with the same trace as on Node.js', async () => {
     const { code } = await bundle("export { scenario } from './packages/cluster-in-browser.fixture.ts';");
-    const there = await runInBrowserRealm(code, WEB_GLOBALS);
-    const outcome = await there['scenario'](7n);
+    const realm = await runInBrowserRealm(code, WEB_GLOBALS);
+    const outcome = await realm['scenario'](7n);
     expect(outcome).toEqual({ read: 'hello', killed: expect.stringMatching(/^[abc]$/), digest: expect.any(String) });
     expect(outcome).toEqual(await scenario(7n));
   });
@@ -67,14 +67,14 @@ describe('in a realm with nothing of Node.js', () => {
 
 test('a run under faults has the same digest in a browser as on Node.js', async () => {
   const { code } = await bundle("export { runSeed } from '@quorate/scenarios/core';");
-  const there = await runInBrowserRealm(code, WEB_GLOBALS);
+  const realm = await runInBrowserRealm(code, WEB_GLOBALS);
   const options: SeedOptions = { seed: '7', nodes: 3, families: ['kill', 'partition'], seconds: 1 };
-  const { digest, violations } = await there['runSeed'](options);
+  const { digest, violations } = await realm['runSeed'](options);
   expect([digest, violations.length]).toEqual([(await runSeed(options)).digest, 0]);
 });
 
 describe('the check fails', () => {
-  test('on an import of Node.js, however deep', async () => {
+  test('on a direct or indirect import of a Node.js module', async () => {
     await expect(bundle("export { readFileSync } from 'node:fs';")).rejects.toThrow("Could not resolve 'node:fs'");
     await expect(bundle("export { createNodeEnv } from '@quorate/env/node';")).rejects.toThrow(
       "Could not resolve 'node:",
@@ -90,7 +90,7 @@ describe('the check fails', () => {
   ])('on %s', async (code, name) => {
     expect(globalsOf((await bundle(code)).code)).toEqual([name]);
   });
-  test('because nothing of Node.js is there', async () => {
+  test('at run time, because the realm has no Node.js globals', async () => {
     const { code } = await bundle(
       'export const kinds = [typeof process, typeof Buffer, typeof setImmediate, typeof console];',
     );

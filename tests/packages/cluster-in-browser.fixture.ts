@@ -5,7 +5,7 @@ import { World } from '@quorate/sim/world';
 const NAMES = ['a', 'b', 'c'];
 const addressOf = (name: string): string => `${name}:7410`;
 
-/** Three nodes of the core in a simulated world; a client writes, the leader is killed, and the client reads what it wrote. */
+/** Simulates a three-node cluster: a client writes, the leader is killed, and the client reads its write. */
 export async function scenario(seed: bigint): Promise<{ read: string; killed: string; digest: string }> {
   const world = new World({ seed });
   const initialCluster = Object.fromEntries(NAMES.map((name) => [name, addressOf(name)]));

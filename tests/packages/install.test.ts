@@ -1,149 +1,271 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { build } from 'esbuild';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { bundle } from '../../tools/build/browser-bundle.js';
+import { subpaths } from '../../tools/build/entries.js';
+import { runInBrowserRealm, WEB_GLOBALS } from '../../tools/test/browser-realm.js';
 import { freePorts } from '../free-ports.ts';
+import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 
-const repository = fileURLToPath(new URL('../../', import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), 'quorate-install-'));
-const project = join(folder, 'project');
+const createProject = temporaryProjects();
+const project = createProject('app');
+const installed = (file: string): string => readFileSync(project.path(`node_modules/quorate/${file}`), 'utf8');
+const quorate = (...args: string[]): Promise<string> => project.run(project.path('node_modules/.bin/quorate'), args);
 
-/** What it prints; when it fails, that is in the error: compilers complain on standard output. */
-function run(command: string, ...words: string[]): string {
-  const { status, stdout, stderr } = spawnSync(command, words, { cwd: project, encoding: 'utf8' });
-  if (status !== 0) throw new Error(`${command} ended with ${status}:\n${stdout}${stderr}`);
-  return stdout;
-}
+const ENTRY_POINTS = ['quorate', ...Object.keys(subpaths()).map((name) => `quorate/${name}`)];
+/** Makes `require` load the CommonJS files, as Jest's module loader does. */
+const COMMONJS = '--no-experimental-require-module';
 
-/** One tarball holds everything that it needs, so that no registry is asked. */
-beforeAll(() => {
-  mkdirSync(project);
-  execFileSync(process.execPath, ['tools/join-files.js'], { cwd: repository });
-  const packed = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
-  const name = execFileSync('npm', packed, { cwd: repository, encoding: 'utf8' }).trim();
-  writeFileSync(join(project, 'package.json'), '{ "private": true }');
-  run('npm', 'install', '--silent', '--offline', '--ignore-scripts', join(folder, name));
+/** The files in `node_modules` after the installation. */
+let files: string[];
+
+beforeAll(async () => {
+  await project.npmInstall(await tarball(project));
+  files = readdirSync(project.path('node_modules'), { recursive: true, encoding: 'utf8' }).filter((file) =>
+    statSync(project.path(`node_modules/${file}`)).isFile(),
+  );
+  // Some entry points import an optional peer dependency. The project finds these in its parent directory.
+  const peers = Object.keys(JSON.parse(installed('package.json')).peerDependencies);
+  project.write('../node_modules/.keep', '');
+  for (const folder of new Set([...peers.map((name) => name.split('/')[0]!), '@types']))
+    symlinkSync(join(REPOSITORY, 'node_modules', folder), project.path(`../node_modules/${folder}`));
 }, 600_000);
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('the package installs alone, and its parts are found by name', () => {
-  const program = `
-    import { connect, startNode } from 'quorate';
-    import { createNodeEnv } from 'quorate/env/node';
-    import { Raft } from 'quorate/patterns/consensus/raft';
-    import { BloomFilter } from 'quorate/patterns/sketches';
-    import { checkHistory } from 'quorate/sim/check';
-    console.log([connect, startNode, createNodeEnv, Raft, BloomFilter, checkHistory].map((it) => typeof it).join());`;
-  writeFileSync(join(project, 'main.mjs'), program);
-  expect(run(process.execPath, 'main.mjs').trim()).toBe(Array(6).fill('function').join());
+describe('the installation', () => {
+  test('runs the README’s example', () => project.expectReadmeExample());
+
+  test('consists of the package and three libraries', () => {
+    const names = readdirSync(project.path('node_modules')).filter((name) => !name.startsWith('.'));
+    expect(names).toEqual(['bcryptjs', 'commander', 'croner', 'quorate']);
+    expect(installed('package.json')).not.toContain('@quorate/');
+  });
+
+  test('has about 1,000 files and less than 18 MB', () => {
+    expect(files.length).toBeLessThan(1100);
+    const bytes = files.reduce((sum, file) => sum + statSync(project.path(`node_modules/${file}`)).size, 0);
+    expect(bytes).toBeLessThan(18_000_000);
+  });
+
+  test('exports its manifest', async () => {
+    expect(await project.node('manifest.cjs', "console.log(require('quorate/package.json').name)")).toBe('quorate');
+  });
 });
 
-/** Prints which files are loaded. */
-const LOG = `import { writeSync } from 'node:fs';
-export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context); }`;
+describe('on Node.js', () => {
+  /** Prints the names and types of each entry point's exports. */
+  const listExports = (load: string): string => `
+    (async () => {
+      const all = {};
+      for (const name of ${JSON.stringify(ENTRY_POINTS)})
+        all[name] = Object.entries(await ${load}(name)).map(([key, value]) => key + ': ' + typeof value).sort();
+      console.log(JSON.stringify(all));
+    })();`;
 
-test('importing retry loads two files', () => {
-  const register = `import { register } from 'node:module';
-    register('data:text/javascript,' + ${JSON.stringify(encodeURIComponent(LOG))});`;
-  writeFileSync(join(project, 'log.mjs'), register);
-  writeFileSync(join(project, 'retry.mjs'), "import { retry } from 'quorate'; await retry(() => 1);");
-  const loaded = run(process.execPath, '--import', './log.mjs', 'retry.mjs').trim().split('\n');
-  const ours = loaded.flatMap((url) => url.split('/node_modules/quorate/')[1] ?? []);
-  expect(ours).toEqual(['dist/index.js', 'dist/parts/front.js']);
+  test('every entry point has the exports of the checkout, as an ES module and as CommonJS', async () => {
+    const checkout = createProject('checkout');
+    checkout.write('node_modules/.keep', '');
+    symlinkSync(join(REPOSITORY, 'packages/quorate'), checkout.path('node_modules/quorate'));
+    const expected = JSON.parse(await checkout.node('exports.mjs', listExports('import')));
+    expect(expected['quorate/patterns/sketches']).toContain('BloomFilter: function');
+    expect(JSON.parse(await project.node('exports.mjs', listExports('import')))).toEqual(expected);
+    expect(JSON.parse(await project.node('exports.cjs', listExports('require'), COMMONJS))).toEqual(expected);
+  });
+
+  test('import and require return the same objects', async () => {
+    const program = `
+      import { createRequire } from 'node:module';
+      const require = createRequire(import.meta.url);
+      for (const name of ${JSON.stringify(ENTRY_POINTS)}) {
+        const required = require(name);
+        for (const [key, value] of Object.entries(await import(name)))
+          if (!Object.is(required[key], value)) console.log(name, key);
+      }`;
+    expect(await project.node('both.mjs', program)).toBe('');
+  });
+
+  test.each([
+    ['ES modules', []],
+    ['CommonJS', [COMMONJS]],
+  ])('entry points share their classes as %s', async (_format, flags) => {
+    const program = `
+      const { CoreError, ResilienceError, retry } = require('quorate');
+      console.log(
+        CoreError === require('quorate/cluster/client').CoreError,
+        ResilienceError === require('quorate/patterns/resilience').ResilienceError,
+        retry === require('quorate/ready/calls').retry,
+      );`;
+    expect(await project.node('same.cjs', program, ...flags)).toBe('true true true');
+  });
+
+  // In a cycle, a chunk can run before one whose classes it extends, depending on which is imported first.
+  test('chunks do not import each other in a cycle', () => {
+    const acyclic = new Set<string>();
+    const visit = (file: string, importers: readonly string[]): void => {
+      if (acyclic.has(file)) return;
+      expect(importers).not.toContain(file);
+      for (const [, path] of installed(file).matchAll(/^import .*"(\.[^"]+)";$/gm))
+        visit(join(file, '..', path!), [...importers, file]);
+      acyclic.add(file);
+    };
+    for (const name of readdirSync(project.path('node_modules/quorate/dist/chunks')))
+      if (name.endsWith('.js')) visit(`dist/chunks/${name}`, []);
+  });
+
+  test('importing retry loads two files', async () => {
+    project.write(
+      'hook.mjs',
+      `import { writeSync } from 'node:fs';
+      export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context); }`,
+    );
+    project.write('log.mjs', "import { register } from 'node:module'; register('./hook.mjs', import.meta.url);");
+    const program = "import { retry } from 'quorate'; await retry(() => 1);";
+    const urls = (await project.node('retry.mjs', program, '--import', './log.mjs')).split('\n');
+    const ours = urls.flatMap((url) => url.split('/node_modules/quorate/')[1] ?? []);
+    expect(ours).toEqual(['dist/index.js', 'dist/chunks/main.js']);
+  });
+
+  test.each([
+    ['ES modules', []],
+    ['CommonJS', [COMMONJS]],
+  ])('cron jobs, password hashing and the dashboard load on demand as %s', async (format, flags) => {
+    const [port, httpPort] = await freePorts(2);
+    const program = `
+      const { startNode } = require('quorate');
+      const { memory } = require('quorate/engines/memory');
+      (async () => {
+        const job = await memory().job('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, () => {});
+        await job.stop();
+        const node = await startNode({
+          name: 'a', dataDir: 'data-${format}', port: ${port}, httpPort: ${httpPort}, logLevel: 'error',
+          initialCluster: { a: '127.0.0.1:${port}' },
+        });
+        const client = await node.client();
+        await client.changeUsers({ action: 'add-user', user: 'root', password: 'secret' });
+        const script = await fetch('http://127.0.0.1:${httpPort}/live.js');
+        console.log(job.name, script.status, (await script.text()).length > 1000);
+        await client.close();
+        await node.stop();
+      })();`;
+    expect(await project.node('lazy.cjs', program, ...flags)).toBe('report 200 true');
+  });
+
+  test('the lab’s pages are included, but not the modules they were made from', async () => {
+    const program = `
+      import { readdirSync } from 'node:fs';
+      import { SITE } from 'quorate/lab';
+      console.log(JSON.stringify([readdirSync(SITE), readdirSync(new URL('..', SITE))]));`;
+    const [site, parent] = JSON.parse(await project.node('lab.mjs', program));
+    const expected = ['index.html', 'index.js', 'live.html', 'live.js', 'style.css', 'worker.js', 'licenses.txt'];
+    expect(site).toEqual(expect.arrayContaining(expected));
+    expect(parent).toEqual(['site']);
+  });
 });
 
-test('each of its parts offers the same, joined into few files or in files of their own', () => {
-  const { exports } = JSON.parse(readFileSync(join(project, 'node_modules/quorate/package.json'), 'utf8')) as {
-    exports: Record<string, { default: string }>;
-  };
-  // These need a package that the application brings.
-  const ofOthers = ['engines/metrics', 'engines/opentelemetry', 'adapters/express-session', 'adapters/socket.io'];
-  const joined = readdirSync(join(project, 'node_modules/quorate/dist'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.js') && !path.startsWith('parts/'))
-    .map((path) => path.slice(0, -'.js'.length))
-    .filter((name) => !ofOthers.includes(name));
-  const names = joined.map((name) => (name === 'index' ? 'quorate' : `quorate/${name}`)).sort();
-  expect(names.length).toBeGreaterThan(Object.keys(exports).length);
-  const program = `
-    const offered = {};
-    for (const name of ${JSON.stringify(names)}) offered[name] = Object.keys(await import(name));
-    console.log(JSON.stringify(offered));`;
-  writeFileSync(join(project, 'names.mjs'), program);
-  const separate = run(process.execPath, '--conditions=module', 'names.mjs');
-  expect(JSON.parse(run(process.execPath, 'names.mjs'))).toEqual(JSON.parse(separate));
+describe('the command', () => {
+  test('prints its version', async () => {
+    const { version } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
+    expect(await project.run('npx', ['--no-install', 'quorate', '--version'])).toBe(version);
+  });
+
+  test('runs simulations in worker processes', async () => {
+    const output = await quorate('sim', 'core', '--seeds', '2', '--seconds', '1', '--jobs', '2');
+    expect(output).toMatch(/\b0 violations/);
+  });
+
+  test('creates certificates that a node and a client accept', async () => {
+    const [port, etcdPort] = await freePorts(2);
+    expect(await quorate('certs', 'a=127.0.0.1')).toMatch(/^certs\/a +node a at 127\.0\.0\.1, until/);
+    expect(installed('packages/quorate/dist/cli/licenses.txt')).toContain('@peculiar/x509');
+    const program = `
+      import { connect, startNode } from 'quorate';
+      const settings = { name: 'a', dataDir: 'data', port: ${port}, etcdPort: ${etcdPort}, logLevel: 'error' };
+      const node = await startNode({ ...settings, tls: 'certs/a', initialCluster: { a: '127.0.0.1:${port}' } });
+      const client = await connect('127.0.0.1:${port}', { tls: 'certs/client' });
+      await client.put('a', 'b');
+      const anonymous = await connect('127.0.0.1:${port}', { tls: { ca: 'certs/ca.crt' } }).catch((error) => error);
+      const plain = await fetch('http://127.0.0.1:${etcdPort}/version');
+      console.log((await client.get('a')).version, anonymous.code, plain.status);
+      await client.close();
+      await node.stop();`;
+    expect(await project.node('secure.mjs', program)).toBe('1 not-trusted 403');
+  });
 });
 
-test('a class is the same one, whichever part it is imported from', () => {
-  const program = `
-    import { CoreError, ResilienceError, retry } from 'quorate';
-    import { CoreError as Client } from 'quorate/cluster/client';
-    import { ResilienceError as Pattern } from 'quorate/patterns/resilience';
-    import { retry as ready } from 'quorate/ready/calls';
-    console.log(CoreError === Client, ResilienceError === Pattern, retry === ready);`;
-  writeFileSync(join(project, 'same.mjs'), program);
-  expect(run(process.execPath, 'same.mjs').trim()).toBe('true true true');
+describe('a bundler', () => {
+  test.each([
+    ['retry', 'quorate'],
+    ['uuidv7', 'quorate'],
+    ['BloomFilter', 'quorate/patterns/sketches'],
+    ['VectorClock', 'quorate/patterns/time'],
+  ])('drops as much around %s as it does from separate modules', async (name, entryPoint) => {
+    const code = `export { ${name} } from '${entryPoint}';`;
+    const fromChunks = await bundle(code, { minify: true, from: project.directory });
+    const fromModules = await bundle(code, { minify: true });
+    expect(fromChunks.code.length).toBeLessThan(fromModules.code.length * 1.02);
+  });
+
+  test('gives browsers a root entry point without Node.js modules', async () => {
+    const { code } = await bundle("export * from 'quorate';", { from: project.directory });
+    const { connect } = await runInBrowserRealm(code, WEB_GLOBALS);
+    await expect(connect()).rejects.toThrow(/^connect needs the sockets of Node.js/);
+  });
+
+  test('can put an application with a node into one file', async () => {
+    const [port, etcdPort] = await freePorts(2);
+    const contents = `
+      import { startNode } from 'quorate';
+      const settings = { name: 'a', dataDir: 'data', port: ${port}, etcdPort: ${etcdPort}, logLevel: 'error' };
+      const node = await startNode({ ...settings, initialCluster: { a: '127.0.0.1:${port}' } });
+      const client = await node.client();
+      await client.put('a', 'b');
+      const response = await fetch('http://127.0.0.1:${etcdPort}/v3/kv/range', { method: 'POST', body: '{"key":"YQ=="}' });
+      console.log(atob((await response.json()).kvs[0].value));
+      await client.close();
+      await node.stop();`;
+    const stdin = { contents, resolveDir: project.directory };
+    const built = await build({ stdin, bundle: true, minify: true, platform: 'node', format: 'esm', write: false });
+    expect(await createProject('bundled').node('app.mjs', built.outputFiles[0]!.text)).toBe('b');
+  });
 });
 
-test('what is loaded only when it is used comes with it', () => {
-  const program = `
-    import { memory } from 'quorate/engines/memory';
-    const job = await memory().job('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, () => {});
-    await job.stop();
-    console.log(job.name);`;
-  writeFileSync(join(project, 'job.mjs'), program);
-  expect(run(process.execPath, 'job.mjs').trim()).toBe('report');
-});
+describe('the type declarations', () => {
+  const compile = (...args: string[]): Promise<string> =>
+    project.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [
+      ...['--noEmit', '--strict', '--skipLibCheck', 'false', '--target', 'es2022', '--ignoreConfig'],
+      ...['--module', 'nodenext', ...args],
+    ]);
 
-test('the page of the lab comes with it, and what it was made of does not', () => {
-  const program = `
-    import { readdirSync } from 'node:fs';
-    import { SITE } from 'quorate/lab';
-    const files = ['index.html', 'index.js', 'live.html', 'live.js', 'style.css', 'worker.js', 'licenses.txt'];
-    console.log(files.every((name) => readdirSync(SITE).includes(name)), readdirSync(new URL('..', SITE)).includes('page'));`;
-  writeFileSync(join(project, 'lab.mjs'), program);
-  expect(run(process.execPath, 'lab.mjs').trim()).toBe('true false');
-});
+  test('pass the type check themselves, without the DOM library', async () => {
+    const lines = ENTRY_POINTS.map((name) => `export type {} from '${name}';`).join('\n');
+    project.write('all.mts', lines);
+    project.write('all.cts', lines);
+    expect(await compile('--lib', 'esnext', '--types', 'node', 'all.mts', 'all.cts')).toBe('');
+  });
 
-test('its command runs', () => {
-  const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')) as { version: string };
-  expect(run('npx', '--no-install', 'quorate', '--version').trim()).toBe(version);
-});
+  test.each(['patterns/resilience', 'patterns/sketches', 'ready', 'env'])(
+    'of quorate/%s need only the language’s own library',
+    async (name) => {
+      project.write('alone.mts', `export type {} from 'quorate/${name}';`);
+      expect(await compile('--lib', 'es2022', '--types', '', 'alone.mts')).toBe('');
+    },
+  );
 
-const compiler = join(repository, 'node_modules/.bin/tsc');
-const checks = ['--noEmit', '--strict', '--skipLibCheck', 'false', '--module', 'nodenext', '--target', 'es2022'];
+  test('declare each class once, for all entry points and both module systems', async () => {
+    // A class with private members is not assignable to a copy of itself.
+    project.write('client.cts', "export type { Client } from 'quorate/cluster/client';");
+    const program = `
+      import { connect } from 'quorate';
+      import type { Client } from './client.cjs';
+      export const client: Client = await connect();`;
+    project.write('once.mts', program);
+    expect(await compile('--lib', 'esnext', '--types', 'node', 'once.mts')).toBe('');
+  });
 
-test('its types ask for no library of browsers, and hold when they are checked themselves', () => {
-  const subpaths = ['env', 'env/node', 'patterns/resilience', 'patterns/crdt', 'sim/check', 'cluster/client'];
-  const lines = ['', ...subpaths.map((name) => `/${name}`)].map((name) => `export type {} from 'quorate${name}';`);
-  writeFileSync(join(project, 'main.mts'), lines.join('\n'));
-  const types = ['--types', 'node', '--typeRoots', join(repository, 'node_modules/@types')];
-  expect(run(compiler, ...checks, '--lib', 'esnext', ...types, '--ignoreConfig', 'main.mts')).toBe('');
-});
-
-test('what needs no Node.js has types that ask for nothing but the language', () => {
-  for (const name of ['patterns/resilience', 'patterns/sketches', 'ready', 'env']) {
-    writeFileSync(join(project, 'alone.mts'), `export type {} from 'quorate/${name}';`);
-    expect(run(compiler, ...checks, '--lib', 'es2022', '--types', '', '--ignoreConfig', 'alone.mts')).toBe('');
-  }
-});
-
-test('it makes certificates without anything else, and speaks TLS with them', async () => {
-  const [port, etcdPort] = (await freePorts(2)) as [number, number];
-  const quorate = join(project, 'node_modules/quorate/packages/quorate/bin/quorate.js');
-  expect(run(process.execPath, quorate, 'certs', 'a=127.0.0.1')).toMatch(/^certs\/a +node a at 127\.0\.0\.1, until/);
-  const program = `
-    import { connect, startNode } from 'quorate';
-    const settings = { name: 'a', dataDir: 'data', port: ${port}, etcdPort: ${etcdPort}, logLevel: 'error' };
-    const node = await startNode({ ...settings, tls: 'certs/a', initialCluster: { a: '127.0.0.1:${port}' } });
-    const client = await connect('127.0.0.1:${port}', { tls: 'certs/client' });
-    await client.put('a', 'b');
-    const stranger = await connect('127.0.0.1:${port}', { tls: { ca: 'certs/ca.crt' } }).catch((error) => error);
-    const plain = await fetch('http://127.0.0.1:${etcdPort}/version');
-    console.log((await client.get('a')).version, stranger.code, plain.status);
-    await client.close();
-    await node.stop();`;
-  writeFileSync(join(project, 'secure.mjs'), program);
-  expect(run(process.execPath, 'secure.mjs').trim()).toBe('1 not-trusted 403');
+  test('keep doc comments and omit internal members', () => {
+    const declarations = files.filter((file) => /^quorate\/.*\.d\.cts$/.test(file));
+    const text = declarations.map((file) => installed(`../${file}`)).join('\n');
+    expect(text).toMatch(/\*\/\n(export )?declare function retry\b/);
+    expect(text).not.toMatch(/^ +(\/\*)?\*.*@internal/m);
+  });
 });

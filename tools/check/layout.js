@@ -100,7 +100,8 @@ export const IN_ONE_FILE = {
   'packages/lab/src/live/': 'becomes live.js, by tools/lab/main.js',
   'packages/lab/src/data/': 'becomes data.js and data-worker.js, by tools/lab/main.js',
   'packages/lab/src/histories/': 'becomes histories.js and histories-worker.js, by tools/lab/main.js',
-  'packages/quorate/src/certificates/make.ts': 'is joined with its library, by tools/join-certificates.js',
+  'packages/quorate/src/certificates/make.ts':
+    'is bundled with its library into the command, by tools/build/rolldown.config.js',
   'packages/lab/src/page/': 'becomes index.js, by tools/lab/main.js',
   'packages/lab/src/learn/': 'becomes learn.js, by tools/lab/main.js',
   'packages/lab/src/parts/': 'part of what the pages share, by tools/lab/main.js',

@@ -5,7 +5,7 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build, transformSync } from 'esbuild';
-import { licensesOf } from '../licenses.js';
+import { licensesOf } from '../build/licenses.js';
 import { BROWSER, bundleWorkers } from './bundle-worker.js';
 
 const SOURCES = new URL('../../packages/lab/src/', import.meta.url);

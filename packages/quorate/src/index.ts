@@ -134,7 +134,7 @@ export type { ClientTls, ConnectOptions } from './client/connect-options.ts';
 export { txn } from './client/txn.ts';
 export type { NodeSettings } from './config/settings.ts';
 export { absent, get, present, put, remove, value, version } from './deprecated.ts';
+export { connect, startNode } from './entry/lazy.ts';
 export type { Sharing } from './node/shared-data.ts';
 export type { RunningNode, StartNodeSettings } from './node/start-node.ts';
 export type { SharingNode, SharingNodeSettings } from './node/start-without-core.ts';
-export { connect, startNode } from './on-demand.ts';

@@ -4,8 +4,8 @@ import { isPackageCode } from '../layout.js';
 
 /** Where `quorate` offers the other packages, each subpath under its name. */
 const BY_NAME = 'packages/quorate/src/by-name/';
-/** Offers what the index beside it names, whatever that is. */
-const SAME_AS_INDEX = 'packages/quorate/src/in-one-file.ts';
+/** The variants of the root entry point, which re-export the index and replace a few of its functions. */
+const ENTRY_POINTS = 'packages/quorate/src/entry/';
 
 /** What a package offers is written out by name, and needs no more of TypeScript than types. @type {Rule} */
 export const exportsByName = {
@@ -16,7 +16,11 @@ export const exportsByName = {
       const isIndex = path.endsWith('/index.ts');
       return module.program['body'].flatMap((/** @type {Node} */ node) => {
         if (path.startsWith(BY_NAME)) return wrongByName(path, node, module.lineOf(node.start));
-        if (path === SAME_AS_INDEX && node.type === 'ExportAllDeclaration' && node['source'].value === './index.ts')
+        if (
+          path.startsWith(ENTRY_POINTS) &&
+          node.type === 'ExportAllDeclaration' &&
+          node['source'].value === '../index.ts'
+        )
           return [];
         const message = wrongStatement(node) ?? (isIndex ? wrongInIndex(node) : undefined);
         return message === undefined ? [] : [{ path, line: module.lineOf(node.start), message }];

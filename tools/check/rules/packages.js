@@ -5,7 +5,9 @@ import { missingIn } from '../lockfile.js';
 /** @import { Lockfile } from '../lockfile.js' */
 /** @import { Json, Problem, Repo, Rule } from '../types.ts' */
 
-/** Packages depend on what the design lets them, and all have one version. @type {Rule} */
+const WORKSPACE = /^(?:@quorate\/(.+)|(quorate))$/;
+
+/** Checks the manifests: permitted dependencies, one version for all, and what each tarball needs. @type {Rule} */
 export const packages = {
   name: 'packages',
   check(repo) {
@@ -19,87 +21,54 @@ export const packages = {
       );
       return messages.map((message) => ({ path, line: 0, message }));
     });
-    const whole = wrongWhole(repo).map((message) => ({ path: 'package.json', line: 0, message }));
-    return [...problems, ...whole, ...missingNames(repo), ...wrongTarballs(repo), ...wrongLockfile(repo)];
+    const root = wrongRoot(repo, paths).map((message) => ({ path: 'package.json', line: 0, message }));
+    return [...problems, ...root, ...missingSubpaths(repo), ...wrongTarballs(repo), ...wrongLockfile(repo)];
   },
 };
 
 /**
- * The repository is the package `quorate` with the others bundled, so that one address installs everything.
+ * The root manifest describes the published package, in which all workspace packages are bundled. It must therefore
+ * depend on their third-party libraries, and on nothing else.
  *
  * @param {Repo} repo
+ * @param {readonly string[]} manifests The paths of the workspace packages' manifests.
  */
-function wrongWhole(repo) {
+function wrongRoot(repo, manifests) {
   const inner = repo.json('packages/quorate/package.json');
   if (inner === undefined) return [];
   const root = repo.json('package.json') ?? {};
-  const expected = {
-    version: inner['version'],
-    exports: Object.fromEntries(
-      Object.entries(inner['exports'] ?? {}).map(([name, entry]) => [name, withJoined(name, fromRoot(entry))]),
-    ),
-    types: inner['types'] && pathFromRoot(inner['types']),
-    typesVersions: inner['typesVersions'] && typesFromRoot(inner['typesVersions']),
-    bin: fromRoot(inner['bin'] ?? {}),
-    dependencies: inner['dependencies'],
-    bundleDependencies: Object.keys(inner['dependencies'] ?? {}),
-  };
+  const libraries = manifests
+    .flatMap((path) => Object.entries(repo.json(path)?.['dependencies'] ?? {}))
+    .filter(([name]) => !WORKSPACE.test(name));
+  const { version, description, keywords, engines } = inner;
+  const expected = { version, description, keywords, engines, dependencies: Object.fromEntries(libraries) };
   return Object.entries(expected).flatMap(([key, value]) =>
-    isDeepStrictEqual(root[key], value)
-      ? []
-      : [`"${key}" is not that of packages/quorate, seen from here: ${JSON.stringify(value)}`],
+    isDeepStrictEqual(root[key], value) ? [] : [`"${key}" must match the workspace packages: ${JSON.stringify(value)}`],
   );
 }
 
-/** @typedef {{ readonly [condition: string]: string | Entry }} Entry */
-
-/** @param {string} path */
-const pathFromRoot = (path) => path.replace(/^\.\/(?=bin|dist)/, './packages/quorate/');
-
-/** @param {Entry} entry @returns {Entry} */
-const fromRoot = (entry) =>
-  Object.fromEntries(
-    Object.entries(entry)
-      .filter(([condition]) => condition !== 'quorate:source')
-      .map(([condition, path]) => [condition, typeof path === 'string' ? pathFromRoot(path) : fromRoot(path)]),
-  );
-
-/** @param {Json} versions */
-const typesFromRoot = (versions) => ({ '*': { '*': versions['*']['*'].map(pathFromRoot) } });
-
 /**
- * Node.js loads the joined files (tools/join-files.js). Bundlers that build for it know `module`, and leave out more of the separate ones.
+ * Users install only `quorate`, so it must re-export every entry point of the other packages.
  *
- * @param {string} name
- * @param {Entry} entry
- * @returns {Entry}
+ * @param {Repo} repo
+ * @returns {Problem[]}
  */
-const withJoined = (name, { types = '', node, default: separate = '' }) => ({
-  types,
-  node: {
-    module: (typeof node === 'object' ? node['module'] : undefined) ?? separate,
-    default: `./dist/${name === '.' ? 'index' : name.slice('./'.length)}.js`,
-  },
-  default: separate,
-});
-
-/** Every subpath of the other packages can be had from `quorate` too: theirs are not found by whoever installs that. @param {Repo} repo @returns {Problem[]} */
-function missingNames(repo) {
+function missingSubpaths(repo) {
   if (!repo.hasPath('packages/quorate/src')) return [];
-  const offered = repo.paths.flatMap((path) => {
+  const entryPoints = repo.paths.flatMap((path) => {
     const [, name, subpath] = /^packages\/([^/]+)\/src\/(.+\/)?index\.ts$/.exec(path) ?? [];
     return name === undefined || name === 'quorate' ? [] : [`${name}/${subpath ?? ''}`.slice(0, -1)];
   });
-  return offered.flatMap((name) => {
+  return entryPoints.flatMap((name) => {
     const path = `packages/quorate/src/by-name/${name}.ts`;
     return repo.has(path) ? [] : [{ path, line: 0, message: `missing: export * from '@quorate/${name}';` }];
   });
 }
 
-/** What `npm pack` leaves out of each package. */
+/** Patterns that `files` must contain in each workspace package. */
 const NOT_PACKED = ['!**/*.test.ts', '!**/*.fixture.ts', '!**/testdata'];
 
-/** Whoever gets a copy of a package gets the license, a page about it, and no tests. @param {Repo} repo @returns {Problem[]} */
+/** A package that is packed alone has a license and a README, and no tests. @param {Repo} repo @returns {Problem[]} */
 function wrongTarballs(repo) {
   if (!repo.has('LICENSE')) return [];
   const folders = repo.paths.flatMap((path) => /^packages\/[^/]+\/(?=package\.json$)/.exec(path) ?? []);
@@ -109,10 +78,10 @@ function wrongTarballs(repo) {
     const manifest = `${folder}package.json`;
     /** @type {readonly [path: string, isRight: boolean, message: string][]} */
     const facts = [
-      [license, repo.has(license) && repo.text(license) === repo.text('LICENSE'), 'missing, or not that of the root'],
-      [`${folder}README.md`, repo.has(`${folder}README.md`), 'missing: what the package is for, and how to begin'],
-      [manifest, keywords.length > 0, 'has no keywords by which it could be found'],
-      [manifest, engines?.node !== undefined, 'does not say which Node.js it needs'],
+      [license, repo.has(license) && repo.text(license) === repo.text('LICENSE'), 'must be a copy of the root LICENSE'],
+      [`${folder}README.md`, repo.has(`${folder}README.md`), 'missing: describe the package and how to use it'],
+      [manifest, keywords.length > 0, 'has no "keywords"'],
+      [manifest, engines?.node !== undefined, 'has no "engines.node"'],
       [manifest, NOT_PACKED.every((each) => files.includes(each)), `"files" lacks ${NOT_PACKED.join(', ')}`],
     ];
     return facts.flatMap(([path, isRight, message]) => (isRight ? [] : [{ path, line: 0, message }]));
@@ -139,7 +108,7 @@ function wrongPackage(name, json, version) {
   if (json['version'] !== version)
     messages.push(`version ${json['version']}; all packages have one version, ${version}`);
   for (const [dependency, range] of Object.entries(json['dependencies'] ?? {})) {
-    const neighbour = /^(?:@quorate\/(.+)|(quorate))$/.exec(dependency);
+    const neighbour = WORKSPACE.exec(dependency);
     if (neighbour !== null) {
       const other = /** @type {string} */ (neighbour[1] ?? neighbour[2]);
       if (!allowed.code.includes(other)) messages.push(`depends on ${dependency}, which ${name} may not import`);

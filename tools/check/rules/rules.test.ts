@@ -263,24 +263,22 @@ describe('packages', () => {
     const pages = { LICENSE: 'free', [`${folder}LICENSE`]: 'free', [`${folder}README.md`]: '# Patterns' };
     expect(problems(packages, { ...pages, [`${folder}package.json`]: JSON.stringify(whole) })).toEqual([]);
     expect(problems(packages, { LICENSE: 'free', [`${folder}package.json`]: json({}) })).toEqual([
-      `${folder}LICENSE:0 missing, or not that of the root`,
-      `${folder}README.md:0 missing: what the package is for, and how to begin`,
-      `${folder}package.json:0 has no keywords by which it could be found`,
-      `${folder}package.json:0 does not say which Node.js it needs`,
+      `${folder}LICENSE:0 must be a copy of the root LICENSE`,
+      `${folder}README.md:0 missing: describe the package and how to use it`,
+      `${folder}package.json:0 has no "keywords"`,
+      `${folder}package.json:0 has no "engines.node"`,
       `${folder}package.json:0 "files" lacks !**/*.test.ts, !**/*.fixture.ts, !**/testdata`,
     ]);
   });
-  test('the root offers what packages/quorate does, joined for Node.js', () => {
-    const entry = (from: string) => ({ types: `${from}/dist/a.d.ts`, default: `${from}/dist/a.js` });
-    const inner = { version: '1.0.0', dependencies: {}, exports: { './a': entry('.') } };
-    const separate = entry('./packages/quorate');
-    const rootWith = (exported: object): Record<string, string> => ({
-      'packages/quorate/package.json': JSON.stringify(inner),
-      'package.json': JSON.stringify({ ...inner, bin: {}, bundleDependencies: [], exports: { './a': exported } }),
+  test('the root manifest depends on the libraries of the workspace packages, and on no workspace package', () => {
+    const dependencies = { '@quorate/patterns': '1.0.0', commander: '^14' };
+    const rootWith = (rootDependencies: object): Record<string, string> => ({
+      'packages/quorate/package.json': JSON.stringify({ version: '1.0.0', dependencies }),
+      'package.json': JSON.stringify({ version: '1.0.0', dependencies: rootDependencies }),
     });
-    const joined = { ...separate, node: { module: separate.default, default: './dist/a.js' } };
-    expect(problems(packages, rootWith(joined))).toEqual([]);
-    expect(problems(packages, rootWith(separate))).toEqual([expect.stringContaining('"exports" is not that of')]);
+    expect(problems(packages, rootWith({ commander: '^14' }))).toEqual([]);
+    for (const wrong of [{}, dependencies])
+      expect(problems(packages, rootWith(wrong))).toEqual([expect.stringContaining('"dependencies" must match')]);
   });
   test('a lock file that lacks platform packages is found, and can be completed', () => {
     const optionalDependencies = {

@@ -1,5 +1,5 @@
 import { brotliCompressSync, gzipSync } from 'node:zlib';
-import { bundle } from '../../bundle.js';
+import { bundle } from '../../build/browser-bundle.js';
 
 /** @typedef {{ readonly minified: number, readonly gzip: number, readonly brotli: number }} Size In bytes. */
 /** @typedef {{ readonly specifier: string, readonly whole: Size, readonly exports: ReadonlyMap<string, Size> }} Measured */

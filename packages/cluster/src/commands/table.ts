@@ -67,14 +67,16 @@ const byKind: { readonly [K in Command['kind']]: CommandDefinition<Extract<Comma
 
 /** Codes are less than this: the highest bit of the byte is taken. */
 const CODES_MAX = 128;
-const byCode: (AnyCommand | undefined)[] = new Array(CODES_MAX).fill(undefined);
-const answersByCode: (AnyAnswer | undefined)[] = new Array(CODES_MAX).fill(undefined);
-const answersByKind: Record<string, AnyAnswer> = {};
-for (const definition of Object.values<AnyCommand>(byKind)) {
-  byCode[definition.code] = definition;
-  if (definition.answer === undefined) continue;
-  answersByCode[definition.answer.code] = definition.answer;
-  answersByKind[definition.answer.kind] = definition.answer;
+const commands = Object.values<AnyCommand>(byKind);
+const answers: readonly AnyAnswer[] = commands.flatMap(({ answer }) => answer ?? []);
+const byCode = indexByCode(commands);
+const answersByCode = indexByCode(answers);
+const answersByKind: Record<string, AnyAnswer> = Object.fromEntries(answers.map((answer) => [answer.kind, answer]));
+
+function indexByCode<T extends { readonly code: number }>(definitions: readonly T[]): (T | undefined)[] {
+  const table = new Array<T | undefined>(CODES_MAX).fill(undefined);
+  for (const definition of definitions) table[definition.code] = definition;
+  return table;
 }
 
 /** Undefined for a code that no command has: one of a later release, perhaps. */

@@ -12,8 +12,7 @@ const PAIRS: readonly string[] = Array.from(
   { length: 3844 },
   (_, i) => ALPHABET[Math.floor(i / 62)]! + ALPHABET[i % 62]!,
 );
-const VALUES: Int8Array = new Int8Array(128).fill(-1);
-for (let i = 0; i < 62; i++) VALUES[ALPHABET.charCodeAt(i)] = i;
+const VALUES: Int8Array = Int8Array.from({ length: 128 }, (_, code) => ALPHABET.indexOf(String.fromCharCode(code)));
 const LENGTH = 27;
 const WORDS = 5;
 const BYTES = WORDS * 4;

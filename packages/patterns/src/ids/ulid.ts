@@ -12,11 +12,9 @@ import { type RandomFill, RandomPool } from './random-pool.ts';
 const ALPHABET = '0123456789ABCDEFGHJKMNPQRSTVWXYZ';
 /** Two characters for ten bits. */
 const PAIRS: readonly string[] = Array.from({ length: 1024 }, (_, i) => ALPHABET[i >> 5]! + ALPHABET[i & 31]!);
-const VALUES: Int8Array = new Int8Array(128).fill(-1);
-for (let i = 0; i < 32; i++) {
-  VALUES[ALPHABET.charCodeAt(i)] = i;
-  VALUES[ALPHABET.toLowerCase().charCodeAt(i)] = i;
-}
+const VALUES: Int8Array = Int8Array.from({ length: 128 }, (_, code) =>
+  ALPHABET.indexOf(String.fromCharCode(code).toUpperCase()),
+);
 const LENGTH = 26;
 /** Characters for the time. */
 const TIME_LENGTH = 10;

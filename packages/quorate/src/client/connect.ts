@@ -21,7 +21,7 @@ const OPTIONS: { readonly [K in keyof Required<ClientOptions & Options>]: true }
 
 let shared: NodeEnv | undefined;
 
-/** See `on-demand.ts`, by which it is exported. */
+/** See `entry/lazy.ts`, by which it is exported. */
 export async function connect(
   to?: Options | Options['endpoints'],
   others?: Omit<Options, 'endpoints'>,

@@ -32,5 +32,4 @@ export function exponentialQuantile(word: number): number {
 }
 
 const TABLE_SIZE = 1024;
-const TABLE = new Float64Array(TABLE_SIZE + 1);
-for (let i = 0; i <= TABLE_SIZE; i++) TABLE[i] = lnNear1(1 + i / TABLE_SIZE);
+const TABLE = Float64Array.from({ length: TABLE_SIZE + 1 }, (_, i) => lnNear1(1 + i / TABLE_SIZE));

@@ -34,8 +34,9 @@ const SPECIAL: ReadonlyMap<string, readonly [part: number, value: RegExp]> = new
 ]);
 
 /** What the special names begin with: others need not be looked for. */
-const SPECIAL_FIRST = new Uint8Array(256);
-for (const name of SPECIAL.keys()) SPECIAL_FIRST[name.charCodeAt(0)] = 1;
+const SPECIAL_FIRST = Uint8Array.from({ length: 256 }, (_, code) =>
+  Number([...SPECIAL.keys()].some((name) => name.charCodeAt(0) === code)),
+);
 
 /** The parts of a field. */
 export function partOf(name: string, value: string): number {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { bundle } from '../../tools/bundle.js';
+import { bundle } from '../../tools/build/browser-bundle.js';
 import { runInBrowserRealm, WEB_GLOBALS } from '../../tools/test/browser-realm.js';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
@@ -10,7 +10,7 @@ const packages = pathToFileURL(fileURLToPath(new URL('../../packages/', import.m
 const HOOK = `import { writeSync } from 'node:fs';
 export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context); }`;
 
-/** The files that a program loads in a process of its own, and in which order. */
+/** Runs a program in a new process, and returns the workspace files that it loads, in order. */
 function loadedBy(code: string): string[] {
   const asUrl = (text: string): string => `data:text/javascript,${encodeURIComponent(text)}`;
   const register = `import { register } from 'node:module'; register(${JSON.stringify(asUrl(HOOK))});`;
@@ -22,7 +22,7 @@ function loadedBy(code: string): string[] {
 const of = (name: string, paths: readonly string[]): string[] => paths.filter((path) => path.startsWith(`${name}/`));
 
 describe("import { retry } from 'quorate'", () => {
-  test('loads no cluster code but the words for it, and nothing of Node.js', () => {
+  test('loads only the cluster’s request builders and errors, and no Node.js bindings', () => {
     const loaded = loadedBy("import { retry } from 'quorate'; await retry(() => 1);");
     expect(of('cluster', loaded).sort()).toEqual([
       'cluster/dist/client/arguments.js',
@@ -35,8 +35,8 @@ describe("import { retry } from 'quorate'", () => {
     expect(of('quorate', loaded).sort()).toEqual([
       'quorate/dist/client/txn.js',
       'quorate/dist/deprecated.js',
+      'quorate/dist/entry/lazy.js',
       'quorate/dist/index.js',
-      'quorate/dist/on-demand.js',
     ]);
     for (const name of ['gateways', 'sim', 'env']) expect(of(name, loaded), name).toEqual([]);
     expect(of('ready', loaded)).toContain('ready/dist/calls/retry.js');
@@ -48,7 +48,7 @@ describe("import { retry } from 'quorate'", () => {
     expect(of('gateways', loaded)).toEqual([]);
   });
 
-  test('adds no more to a page than what it needs', async () => {
+  test('adds only its own code to a browser bundle', async () => {
     const whole = await bundle("export { retry } from 'quorate';", { minify: true });
     const alone = await bundle("export { retry } from '@quorate/ready/calls';", { minify: true });
     expect(whole.code.length).toBeLessThan(alone.code.length + 100);
@@ -56,17 +56,17 @@ describe("import { retry } from 'quorate'", () => {
   });
 });
 
-test('a page gets all names that Node.js gets, and is told what it cannot do', async () => {
+test('a browser gets the same exports as Node.js, but connect and startNode reject', async () => {
   const { code, exports } = await bundle("export * from 'quorate';");
-  const door = await import('quorate');
-  expect([...exports].sort()).toEqual(Object.keys(door).sort());
+  const root = await import('quorate');
+  expect([...exports].sort()).toEqual(Object.keys(root).sort());
   const { connect, startNode } = await runInBrowserRealm(code, WEB_GLOBALS);
   await expect(connect()).rejects.toThrow(/^connect needs the sockets of Node.js/);
   await expect(startNode()).rejects.toThrow(/^startNode needs the sockets of Node.js/);
 });
 
-test('what the front door gives is what the client throws and takes', async () => {
-  const [door, client] = await Promise.all([import('quorate'), import('@quorate/cluster/client')]);
+test('the root entry point exports the client’s own error classes and builders', async () => {
+  const [root, client] = await Promise.all([import('quorate'), import('@quorate/cluster/client')]);
   const { CompactedError, CoreError, absent, put, value, toText } = client;
-  expect({ ...door }).toMatchObject({ CompactedError, CoreError, absent, put, value, toText });
+  expect({ ...root }).toMatchObject({ CompactedError, CoreError, absent, put, value, toText });
 });

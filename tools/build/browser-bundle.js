@@ -1,27 +1,26 @@
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { rolldown } from 'rolldown';
-
-const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
+import { ROOT } from './entries.js';
 
 /**
- * A browser's bundle of one module, with everything that it imports, from what was built: that is what people install. Throws when an
- * import cannot be followed, as one of `node:` cannot.
+ * Bundles a module and everything it imports for a browser, from the build output. Throws if an import cannot be
+ * resolved, which includes all `node:` modules.
  *
- * @param {string} code TypeScript. It imports packages by their names, as if it stood in `tests/`.
- * @param {{ readonly minify?: boolean, readonly from?: string }} [options] `from`: the folder that it stands in.
+ * @param {string} code TypeScript source.
+ * @param {{ readonly minify?: boolean, readonly from?: string }} [options] `from` is the directory from which imports
+ *   are resolved, by default `tests`.
  * @returns {Promise<{ readonly code: string, readonly exports: readonly string[] }>}
  */
-export async function bundle(code, { minify = false, from = `${ROOT}/tests` } = {}) {
+export async function bundle(code, { minify = false, from = join(ROOT, 'tests') } = {}) {
   /** @type {string[]} */
-  const complaints = [];
+  const warnings = [];
   const entry = `${from}/entry.ts`;
   const build = await rolldown({
     input: entry,
     cwd: from,
     platform: 'browser',
-    onLog: (_level, log) => complaints.push(stripVTControlCharacters(log.message)),
+    onLog: (_level, log) => warnings.push(stripVTControlCharacters(log.message)),
     plugins: [
       {
         name: 'entry',
@@ -33,10 +32,10 @@ export async function bundle(code, { minify = false, from = `${ROOT}/tests` } = 
   try {
     const { output } = await build.generate({ format: 'esm', minify });
     const [chunk, ...more] = output;
-    if (complaints.length > 0) throw new Error(complaints.join('\n'));
+    if (warnings.length > 0) throw new Error(warnings.join('\n'));
     const imported = [...chunk.imports, ...more.map(({ fileName }) => fileName)];
     if (imported.length > 0)
-      throw new Error(`one chunk without imports was expected; it imports ${imported.join(', ')}`);
+      throw new Error(`Expected a single chunk without imports, but it imports ${imported.join(', ')}`);
     return { code: chunk.code, exports: chunk.exports };
   } catch (error) {
     throw new Error(stripVTControlCharacters(String(error instanceof Error ? error.message : error)));

@@ -1,0 +1,20 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** The root of the repository, which is also the root of the `quorate` package. */
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+
+/**
+ * Returns every subpath of the package, such as `patterns/time`, with its compiled module. The module's path is
+ * relative to `packages/quorate/dist` and has no extension.
+ *
+ * @returns {Record<string, string>}
+ */
+export function subpaths() {
+  const names = readdirSync(join(ROOT, 'packages/quorate/src/by-name'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .map((path) => path.slice(0, -'.ts'.length).replaceAll('\\', '/'))
+    .sort();
+  return { sim: 'sim/index', ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])) };
+}
