@@ -8,7 +8,7 @@ const PAGE = 'docs/start/recipes.md';
 const examples = examplesIn(PAGE, openRepo(fileURLToPath(new URL('../..', import.meta.url))).text(PAGE));
 const [importing, rest] = [/^import \{ .+ \} from 'quorate';$/, /\S/];
 
-// That each runs, has no type errors, and gives what it says, is seen with all examples of the manual: tools/docs/readme-examples.integration.test.ts.
+// The test of the manual's examples runs each recipe, checks its types and compares its values.
 test.each(examples.map((example) => [`${PAGE}:${example.line}`, example.code.split('\n')] as const))(
   '%s takes one import and at most five lines',
   (_place, [first = '', ...lines]) => {
@@ -18,9 +18,11 @@ test.each(examples.map((example) => [`${PAGE}:${example.line}`, example.code.spl
   },
 );
 
-test('the page shows every form that there is', () => {
+test('the page has a recipe for every exported function', () => {
   const shown = examples.flatMap(({ code }) => /^import \{ (\w+)/.exec(code)?.[1] ?? []);
-  const forms = Object.keys(ready).filter((name) => !/^[A-Z]/.test(name));
-  expect(forms.filter((name) => !shown.includes(name))).toEqual([]);
+  const helpers = Object.entries(ready).filter(([name]) => !/^[A-Z]/.test(name));
+  // Compared by identity, so that a deprecated alias is covered by the recipe for its new name.
+  const covered = new Set(helpers.filter(([name]) => shown.includes(name)).map(([, helper]) => helper));
+  expect(helpers.filter(([, helper]) => !covered.has(helper)).map(([name]) => name)).toEqual([]);
   expect(new Set(shown).size).toBeGreaterThanOrEqual(30);
 });
