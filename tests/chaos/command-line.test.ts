@@ -192,7 +192,7 @@ describe('operators', () => {
     expect((await quorate('member', 'list', '--endpoints', native())).out.match(/voter/g)).toHaveLength(3);
     expect(await quorate('member', 'lead', 'n2', '--endpoints', native())).toMatchObject({ status: 0 });
     const { status, err } = await quorate('member', 'promote', 'nobody', '--endpoints', native());
-    expect(err).toContain('no member is called nobody: there are n');
+    expect(err).toContain('member nobody not found; the members are n');
     expect(status).toBe(1);
   });
   test('snapshot save leaves a whole file or none', async () => {
@@ -246,15 +246,15 @@ const NODE = ['--name', 'a', '--data-dir', join(directory, 'a'), '--initial-clus
 describe('usage', () => {
   test.each<[string[], RegExp]>([
     [['nonsense'], /unknown command 'nonsense'/],
-    [['dev', '--nodes', 'x'], /expected a whole number from 1 on/],
+    [['dev', '--nodes', 'x'], /expected a whole number of at least 1/],
     [['serve'], /name is missing/],
     [['serve', '--port', '7500', '--http-port', '7500', ...NODE], /port \(7500\) and httpPort \(7500\) must differ/],
-    [['watch', 'a', '--from-revision', 'x'], /expected a whole number from 0 on/],
+    [['watch', 'a', '--from-revision', 'x'], /expected a whole number of at least 0/],
     [['get', 'a', '--endpoints', 'here'], /expected host:port/],
     [['member', 'add', 'd', 'here'], /expected host:port/],
     [['get', 'a', '--prefix', '--to', 'b'], /'--prefix' cannot be used with option '--to <key>'/],
     [['status', '--timeout', 'x'], /expected a number of seconds above 0/],
-    [['bench', '--reads', '2'], /expected a share from 0 to 1/],
+    [['bench', '--reads', '2'], /expected a fraction from 0 to 1/],
     [['check', '--model', 'x', 'file'], /Allowed choices are register, kv/],
   ])('%j ends with 2 and says what was wrong', async (args, message) => {
     const { status, err } = await quorate(...args);
@@ -287,7 +287,7 @@ describe('usage', () => {
       said += chunk.toString();
     });
     expect(await new Promise((resolve) => child.once('close', resolve))).toBe(1);
-    expect(said).toBe('quorate: cannot print: ENOSPC: no space left on device, write\n');
+    expect(said).toBe('quorate: cannot write to standard output: ENOSPC: no space left on device, write\n');
   });
   test('a cluster that is not there is said to be so', async () => {
     const { status, err } = await quorate('get', 'a', '--endpoints', '127.0.0.1:1', '--timeout', '1');

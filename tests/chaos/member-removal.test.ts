@@ -3,7 +3,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { expect, test, vi } from 'vitest';
 import { ProcessCluster } from './process-cluster.ts';
 
-const REMOVED = /n\d stops: it was removed from the cluster for good/;
+const REMOVED = /n\d is stopping: it was permanently removed from the cluster/;
 
 test('a process whose member was removed says so and ends with status 0, also when it is started again', async () => {
   await using cluster = await ProcessCluster.start(3);

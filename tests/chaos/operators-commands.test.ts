@@ -47,7 +47,7 @@ test('an alarm is listed, and disarming says what it disarmed, also when that wa
 });
 test('defrag says plainly that there is nothing to do, and what makes room', async () => {
   const { status, out } = await on(['defrag']);
-  expect(out).toMatch(/^nothing to defragment: .*\n.* in use; to make room, .* quorate compact\n$/);
+  expect(out).toMatch(/^nothing to defragment: .*\n.* in use; to free space, .* quorate compact\n$/);
   expect(status).toBe(0);
 });
 test('a lease of a script outlives the command that granted it, is kept alive by another, and takes its keys along', async () => {
@@ -62,7 +62,7 @@ test('a lease of a script outlives the command that granted it, is kept alive by
   expect(await on(['lease', 'keep-alive', id])).toMatchObject({ status: 1, err: expect.stringContaining(id) });
 });
 test('lock --show says who holds a lock and who waits, and how to take it away', async () => {
-  expect(await on(['lock', 'shown', '--show'])).toMatchObject({ status: 1, out: 'nobody holds it\n' });
+  expect(await on(['lock', 'shown', '--show'])).toMatchObject({ status: 1, out: 'the lock is not held\n' });
   using env = createNodeEnv({ log: { level: 'error' } });
   const { endpoints } = cluster;
   await using holder = await connect({ env, endpoints });
@@ -73,7 +73,7 @@ test('lock --show says who holds a lock and who waits, and how to take it away',
   const { out } = await on(['lock', 'shown', '--show']);
   const row = `token \\d+\tlease (\\d+)\tshown/.*\n`;
   const [, lease] = new RegExp(`^held\t${row}waiting\t${row}`).exec(out)!;
-  expect(out).toContain(`\nto take it from its holder: quorate lease revoke ${lease}\n`);
+  expect(out).toContain(`\nto force its release: quorate lease revoke ${lease}\n`);
   await on(['lease', 'revoke', lease!]);
   await next;
   if (!lock.signal.aborted) await new Promise((resolve) => lock.signal.addEventListener('abort', resolve));

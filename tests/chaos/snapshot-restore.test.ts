@@ -59,8 +59,8 @@ describe('quorate snapshot status', () => {
     const flipped = Buffer.from(whole);
     flipped[whole.length >> 1]! ^= 1;
     expect(await refused(flipped)).toMatch(/is damaged/);
-    expect(await refused(whole.subarray(0, -1))).toMatch(/not a whole snapshot/);
-    expect(await refused(Buffer.alloc(10))).toMatch(/not a whole snapshot/);
+    expect(await refused(whole.subarray(0, -1))).toMatch(/not a complete snapshot/);
+    expect(await refused(Buffer.alloc(10))).toMatch(/not a complete snapshot/);
     const into = join(directory, 'from-bad');
     const place = ['--name', 'n1', '--data-dir', into, '--initial-cluster', 'n1=127.0.0.1:1'];
     writeFileSync(bad, flipped);

@@ -73,7 +73,7 @@ test('the directory of an etcd is left alone', async () => {
   const started = promisify(execFile)(process.execPath, [COMMAND, 'etcd', '--data-dir', theirs]);
   await expect(started).rejects.toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('holds the data of an etcd'),
+    stderr: expect.stringContaining("contains etcd's data"),
   });
   expect(readdirSync(theirs)).toEqual(['member']);
 });

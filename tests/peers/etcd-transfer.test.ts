@@ -55,7 +55,7 @@ describe.skipIf(isMissing)('moving a live cluster', () => {
       await ctl(source.port, 'user', 'grant-role', 'root', 'root');
       await ctl(source.port, 'put', 'shop/a', '1');
       const plain = await quorate([...from, '--dry-run']);
-      expect(plain.err).toMatch(/has 2 users, who are not copied: --users does that, but for their passwords/);
+      expect(plain.err).toMatch(/has 2 users, which are not copied: add --users to copy them without passwords/);
       await ctl(source.port, 'auth', 'enable');
       // Who may read the keys alone can copy them, and nothing is said of users.
       const ann = { ETCDCTL_USER: 'ann:a' };
@@ -126,7 +126,9 @@ describe.skipIf(isMissing)('moving a live cluster', () => {
     child.stdout.on('data', (chunk) => {
       said += chunk;
     });
-    await expect.poll(() => said, { timeout: 30_000 }).toMatch(/^in step at revision 2; follows until Ctrl-C\n/);
+    await expect
+      .poll(() => said, { timeout: 30_000 })
+      .toMatch(/^in sync at revision 2; replicating changes until Ctrl-C\n/);
     await source.write([put('k1', 'changed'), put('new', '1'), { kind: 'delete', key: Buffer.from('k2') }]);
     await expect.poll(() => contentOf(own), { timeout: 30_000 }).toEqual(await contentOf(source));
     child.kill('SIGINT');

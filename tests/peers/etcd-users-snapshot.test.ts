@@ -160,7 +160,7 @@ describe.skipIf(isMissing)('users, by a snapshot from etcd and back', () => {
     const [node] = cluster.nodes;
     const restored = await quorate(['snapshot', 'restore', first, '--config', node!.configFile]);
     expect(restored.err).toBe('');
-    expect(restored.out).toContain(`with 5 users of etcd, their passwords and roles; `);
+    expect(restored.out).toContain(`restored 5 etcd users with their passwords and roles; `);
     cluster.spawn(node!);
     await cluster.untilLeader();
     seen.push(await portrait(node!.etcdPort, isEnabled));

@@ -47,7 +47,7 @@ test.skipIf(redis === undefined)('all keys of a Redis are copied, with the time 
     (await promisify(execFile)(process.execPath, [quorate, ...flags, ...more])).stdout;
   expect(await run('--dry-run', '--prefix', 'many:')).toMatch(/^would copy 500 keys/);
   expect(await target.dbsize()).toBe(1);
-  expect(await run()).toMatch(/^copied 505 keys \(.*\); not 1 of type stream, which there is not here\n$/);
+  expect(await run()).toMatch(/^copied 505 keys \(.*\); skipped as unsupported: 1 of type stream\n$/);
   expect(await target.getBuffer('text')).toEqual(Buffer.from([0, 255, 13, 10]));
   expect(await target.ttl('text')).toBeGreaterThan(900);
   expect(await target.hgetall('hash')).toEqual({ a: '1', b: '' });
@@ -83,7 +83,7 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
     `redis://127.0.0.1:${nodes.ports[0]}`,
   );
   expect(stdout).toMatch(
-    /^copied 3 keys .*; not 1 of type set under "consistent:".*\nnot "huge": .*\nnot 1 key of database 2: .*\n$/,
+    /^copied 3 keys .*; skipped as unsupported: 1 of type set under "consistent:".*\nskipped "huge": .*\nnot 1 key of database 2: .*\n$/,
   );
   expect([await target.llen('long'), await target.lindex('long', 1), await target.lindex('long', 4)]).toEqual([
     5,
@@ -96,7 +96,7 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
   const consistent = ['--to-redis', `redis://127.0.0.1:${nodes.ports[0]}`, '--prefix', 'consistent:'];
   for (const more of [[], ['--dry-run']])
     expect((await imported(`redis://127.0.0.1:${server.port}`, ...consistent, ...more)).stdout).toMatch(
-      / 1 key .*; not 1 of type set under "consistent:".*\nnot "consistent:large": .*7 MiB/,
+      / 1 key .*; skipped as unsupported: 1 of type set under "consistent:".*\nskipped "consistent:large": .*7 MiB/,
     );
   source.disconnect();
   target.disconnect();

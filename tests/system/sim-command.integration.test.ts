@@ -104,8 +104,8 @@ describe('a run that breaks a promise', () => {
     expect(status).toBe(1);
     const [, seed] = /^--- seed (\S+): 1 violations\n {2}liveness, at/m.exec(out)!;
     const again = `quorate sim core --seeds 1 --seed ${seed} --scenario ${file}`;
-    expect(out).toContain(`  again: ${again}\n`);
-    const told = out.slice(out.indexOf('--- seed'), out.indexOf('  again:'));
+    expect(out).toContain(`  to reproduce: ${again}\n`);
+    const told = out.slice(out.indexOf('--- seed'), out.indexOf('  to reproduce:'));
     const second = await sim(...again.split(' ').slice(3));
     expect(second.status).toBe(1);
     expect(second.out.startsWith(told)).toBe(true);

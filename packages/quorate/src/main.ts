@@ -1,4 +1,4 @@
-/** The command line. Each command is in `commands/`, and is loaded when it is asked for. */
+/** The entry point of the CLI. Commands live in `commands/` and are loaded on demand. */
 import { withoutPasswords } from '@quorate/patterns/base';
 import { Command } from 'commander';
 import { withRemedy } from './commands/support/remedies.ts';
@@ -6,13 +6,13 @@ import { SettingsError } from './config/settings-error.ts';
 import { version } from './version.ts';
 
 interface Group {
-  /** Above them in the help text. */
+  /** The heading under which these commands appear in the help. */
   readonly heading: string;
   readonly names: readonly string[];
   readonly load: () => Promise<readonly Command[]>;
 }
 
-/** In the order of the help text. */
+/** All commands, in the order of the help text. */
 export const GROUPS: readonly Group[] = [
   {
     heading: 'Nodes:',
@@ -45,96 +45,104 @@ export const GROUPS: readonly Group[] = [
     load: async () => [(await import('./commands/cluster/health.ts')).healthCommand()],
   },
   {
-    heading: 'Data:',
+    heading: 'Keys, locks and leases:',
     names: ['put', 'get', 'del', 'watch', 'lock', 'elect'],
     load: async () => (await import('./commands/kv/keys.ts')).keyCommands(),
   },
-  { heading: 'Data:', names: ['txn'], load: async () => [(await import('./commands/kv/txn.ts')).txnCommand()] },
-  { heading: 'Data:', names: ['lease'], load: async () => [(await import('./commands/kv/leases.ts')).leaseCommand()] },
   {
-    heading: 'Shared without a leader:',
+    heading: 'Keys, locks and leases:',
+    names: ['txn'],
+    load: async () => [(await import('./commands/kv/txn.ts')).txnCommand()],
+  },
+  {
+    heading: 'Keys, locks and leases:',
+    names: ['lease'],
+    load: async () => [(await import('./commands/kv/leases.ts')).leaseCommand()],
+  },
+  {
+    heading: 'Shared data (leaderless):',
     names: ['members', 'ring', 'join', 'leave', 'drain'],
     load: async () => (await import('./commands/data/members.ts')).dataMemberCommands(),
   },
   {
-    heading: 'Shared without a leader:',
+    heading: 'Shared data (leaderless):',
     names: ['store'],
     load: async () => [(await import('./commands/data/store.ts')).storeCommand()],
   },
   {
-    heading: 'Shared without a leader:',
+    heading: 'Shared data (leaderless):',
     names: ['data-key'],
     load: async () => [(await import('./commands/data/data-key.ts')).dataKeyCommand()],
   },
   {
-    heading: 'Shared on your own database:',
+    heading: 'Locks, jobs and workflows in your database:',
     names: ['locks', 'jobs', 'outbox', 'sagas'],
     load: async () => (await import('./commands/engines/engines.ts')).engineCommands(),
   },
   {
-    heading: 'Upkeep:',
+    heading: 'Administration:',
     names: ['member'],
     load: async () => [(await import('./commands/cluster/members.ts')).memberCommand()],
   },
   {
-    heading: 'Upkeep:',
+    heading: 'Administration:',
     names: ['user', 'role', 'auth'],
     load: async () => (await import('./commands/cluster/users.ts')).userCommands(),
   },
   {
-    heading: 'Upkeep:',
+    heading: 'Administration:',
     names: ['compact', 'defrag', 'alarm'],
     load: async () => (await import('./commands/cluster/maintenance.ts')).maintenanceCommands(),
   },
   {
-    heading: 'Upkeep:',
+    heading: 'Administration:',
     names: ['snapshot'],
     load: async () => [(await import('./commands/backup/snapshot.ts')).snapshotCommand()],
   },
   {
-    heading: 'Upkeep:',
+    heading: 'Administration:',
     names: ['import', 'export'],
     load: async () => (await import('./commands/backup/transfer.ts')).transferCommands(),
   },
   {
-    heading: 'Upkeep:',
+    heading: 'Administration:',
     names: ['recover'],
     load: async () => [(await import('./commands/cluster/recover.ts')).recoverCommand()],
   },
   {
-    heading: 'Tests:',
+    heading: 'Testing and simulation:',
     names: ['check'],
     load: async () => [(await import('./commands/sim/check-command.ts')).checkCommand()],
   },
   {
-    heading: 'Tests:',
+    heading: 'Testing and simulation:',
     names: ['lab'],
     load: async () => [(await import('./commands/sim/lab-command.ts')).labCommand()],
   },
   {
-    heading: 'Tests:',
+    heading: 'Testing and simulation:',
     names: ['sim'],
     load: async () => [(await import('./commands/sim/sim-command.ts')).simCommand()],
   },
   {
-    heading: 'Tests:',
+    heading: 'Testing and simulation:',
     names: ['bench'],
     load: async () => [(await import('./commands/cluster/bench.ts')).benchCommand()],
   },
   {
-    heading: 'Your shell:',
+    heading: 'Shell:',
     names: ['completion'],
     load: async () => [(await import('./commands/support/completion.ts')).completionCommand(() => program(undefined))],
   },
 ];
 
-/** What can be typed: the commands of the group that `name` is in, or all of them when that is none. */
+/** Builds the root command. Loads only the group that contains `name`, or all groups if the name is unknown. */
 async function program(name: string | undefined): Promise<Command> {
   const root = new Command('quorate')
-    .description('Starts clusters, on this machine or for real, and talks to them.')
+    .description('Run, inspect and administer Quorate clusters.')
     .version(version)
-    .addHelpText('after', '\nWhen something is wrong, begin with: quorate status; quorate health')
-    .showHelpAfterError('(quorate --help shows what there is)')
+    .addHelpText('after', '\nTo diagnose a problem, start with quorate status and quorate health.')
+    .showHelpAfterError('(run quorate --help for usage)')
     .enablePositionalOptions();
   if (name === '--version' || name === '-V') return root;
   const asked = GROUPS.filter(({ names }) => name !== undefined && names.includes(name));
@@ -146,12 +154,15 @@ async function program(name: string | undefined): Promise<Command> {
 
 function throwInsteadOfExit(command: Command): void {
   command.exitOverride();
-  // What cannot be read is repeated, also when it comes from a variable.
+  // commander quotes invalid values in its errors, including those from environment variables, so redact passwords.
   command.configureOutput({ outputError: (text, write) => write(withoutPasswords(text)) });
   for (const inner of command.commands) throwInsteadOfExit(inner);
 }
 
-/** What is printed may get lost: that is said, and changes the exit status. When nobody reads any more what a command prints (`| head`), it ends in order and without a word, as if told to. */
+/**
+ * Handles write errors on standard output and standard error. If the reader has closed the pipe, as `| head` does, the
+ * command stops silently as on SIGTERM. Any other error is reported and makes the exit status non-zero.
+ */
 function endWithoutReader(): void {
   let ending = false;
   let isLost = false;
@@ -161,8 +172,9 @@ function endWithoutReader(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') {
-        // A full disk under a node's log is no reason for the node to stop; who was only to print has failed.
-        if (!isLost && stream === process.stdout) process.stderr.write(`quorate: cannot print: ${error.message}\n`);
+        // A node must keep running when the disk for its log is full, but a command whose output was lost has failed.
+        if (!isLost && stream === process.stdout)
+          process.stderr.write(`quorate: cannot write to standard output: ${error.message}\n`);
         isLost = true;
         return;
       }
@@ -172,7 +184,7 @@ function endWithoutReader(): void {
   }
 }
 
-/** Runs one command line; sets the process's exit status: 0 done, 1 failed, 2 could not be understood or set up. */
+/** Runs one command and sets the exit status: 0 for success, 1 for failure, 2 for a usage or configuration error. */
 export async function main(argv: readonly string[]): Promise<void> {
   endWithoutReader();
   try {

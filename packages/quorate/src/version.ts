@@ -1,2 +1,2 @@
-/** This package's version, the same for all of Quorate. A constant, so that a bundled application has it too. */
+/** The version of Quorate. It is a constant rather than read from package.json, so that it also works in a bundle. */
 export const version: string = '0.1.0';

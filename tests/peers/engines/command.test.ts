@@ -43,7 +43,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
   test('and says what is missing where no application has been, changing nothing', async () => {
     const { status, out, err } = await ask('locks');
     expect([status, out]).toEqual([1, '']);
-    expect(err).toContain('check the database in the address');
+    expect(err).toContain('check the database in the URL');
     expect(err).not.toContain('hush');
     const { rows } = await pool.query("select from pg_class where relname like 'quorate%'");
     expect(rows).toEqual([]);

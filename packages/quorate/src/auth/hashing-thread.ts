@@ -1,9 +1,15 @@
-/** bcrypt is slow on purpose, and a node that does nothing else for a tenth of a second may lose its leadership: so it has a thread of its own. */
+/**
+ * Runs bcrypt on a worker thread. A hash takes about 100 ms, and a leader that blocks its event loop for that long may
+ * lose its leadership.
+ */
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { CoreError } from '@quorate/cluster/client';
 
-/** As text: a node may have been put together into one file, beside which there is no other. It may be read as a module, or not. */
+/**
+ * The worker's source, inlined because a bundled node has no separate file to load. It is valid both as CommonJS and as
+ * an ES module.
+ */
 const CODE = `
 const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
 const { compareSync, hashSync } = process.getBuiltinModule('node:module').createRequire(workerData)(workerData);
@@ -15,9 +21,12 @@ parentPort.on('message', ({ id, password, hash, cost }) => {
   }
 });
 `;
-/** Without work for this long, the thread ends. */
+/** The worker is terminated after this long without work. */
 const IDLE_MS = 30_000;
-/** Some minute's work. Who looks at passwords asks for less than that: this is for new ones. */
+/**
+ * Queue limit, about a minute or two of work. Login checks have their own lower limit, so this one applies to new
+ * passwords.
+ */
 const WAITING_MAX = 1000;
 
 type Job = { readonly password: string; readonly cost: number } | { readonly password: string; readonly hash: string };
@@ -42,10 +51,13 @@ export class HashingThread {
     this.#waitingMax = waitingMax;
   }
 
-  /** A hash, or whether the password has that one. Throws when the library is nowhere on this machine's disk. */
+  /**
+   * Resolves with the hash of a password, or with whether it matches a given hash. Throws if `bcryptjs` is not
+   * installed.
+   */
   run(job: Job): Promise<string | boolean> {
     if (this.#waiting.size >= this.#waitingMax) {
-      const error = new CoreError('too-many-requests', 'too many passwords wait to be kept: try again', {
+      const error = new CoreError('too-many-requests', 'too many passwords are waiting to be hashed; retry later', {
         retryable: true,
       });
       return Promise.reject(error);
@@ -67,7 +79,7 @@ export class HashingThread {
     const worker = new Worker(CODE, { eval: true, workerData, name: 'passwords' });
     worker.on('message', (answer: Answer) => this.#answered(worker, answer));
     worker.on('error', (error) => this.#ended(worker, error as Error));
-    worker.on('exit', () => this.#ended(worker, new Error('the thread that looks at passwords has ended')));
+    worker.on('exit', () => this.#ended(worker, new Error('the password hashing thread has exited')));
     return worker;
   }
 
@@ -77,7 +89,7 @@ export class HashingThread {
     if (value === undefined) waiting?.reject(new Error(reason));
     else waiting?.resolve(value);
     if (this.#waiting.size > 0) return;
-    // A process that has nothing else to do may end.
+    // An idle worker must not keep the process alive.
     worker.unref();
     this.#idle = setTimeout(() => void worker.terminate(), IDLE_MS);
     this.#idle.unref();

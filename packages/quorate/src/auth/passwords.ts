@@ -1,12 +1,12 @@
-/** Passwords as etcd keeps them, so that users can move from one to the other. */
+/** Password hashing that is compatible with etcd's, so that users can be migrated in either direction. */
 import { createHmac, randomBytes } from 'node:crypto';
 import { CoreError } from '@quorate/cluster/client';
 import type { Passwords } from '@quorate/cluster/node';
 import { HashingThread } from './hashing-thread.ts';
 
-/** As etcd's default: each step doubles the time that a guess takes. */
+/** The bcrypt cost factor, which is etcd's default. Each increment doubles the time per hash. */
 const COST = 10;
-/** What bcrypt looks at: two passwords that are alike so far would be one. */
+/** bcrypt ignores everything after this many bytes, so longer passwords with the same prefix would all match. */
 const BYTES_MAX = 72;
 
 const thread = new HashingThread();
@@ -14,7 +14,7 @@ const thread = new HashingThread();
 export const passwords: Passwords = {
   async hash(password) {
     if (Buffer.byteLength(password) > BYTES_MAX) {
-      throw new CoreError('invalid-request', `a password may have ${BYTES_MAX} bytes`);
+      throw new CoreError('invalid-request', `a password must not be longer than ${BYTES_MAX} bytes`);
     }
     return (await thread.run({ password, cost: COST })) as string;
   },

@@ -42,7 +42,7 @@ test('the authority stays when more are made, and is not replaced when its key i
   expect(readFileSync(join(root, 'ca.crt'), 'utf8')).toBe(authority);
   expect(certificateIn('b', 'tls.crt').verify(new X509Certificate(authority).publicKey)).toBe(true);
   rmSync(join(root, 'ca.key'));
-  await expect(certify(root, [node], 30)).rejects.toThrow(/ca\.crt is there, and .*ca\.key is not: put it back/);
+  await expect(certify(root, [node], 30)).rejects.toThrow(/ca\.crt exists but .*ca\.key is missing: restore it/);
 });
 
 test('nobody gets a certificate for longer than the authority has, or of one that cannot issue any', async () => {
@@ -64,13 +64,13 @@ test('nobody gets a certificate for longer than the authority has, or of one tha
   );
   const refusal = () => expect(certify(place, [node], 30)).rejects;
   await put(-10, -1);
-  await refusal().toThrow(/the authority in .*ca\.crt has expired on .*: choose another directory/);
+  await refusal().toThrow(/the CA certificate .*ca\.crt expired on .*: choose another directory/);
   const { key } = await put(-1, 10);
   await put(-1, 20);
   writeFileSync(files[1], key);
-  await refusal().toThrow(/ca\.key is not the key of the certificate in .*ca\.crt$/);
+  await refusal().toThrow(/ca\.key does not match the certificate in .*ca\.crt$/);
   writeFileSync(files[1], key.slice(0, 90));
-  await refusal().toThrow(/ca\.key cannot be read, without which/);
+  await refusal().toThrow(/cannot read .*ca\.key, which is needed/);
 });
 
 test('only the owner can access the keys and the directories created for them', async () => {

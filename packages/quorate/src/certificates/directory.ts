@@ -1,4 +1,7 @@
-/** A directory with an authority and, for each who has a certificate of it, a directory that can be copied to where it belongs. */
+/**
+ * Manages a directory that holds a certificate authority (CA) and one subdirectory per node or client. Each
+ * subdirectory can be copied to its machine as it is.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,14 +17,15 @@ export interface Certified extends Subject {
 
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3650;
-/** Clocks differ: what was made here a moment ago must be valid on another machine. */
+/** Certificates are backdated by this much, so that they are valid at once on a machine whose clock is behind. */
 const BEFORE_MS = 3_600_000;
-/** By these its own machine calls a node. */
+/** Added to every server certificate, so that a node can be reached from its own machine. */
 const LOCAL = ['localhost', '127.0.0.1', '::1'];
 
 /**
- * Gives each a new certificate, by the authority that is there, or else by a new one. The keys can be read by this user alone. Nodes that run with these files take
- * the new ones by themselves.
+ * Issues a new certificate for each subject, signed by the CA in `directory`. Creates the CA if there is none.
+ *
+ * Private keys are readable only by their owner. Running nodes reload the files automatically.
  */
 export async function certify(
   directory: string,
@@ -32,7 +36,7 @@ export async function certify(
   const now = Date.now();
   const from = new Date(now - BEFORE_MS);
   const authority = await authorityIn(directory, { from, until: new Date(now + AUTHORITY_DAYS * DAY_MS) });
-  // None is good for longer than the authority's own.
+  // A certificate must not outlive its CA.
   const until = new Date(Math.min(now + days * DAY_MS, Date.parse(new X509Certificate(authority.cert).validTo)));
   const made: Certified[] = [];
   for (const subject of subjects) {
@@ -49,7 +53,9 @@ export async function certify(
   return made;
 }
 
-/** For what needs a secret that all nodes have. It stays the same, and who has changed it keeps what is there. */
+/**
+ * Returns the key that encrypts shared data. It is created once and never overwritten, so manual rotation is preserved.
+ */
 function dataKeyIn(directory: string): string {
   const file = join(directory, DATA_KEY_FILE);
   if (!existsSync(file)) write(file, `${makeSharedKey()}\n`, true);
@@ -64,7 +70,7 @@ async function authorityIn(
   if (existsSync(certFile) !== existsSync(keyFile)) {
     const [there, gone] = existsSync(certFile) ? [certFile, keyFile] : [keyFile, certFile];
     throw new SettingsError(
-      `${there} is there, and ${gone} is not: put it back to make more certificates of that authority, or choose another directory for a new one`,
+      `${there} exists but ${gone} is missing: restore it to issue more certificates from this CA, or choose another directory to create a new CA`,
     );
   }
   if (existsSync(certFile)) return checkedAuthority(certFile, keyFile);
@@ -80,14 +86,14 @@ function checkedAuthority(certFile: string, keyFile: string): Holder {
   const [cert, key] = [certFile, keyFile].map((file) => readFileSync(file, 'utf8')) as [string, string];
   const own = readable(certFile, () => new X509Certificate(cert));
   const its = readable(keyFile, () => createPrivateKey(key));
-  if (!own.checkPrivateKey(its)) throw new SettingsError(`${keyFile} is not the key of the certificate in ${certFile}`);
+  if (!own.checkPrivateKey(its)) throw new SettingsError(`${keyFile} does not match the certificate in ${certFile}`);
   if (its.asymmetricKeyDetails?.namedCurve !== 'prime256v1')
     throw new SettingsError(
-      `${keyFile} is of another kind than this command makes (ECDSA with P-256): make the certificates with the program that made the authority`,
+      `${keyFile} is not an ECDSA P-256 key: issue certificates with the tool that created this CA`,
     );
   if (Date.parse(own.validTo) < Date.now())
     throw new SettingsError(
-      `the authority in ${certFile} has expired on ${own.validTo}: choose another directory for a new one, and let ca.crt hold both on all machines until each has a new certificate`,
+      `the CA certificate ${certFile} expired on ${own.validTo}: choose another directory to create a new CA, and keep both CAs in ca.crt on every machine until all certificates are replaced`,
     );
   return { cert, key: its.export({ type: 'pkcs8', format: 'pem' }).toString() };
 }
@@ -98,11 +104,11 @@ function readable<T>(file: string, read: () => T): T {
   } catch (cause) {
     const { message } = cause as Error;
     const why = /passphrase|interrupted or cancelled/i.test(message) ? 'it is encrypted' : message;
-    throw new SettingsError(`${file} cannot be read, without which there are no more certificates of it: ${why}`);
+    throw new SettingsError(`cannot read ${file}, which is needed to issue certificates: ${why}`);
   }
 }
 
-/** Nobody ever reads half of it. */
+/** Replaces a file atomically, so that a running node never reads it half written. */
 function write(path: string, text: string, isSecret = false): void {
   const mode = isSecret ? 0o600 : 0o644;
   // A leftover temporary file would keep its old mode while the key is written to it.

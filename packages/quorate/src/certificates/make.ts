@@ -1,4 +1,4 @@
-/** Makes certificates. The build joins this file with the library it uses, so that nobody installs that: nothing but `quorate certs` and `quorate dev --tls` loads it. */
+/** Generates X.509 certificates. Only `quorate certs` and `quorate dev --tls` load this module. */
 import 'reflect-metadata';
 import { isIP } from 'node:net';
 import {
@@ -16,7 +16,7 @@ import {
   X509CertificateGenerator,
 } from '@peculiar/x509';
 
-/** A certificate and its key, as PEM texts. */
+/** A certificate and its private key, in PEM format. */
 export interface Holder {
   readonly cert: string;
   readonly key: string;
@@ -30,9 +30,9 @@ export interface Validity {
 export interface Subject {
   /** The common name. */
   readonly name: string;
-  /** Host names and addresses. */
+  /** Host names and IP addresses, used as subject alternative names. */
   readonly hosts: readonly string[];
-  /** It is called by others as well; else it only calls. */
+  /** Whether the certificate is valid for server authentication as well as client authentication. */
   readonly isServer: boolean;
 }
 

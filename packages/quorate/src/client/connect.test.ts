@@ -47,7 +47,9 @@ test('who has not said where the cluster is, and finds none, hears how to start 
   expect(withAdvice(nobody)).toMatchObject({
     ...details,
     code: 'timed-out',
-    message: expect.stringMatching(/^open a session: no answer within 5000 ms\. npx quorate dev starts /),
+    message: expect.stringMatching(
+      /^open a session: no answer within 5000 ms\. Start a local cluster with npx quorate dev/,
+    ),
   });
   const other = new CoreError('wrong-cluster', 'another cluster');
   expect(withAdvice(other)).toBe(other);

@@ -21,7 +21,7 @@ const OPTIONS: { readonly [K in keyof Required<ClientOptions & Options>]: true }
 
 let shared: NodeEnv | undefined;
 
-/** See `entry/lazy.ts`, by which it is exported. */
+/** Implements the public `connect()` of `entry/lazy.ts`, which loads this module on first use. */
 export async function connect(
   to?: Options | Options['endpoints'],
   others?: Omit<Options, 'endpoints'>,
@@ -35,11 +35,11 @@ export async function connect(
   }
 }
 
-/** For who has not said where the cluster is: perhaps there is none. */
+/** Adds a hint to a connection timeout, for a caller that gave no endpoints and may not have started a cluster. */
 export function withAdvice(error: unknown): unknown {
   if (!(error instanceof CoreError) || error.code !== 'timed-out') return error;
   const { code, message, retryable, outcome, cause } = error;
-  const advice = "npx quorate dev starts a cluster on this machine; connect('host:port') finds one elsewhere";
+  const advice = "Start a local cluster with npx quorate dev, or pass an address: connect('host:port')";
   return new CoreError(code, `${message}. ${advice}`, { retryable, outcome, cause });
 }
 
@@ -55,7 +55,7 @@ async function connectTo(to: Options | Options['endpoints'], others?: Omit<Optio
   return connectOver({ ...login, ...rest, env: credentials === undefined ? shared : shared.secured(credentials) });
 }
 
-/** One for all clients with the same certificates: it looks after their files. */
+/** Clients with the same TLS settings share one `Credentials` object, which watches the files for changes. */
 const known = new Map<string, Promise<Credentials>>();
 
 async function credentialsOf(given: Options['tls']): Promise<Credentials | undefined> {

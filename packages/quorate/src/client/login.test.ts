@@ -20,5 +20,5 @@ test('a password comes from a variable or a file, without the end of its line', 
 test('a password on the command line is refused, and not shown once more', () => {
   expect(() => loginOf({ user: 'ann:secret' }, {})).toThrow(/all users of this machine can read.*--user ann,/);
   expect(() => loginOf({ user: 'ann:secret' }, {})).not.toThrow(/secret/);
-  expect(() => loginOf({ user: 'ann' }, {})).toThrow('the password of ann is missing');
+  expect(() => loginOf({ user: 'ann' }, {})).toThrow('no password for user ann');
 });

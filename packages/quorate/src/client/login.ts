@@ -1,4 +1,4 @@
-/** Who a program is, for a cluster with users: by flags, by variables. */
+/** Reads a user name and password from command-line flags and environment variables. */
 import { readFileSync } from 'node:fs';
 import { SettingsError } from '../config/settings-error.ts';
 
@@ -14,24 +14,22 @@ export interface Login {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Undefined for who says no name. */
+/** Returns undefined if no user is given. Throws `SettingsError` if the password is missing or appended to the name. */
 export function loginOf({ user, passwordFile }: LoginFlags, environment: Environment): Login | undefined {
   if (user === undefined || user === '') return undefined;
   if (user.includes(':')) {
     const name = user.split(':', 1)[0];
     throw new SettingsError(
-      `--user takes a name alone: all users of this machine can read what stands on a command line. Say --user ${name}, and the password by the variable QUORATE_PASSWORD or --password-file`,
+      `--user must not include a password, because all users of this machine can read the command line. Pass --user ${name}, and provide the password with QUORATE_PASSWORD or --password-file`,
     );
   }
   if (passwordFile !== undefined && passwordFile !== '') return { user, password: passwordIn(passwordFile) };
   const password = environment['QUORATE_PASSWORD'];
   if (password !== undefined) return { user, password };
-  throw new SettingsError(
-    `the password of ${user} is missing: set QUORATE_PASSWORD, or name its file by --password-file`,
-  );
+  throw new SettingsError(`no password for user ${user}: set QUORATE_PASSWORD or pass --password-file`);
 }
 
-/** By variables alone. */
+/** Like `loginOf`, but reads only environment variables. */
 export function loginFrom(environment: Environment): Login | undefined {
   const { QUORATE_USER: user, QUORATE_PASSWORD_FILE: passwordFile } = environment;
   return loginOf({ user, passwordFile }, environment);
@@ -39,17 +37,20 @@ export function loginFrom(environment: Environment): Login | undefined {
 
 export function passwordIn(file: string): string {
   try {
-    // Editors end a file with a line's end.
+    // Editors append a newline, which is not part of the password.
     return readFileSync(file, 'utf8').replace(/\r?\n$/, '');
   } catch (cause) {
-    throw new SettingsError(`the password cannot be read: ${(cause as Error).message}`);
+    throw new SettingsError(`cannot read the password file: ${(cause as Error).message}`);
   }
 }
 
-/** For what holds a password and came by a flag, when it does not come from its variable. `better`: where it could be instead. */
+/**
+ * Warns that a value with a password was passed as a flag, unless it came from `variable`. `better` is the environment
+ * variable to recommend.
+ */
 export function warnOfCommandLine(value: string, variable: string, better: string = variable): void {
   if (value === process.env[variable]) return;
   process.stderr.write(
-    `quorate: a password on a command line can be read by all users of this machine: put it into ${better}\n`,
+    `quorate: all users of this machine can read a password on the command line; set ${better} instead\n`,
   );
 }

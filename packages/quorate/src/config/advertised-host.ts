@@ -5,12 +5,14 @@ import type { NodeSettings } from './settings.ts';
 
 type Place = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 
-/** However it is spelled: `0.0.0.0`, `::`, `::0`. */
+/** Whether a host is the wildcard address in any spelling, such as `0.0.0.0`, `::` or `::0`. */
 export const isWildcard = (host: string | undefined): boolean => /^[0.:]*$/.test(host ?? '');
 
 /**
- * The host by which others find this node: the advertised one, or else the one listened on, unless that stands for all addresses of this machine and
- * so leads nowhere from another one.
+ * Returns the host that other processes should use to reach this node.
+ *
+ * The candidates are, in order: `advertise`, `host`, the node's entry in `initialCluster`, and this machine's network
+ * addresses. Wildcard addresses are skipped.
  */
 export function reachableHost(place: Place, addresses: () => readonly string[] = outerAddresses): string {
   const { name, host, advertise, initialCluster, join } = place;
@@ -21,7 +23,10 @@ export function reachableHost(place: Place, addresses: () => readonly string[] =
   return given.find(isKnown) ?? addresses().filter(isHeard).find(isKnown) ?? '127.0.0.1';
 }
 
-/** `found`: what `reachableHost` has given, once and for all. `others`: whom this process is to call. */
+/**
+ * Warns if this process advertises a loopback address although it has remote peers. `found` is the result of
+ * `reachableHost` at start-up, and `others` are the peers' addresses.
+ */
 export function warnOfNoAddress(
   log: Pick<Env['log'], 'warn'>,
   host: string,
@@ -31,14 +36,17 @@ export function warnOfNoAddress(
   const far = others.find((other) => !isLoopback(findAddress(other)?.host ?? other));
   if (far === undefined || !isWildcard(host) || !isLoopback(found)) return;
   log.warn(
-    `this machine has no address for host ${host} yet, so others are told ${found}, where ${far} cannot reach this process from another machine: start it when the network is up, or say advertise`,
+    `this machine has no network address for host ${host} yet, so it advertises ${found}, which ${far} cannot reach from another machine: start the process after the network is up, or set advertise`,
   );
 }
 
-/** Networks within one machine, which has the same address there as every other. */
+/** Bridge interfaces of containers and virtual machines. Their addresses are usually the same on every machine. */
 const BRIDGE = /^(docker|podman|virbr|lx[cd]br|cni)\d|^docker_gwbridge$|^br-[\da-f]{12}$/;
 
-/** This machine's, as others see it; IPv4 first. */
+/**
+ * Returns this machine's non-loopback addresses, most useful first: IPv4 before IPv6, and bridges and link-local
+ * addresses after the others.
+ */
 export function outerAddresses(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]> = networkInterfaces()): string[] {
   const all = Object.entries(interfaces)
     .sort(([a], [b]) => Number(BRIDGE.test(a)) - Number(BRIDGE.test(b)))

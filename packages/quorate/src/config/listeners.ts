@@ -6,15 +6,18 @@ interface Place {
   readonly isSecure: boolean;
 }
 
-/** Where a node serves etcd's clients and HTTP, other than by its settings: as etcd itself has it, with several addresses and certificates of their own. */
+/**
+ * Explicit etcd and HTTP listeners, which replace those derived from the node's settings. `quorate etcd` needs them
+ * because etcd allows several addresses and separate client certificates.
+ */
 export interface Faces {
   readonly etcd: readonly Place[];
-  /** For those places that are secure. */
+  /** TLS options for the listeners that have `isSecure` set. */
   readonly tls: TlsOptions | undefined;
-  /** Where clients are told to connect. */
+  /** The URLs advertised to clients. */
   readonly clientUrls: readonly string[];
-  /** How often a silent watch that has asked for it hears the revision. Default: ten minutes. */
+  /** Interval between progress notifications on an idle watch that requested them. Default: ten minutes. */
   readonly progressIntervalMs?: number | undefined;
-  /** Health and metrics, without the pages that show what is stored. */
+  /** The listener for health checks and metrics. It does not serve the dashboard, which would expose stored data. */
   readonly http: Place | undefined;
 }

@@ -1,4 +1,4 @@
-/** A setting that cannot be used: the message names the key, where it came from, what it held and what is expected. */
+/** An invalid setting. The message names the setting, its source, its value and what was expected. */
 export class SettingsError extends Error {
   override readonly name = 'SettingsError';
 }

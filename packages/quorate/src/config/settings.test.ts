@@ -66,7 +66,7 @@ test('the version of etcd that clients are told is a text of three numbers', () 
   expect(load({}, { QUORATE_ETCD_VERSION: '3.4.31' }).etcdVersion).toBe('3.4.31');
   expect(load({}).etcdVersion).toBeUndefined();
   for (const wrong of ['3.3.1', '3.5', '4.0.0', 'latest'])
-    expect(() => load({ etcdVersion: wrong })).toThrow(/--etcd-version: expected a version of etcd/);
+    expect(() => load({ etcdVersion: wrong })).toThrow(/--etcd-version: expected an etcd version/);
   expect(settingTable.etcdVersion.help).toContain(`default ${ETCD_VERSION}`);
 });
 
@@ -128,13 +128,13 @@ describe('a setting that cannot be used is refused with its name, its source and
       /unknown "snapshotEntires" in .*, line 1, column 2 \(did you mean "snapshotEntries"\?\)/,
     ],
     [{}, {}, 'nonsense', /cannot read the configuration file .*: /],
-    [{}, {}, '[]', /must hold one JSON object/],
+    [{}, {}, '[]', /must contain one JSON object/],
     [{ initialCluster: 'n1=here' }, {}, undefined, /--initial-cluster: expected name=host:port pairs/],
     [{ initialCluster: 'n1=a:1,n1=b:2' }, {}, undefined, /--initial-cluster: expected name=host:port pairs/],
     [{ initialCluster: 'n2=a:1' }, {}, undefined, /initialCluster must name this node, n1: it names n2/],
     [{ host: '0.0.0.0' }, {}, undefined, /host 0.0.0.0 is reachable from other machines/],
     [{ heartbeatIntervalMs: 200 }, {}, undefined, /heartbeatIntervalMs \(200\) must be at most half/],
-    [{ name: undefined }, {}, undefined, /name is missing: give --name, QUORATE_NAME/],
+    [{ name: undefined }, {}, undefined, /name is missing: set --name, QUORATE_NAME/],
   ])('%j %j %j', (flags, environment, text, message) => {
     expect(() => load(flags, environment, text === undefined ? undefined : fileWith(text))).toThrow(message);
   });
@@ -154,7 +154,7 @@ test('settings that an application gives are spoken of as it knows them', () => 
   expect(() => settingsOf({ ...least, zzz: 1 })).toThrow(/^unknown "zzz": known are name/);
   expect(() => settingsOf({ ...least, port: Number.NaN })).toThrow(/^port: expected a port from 0 to 65535, got NaN/);
   expect(() => settingsOf({ ...least, quotaBytes: 5n })).not.toThrow();
-  expect(() => settingsOf({ ...least, host: '0.0.0.0' })).toThrow(/say `insecure: true` if/);
+  expect(() => settingsOf({ ...least, host: '0.0.0.0' })).toThrow(/set `insecure: true` if/);
 });
 
 describe('the history that is kept', () => {
@@ -174,7 +174,7 @@ describe('the history that is kept', () => {
   });
   test('must fit the mode', () => {
     expect(() => load({ autoCompactionRetention: 'soon' })).toThrow(
-      /^autoCompactionRetention: expected a time, like 30m, 1h or 0, got "soon"/,
+      /^autoCompactionRetention: expected a duration, like 30m, 1h or 0, got "soon"/,
     );
     expect(() => load({ autoCompactionMode: 'revision', autoCompactionRetention: '1h' })).toThrow(
       /^autoCompactionRetention: expected a number of revisions, got "1h"/,

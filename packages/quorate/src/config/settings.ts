@@ -1,6 +1,6 @@
 /**
- * A node's settings, one table: each key can stand in the configuration file, as a flag and as an environment variable. The
- * flag wins over the variable, the variable over the file, the file over the default.
+ * Defines and validates a node's settings. In order of precedence, each comes from a flag, an environment variable, the
+ * configuration file or its default.
  */
 
 import { readFileSync } from 'node:fs';
@@ -12,73 +12,96 @@ import { SettingsError } from './settings-error.ts';
 import { type TlsSettings, tlsOptionsOf } from './tls-settings.ts';
 import { parseTypedJson, type TypedJson, TypedJsonError, textOf } from './typed-json.ts';
 
-/** How the keys of Redis begin that the core keeps, unless the node is told otherwise. */
+/** Default prefixes of the Redis keys that are stored in the Raft cluster. */
 export const CONSISTENT_PREFIXES: readonly string[] = ['consistent:'];
 
-/** What `quorate serve` and `startNode` need to know. */
+/** The settings of a node, for `startNode()` and `quorate serve`. */
 export interface NodeSettings extends TlsSettings {
-  /** Unique within the cluster; the node's identity is derived from it and the cluster. */
+  /** Name of the node, unique within the cluster. The member ID is derived from it and the cluster. Required. */
   readonly name: string;
-  /** One directory per node. */
+  /** Directory for the node's data. Each node needs its own. Required. */
   readonly dataDir: string;
-  /** The address that everything listens on. */
+  /**
+   * Address that all ports listen on. Anything but a loopback address needs TLS or `insecure`. Default: `127.0.0.1`.
+   */
   readonly host: string;
-  /** Native protocol, for peers and clients. */
+  /** Port of the native protocol, used by peers and clients. Default: 7410. */
   readonly port: number;
-  /** HTTP: health, readiness, status, metrics. */
+  /** HTTP port for health checks, status, metrics and the dashboard. Default: 7411 for `quorate serve`. */
   readonly httpPort: number;
-  /** etcd v3. */
+  /** Port of the etcd v3 API. Default: 7412 for `quorate serve`. */
   readonly etcdPort: number;
-  /** Data that needs no leader, among the nodes: TCP and UDP. Undefined: this node has no part in it. */
+  /** TCP and UDP port on which nodes replicate shared data. Default: none, which disables shared data on this node. */
   readonly dataPort: number | undefined;
-  /** Data ports of some of the other nodes: `host:port`. */
+  /** Data addresses (`host:port`) of some other nodes, used to find the rest. Default: none. */
   readonly dataSeeds: readonly string[];
   /**
-   * Encrypts what is said on the data ports, and lets in whoever has it: the same on all nodes, as `quorate data-key` makes it. Of several the first encrypts, and all are
-   * accepted.
+   * Secret keys from `quorate data-key` that authenticate nodes and encrypt traffic on the data port. They must be the
+   * same on all nodes. The first key encrypts, and all are accepted. Default: none.
    */
   readonly dataKey: readonly string[];
-  /** A file with such keys, one a line. Default: `data.key` in the directory `tls`, if it is there. */
+  /** File with data keys, one per line. Default: `data.key` in the `tls` directory, if it exists. */
   readonly dataKeyFile: string | undefined;
-  /** For stores with `replicas`: how long a process must be away until others take its place. */
+  /**
+   * How long a process may be unreachable before its partitions are reassigned, in milliseconds. Applies to stores with
+   * `replicas`. Default: 60,000.
+   */
   readonly replaceMs: number;
-  /** For clients of Redis; needs `dataPort`. */
+  /** Port of the Redis protocol. Requires `dataPort`. Default: none. */
   readonly redisPort: number | undefined;
-  /** What those of its keys begin with that the core keeps: only one client changes them at a time. Must be the same on all nodes. */
+  /**
+   * Prefixes of the Redis keys that are stored in the Raft cluster, which makes updates to them atomic across nodes.
+   * Must be the same on all nodes. Default: `['consistent:']`.
+   */
   readonly redisConsistent: readonly string[];
-  /** All founding members: name to `host:port` of the native protocol. Must be the same on each of them. */
+  /**
+   * The initial members, as a map from name to native `host:port`. Must be the same on all of them, and must include
+   * this node. Required unless `join` is set.
+   */
   readonly initialCluster: Readonly<Record<string, string>>;
-  /** Keeps clusters with the same members apart. */
+  /** Distinguishes clusters that have the same members. Default: `quorate`. */
   readonly clusterToken: string;
-  /** Native addresses of an existing cluster that this node was added to. Then `initialCluster` is not used. */
+  /** Native addresses of an existing cluster to join. If set, `initialCluster` is ignored. Default: none. */
   readonly join: readonly string[];
-  /** What the others are told to connect to, when it is not `host:port`. */
+  /** The `host:port` that other nodes should connect to. Default: derived from `host` and `port`. */
   readonly advertise: string | undefined;
-  /** Allows listening beyond this machine without TLS and authentication. */
+  /** Allows unencrypted connections on a non-loopback address, also alongside TLS. Default: false. */
   readonly insecure: boolean;
-  /** Origins and host names whose web pages may use the HTTP ports, besides their own. `*`: all. */
+  /** Other origins and host names whose web pages may call the HTTP ports. `*` allows all. Default: none. */
   readonly allowedSites: readonly string[];
-  /** The version of etcd that etcd's clients are told: some ask only for what came with it. Default: `ETCD_VERSION` of `quorate/gateways/etcd`. */
+  /**
+   * The etcd version reported to clients, some of which enable features by version. Default: `ETCD_VERSION` from
+   * `quorate/gateways/etcd`.
+   */
   readonly etcdVersion: string | undefined;
+  /** Minimum time without a heartbeat before a follower starts an election, in milliseconds. Default: 300. */
   readonly electionTimeoutMs: number;
+  /** Interval between heartbeats in milliseconds, at most half of `electionTimeoutMs`. Default: 60. */
   readonly heartbeatIntervalMs: number;
+  /**
+   * How the leader confirms a linearizable read. `index` asks a majority each time. `lease` relies on a leader lease,
+   * which is faster but assumes bounded clock drift. Default: `index`.
+   */
   readonly reads: 'index' | 'lease';
-  /** Log entries behind the last snapshot that bring on the next one. */
+  /** Number of log entries between snapshots. Default: 50,000. */
   readonly snapshotEntries: number;
-  /** Bytes of keys, values and bookkeeping above which writes are refused. */
+  /** Storage quota for keys, values and their metadata, in bytes. Writes are rejected above it. Default: 2 GiB. */
   readonly quotaBytes: number;
-  /** Clients that may be connected to each port at the same time. */
+  /** Maximum number of client connections per port. Default: 10,000. */
   readonly connectionsMax: number;
-  /** By what history is compacted: its age, or the number of revisions. */
+  /** Whether history is compacted by age (`periodic`) or by number of revisions (`revision`). Default: `periodic`. */
   readonly autoCompactionMode: CompactionMode;
   /**
-   * How much history is kept: a time (`1h`, `30m`; a bare number is of hours), or in mode `revision` a number of revisions. `0`: all of it, as long as
-   * the quota has room. Default `1h`, or 100,000 revisions.
+   * How much history to keep. In `periodic` mode, a duration such as `1h` or `30m`, where a bare number means hours. In
+   * `revision` mode, a number of revisions. `0` keeps everything that fits in the quota. Default: `1h`, or 100,000
+   * revisions.
    */
   readonly autoCompactionRetention: string | undefined;
-  /** File for who changed what, one JSON object a line; `-` for standard output. */
+  /** File for the audit log, with one JSON object per change. `-` means standard output. Default: none. */
   readonly auditLog: string | undefined;
+  /** Minimum level of log messages. Default: `info`, or `warn` with `core: false`. */
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
+  /** Format of log messages. Default: `pretty`. */
   readonly logFormat: 'pretty' | 'json';
 }
 
@@ -86,7 +109,7 @@ const PORT_MAX = 65_535;
 
 type Kind =
   | 'text'
-  /** Blanks around it are a part of it. */
+  /** Text whose surrounding whitespace is significant. */
   | 'exact'
   | 'port'
   | 'count'
@@ -97,114 +120,140 @@ type Kind =
   | 'sites'
   | 'cluster'
   | 'retention'
-  /** Of etcd. */
+  /** An etcd version. */
   | 'version'
   | readonly string[];
 
 interface Setting {
   readonly kind: Kind;
   readonly help: string;
-  /** Undefined: must be given. */
+  /** The default. If it is undefined, the setting is required unless `optional` is set. */
   readonly fallback: NodeSettings[keyof NodeSettings] | undefined;
   readonly optional?: boolean;
-  /** What stands on a command line can be seen by all users of the machine: there is no flag. */
+  /** A secret has no flag, because all users of the machine can read the command line. */
   readonly isSecret?: boolean;
 }
 
 export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
   name: { kind: 'text', help: 'name of this node, unique within the cluster', fallback: undefined },
-  dataDir: { kind: 'exact', help: 'directory of this node’s data', fallback: undefined },
+  dataDir: { kind: 'exact', help: 'directory for the data of this node', fallback: undefined },
   host: { kind: 'text', help: 'address to listen on', fallback: '127.0.0.1' },
   port: { kind: 'port', help: 'port of the native protocol, for peers and clients', fallback: 7410 },
-  httpPort: { kind: 'port', help: 'port of health, status and metrics', fallback: 7411 },
+  httpPort: { kind: 'port', help: 'port for health checks, status, metrics and the dashboard', fallback: 7411 },
   etcdPort: { kind: 'port', help: 'port of the etcd v3 API', fallback: 7412 },
   dataPort: {
     kind: 'port',
-    help: 'port of data that needs no leader, TCP and UDP; without it this node has no part in that',
+    help: 'TCP and UDP port for shared data; without it, this node does not share data',
     fallback: undefined,
     optional: true,
   },
-  dataSeeds: { kind: 'list', help: 'data ports of some of the others: host:port,…', fallback: [] },
-  dataKey: { kind: 'names', help: 'keys that encrypt on the data port: key,…', fallback: [], isSecret: true },
+  dataSeeds: { kind: 'list', help: 'data addresses of some other nodes: host:port,…', fallback: [] },
+  dataKey: { kind: 'names', help: 'keys that encrypt traffic on the data port: key,…', fallback: [], isSecret: true },
   dataKeyFile: {
     kind: 'exact',
-    help: 'file of the keys that encrypt on the data port, the same on all nodes (quorate data-key makes one)',
+    help: 'file with the keys that encrypt traffic on the data port, the same on all nodes (see quorate data-key)',
     fallback: undefined,
     optional: true,
   },
   replaceMs: {
     kind: 'count',
-    help: 'how long a process is away until others get its part of stores with replicas, in milliseconds',
+    help: 'milliseconds that a process may be unreachable before its partitions are reassigned',
     fallback: 60_000,
   },
-  redisPort: { kind: 'port', help: 'port for clients of Redis; needs dataPort', fallback: undefined, optional: true },
-  redisConsistent: {
-    kind: 'names',
-    help: 'what keys of Redis begin with that the core keeps, for locks and the like: prefix,…',
-    fallback: CONSISTENT_PREFIXES,
-  },
-  initialCluster: { kind: 'cluster', help: 'founding members: name=host:port,…', fallback: {} },
-  clusterToken: { kind: 'exact', help: 'keeps clusters with the same members apart', fallback: 'quorate' },
-  join: { kind: 'list', help: 'native addresses of the cluster to join: host:port,…', fallback: [] },
-  advertise: { kind: 'text', help: 'host:port that others connect to', fallback: undefined, optional: true },
-  insecure: { kind: 'flag', help: 'allow plain text beyond this machine, also beside TLS', fallback: false },
-  tls: {
-    kind: 'exact',
-    help: 'directory with tls.crt, tls.key and ca.crt: TLS for all, with certificates (quorate certs makes them)',
+  redisPort: {
+    kind: 'port',
+    help: 'port of the Redis protocol; requires the data port',
     fallback: undefined,
     optional: true,
   },
-  tlsCert: { kind: 'exact', help: 'file of the certificate, in place of tls.crt', fallback: undefined, optional: true },
-  tlsKey: { kind: 'exact', help: 'file of its key, in place of tls.key', fallback: undefined, optional: true },
+  redisConsistent: {
+    kind: 'names',
+    help: 'prefixes of Redis keys that are strongly consistent, as locks need: prefix,…',
+    fallback: CONSISTENT_PREFIXES,
+  },
+  initialCluster: { kind: 'cluster', help: 'initial members of a new cluster: name=host:port,…', fallback: {} },
+  clusterToken: { kind: 'exact', help: 'distinguishes clusters that have the same members', fallback: 'quorate' },
+  join: { kind: 'list', help: 'native addresses of an existing cluster to join: host:port,…', fallback: [] },
+  advertise: {
+    kind: 'text',
+    help: 'host:port that other nodes should connect to',
+    fallback: undefined,
+    optional: true,
+  },
+  insecure: {
+    kind: 'flag',
+    help: 'allow unencrypted connections from other machines, also alongside TLS',
+    fallback: false,
+  },
+  tls: {
+    kind: 'exact',
+    help: 'directory with tls.crt, tls.key and ca.crt; requires mutual TLS on all ports (see quorate certs)',
+    fallback: undefined,
+    optional: true,
+  },
+  tlsCert: { kind: 'exact', help: 'certificate file, instead of tls.crt', fallback: undefined, optional: true },
+  tlsKey: { kind: 'exact', help: 'private key file, instead of tls.key', fallback: undefined, optional: true },
   tlsCa: {
     kind: 'exact',
-    help: 'file of the trusted authorities, in place of ca.crt',
+    help: 'file of trusted CA certificates, instead of ca.crt',
     fallback: undefined,
     optional: true,
   },
   tlsNames: {
     kind: 'names',
-    help: 'names that the other nodes’ certificates are for, when these are not their addresses: name,…',
+    help: 'names to accept in the certificates of other nodes, if they differ from their addresses: name,…',
     fallback: [],
   },
-  tlsMinVersion: { kind: ['1.2', '1.3'], help: 'lowest version of TLS', fallback: '1.2' },
-  tlsAnyClient: { kind: 'flag', help: 'let in clients that show no certificate', fallback: false },
+  tlsMinVersion: { kind: ['1.2', '1.3'], help: 'minimum TLS version', fallback: '1.2' },
+  tlsAnyClient: { kind: 'flag', help: 'accept clients that present no certificate', fallback: false },
   allowedSites: {
     kind: 'sites',
-    help: 'other sites whose web pages may use the HTTP ports: https://app.example,app.example,… or * for all',
+    help: 'other sites whose web pages may call the HTTP ports: https://app.example,app.example,… or * for all',
     fallback: [],
   },
   etcdVersion: {
     kind: 'version',
-    help: 'version of etcd that its clients are told, from 3.4.0 on (default 3.5.33)',
+    help: 'etcd version reported to clients, 3.4.0 or later (default 3.5.33)',
     fallback: undefined,
     optional: true,
   },
-  electionTimeoutMs: { kind: 'count', help: 'shortest silence before an election, in milliseconds', fallback: 300 },
-  heartbeatIntervalMs: { kind: 'count', help: 'between a leader’s heartbeats, in milliseconds', fallback: 60 },
-  reads: { kind: ['index', 'lease'], help: 'how linearizable reads are confirmed', fallback: 'index' },
-  snapshotEntries: { kind: 'count', help: 'log entries between snapshots', fallback: 50_000 },
-  quotaBytes: { kind: 'bytes', help: 'size of the key space above which writes are refused', fallback: 2 * 1024 ** 3 },
-  connectionsMax: { kind: 'count', help: 'clients connected to each port at the same time', fallback: 10_000 },
+  electionTimeoutMs: {
+    kind: 'count',
+    help: 'minimum time without a heartbeat before a follower starts an election, in milliseconds',
+    fallback: 300,
+  },
+  heartbeatIntervalMs: {
+    kind: 'count',
+    help: 'interval between the heartbeats of the leader, in milliseconds',
+    fallback: 60,
+  },
+  reads: {
+    kind: ['index', 'lease'],
+    help: 'how linearizable reads are confirmed: by a round trip to a majority (index) or by a leader lease',
+    fallback: 'index',
+  },
+  snapshotEntries: { kind: 'count', help: 'number of log entries between snapshots', fallback: 50_000 },
+  quotaBytes: { kind: 'bytes', help: 'storage quota, above which writes are rejected', fallback: 2 * 1024 ** 3 },
+  connectionsMax: { kind: 'count', help: 'maximum number of client connections per port', fallback: 10_000 },
   autoCompactionMode: {
     kind: COMPACTION_MODES,
-    help: 'by what history is compacted: age, or number of revisions',
+    help: 'compact history by age (periodic) or by number of revisions',
     fallback: 'periodic',
   },
   autoCompactionRetention: {
     kind: 'retention',
-    help: 'history that is kept: a time like 1h, or a number of revisions; 0 for all that the quota has room for (default 1h, or 100000 revisions)',
+    help: 'history to keep: a duration such as 1h, or a number of revisions; 0 keeps all that fits in the quota (default 1h, or 100000 revisions)',
     fallback: undefined,
     optional: true,
   },
   auditLog: {
     kind: 'exact',
-    help: 'file for who changed what, one JSON object a line; - for standard output',
+    help: 'file for the audit log, with one JSON object per change; - for standard output',
     fallback: undefined,
     optional: true,
   },
-  logLevel: { kind: ['debug', 'info', 'warn', 'error'], help: 'least level that is logged', fallback: 'info' },
-  logFormat: { kind: ['pretty', 'json'], help: 'how log lines look', fallback: 'pretty' },
+  logLevel: { kind: ['debug', 'info', 'warn', 'error'], help: 'minimum level of log messages', fallback: 'info' },
+  logFormat: { kind: ['pretty', 'json'], help: 'format of log messages', fallback: 'pretty' },
 };
 
 export const settingKeys: readonly (keyof NodeSettings)[] = Object.keys(settingTable) as (keyof NodeSettings)[];
@@ -215,13 +264,16 @@ export const flagName = (key: string): string => key.replace(/[A-Z]/g, (letter) 
 export const variableName = (key: string): string => `QUORATE_${flagName(key).replaceAll('-', '_').toUpperCase()}`;
 
 export interface SettingSources {
-  /** Parsed command-line flags by key. */
+  /** Parsed command-line flags, keyed by setting name. */
   readonly flags: Readonly<Record<string, unknown>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file?: string | undefined;
 }
 
-/** Checks settings that an application gives as an object. Throws `SettingsError` naming the key that is wrong, unknown or missing. */
+/**
+ * Validates settings passed as an object, and applies defaults. Throws a `SettingsError` that names the invalid,
+ * unknown or missing setting.
+ */
 export function settingsOf(given: Readonly<Record<string, unknown>>): NodeSettings {
   const present = Object.keys(given).filter((key) => given[key] !== undefined);
   const unknown = objectionToNames(present, settingKeys);
@@ -240,7 +292,7 @@ function isRequired(key: keyof NodeSettings): boolean {
   return fallback === undefined && optional !== true;
 }
 
-/** Merges and checks all sources. Throws `SettingsError` naming the offending key and its source. */
+/** Merges and validates all sources. Throws a `SettingsError` that names the invalid setting and its source. */
 export function loadSettings(sources: SettingSources): NodeSettings {
   const file = sources.file === undefined ? NO_FILE : readSettingsFile(sources.file);
   const merged: Record<string, unknown> = {};
@@ -259,18 +311,24 @@ export function loadSettings(sources: SettingSources): NodeSettings {
   return checkTogether(merged as unknown as NodeSettings, '--insecure');
 }
 
-/** Kubernetes tells the pods of a service named `quorate`, or `quorate-redis`, where that is, in a variable that looks like a port of this node. */
+/**
+ * Reads a setting's environment variable. Ignores the `*_PORT` variables that Kubernetes sets for a service named
+ * `quorate` or `quorate-redis`, which hold a URL.
+ */
 function variableOf(key: keyof NodeSettings, environment: SettingSources['environment']): string | undefined {
   const value = environment[variableName(key)];
   return variableName(key).endsWith('_PORT') && /^(?:tcp|udp):\/\//.test(value ?? '') ? undefined : value;
 }
 
-/** Variables that nobody reads, though they look like those of settings, each with what may be meant. The environment holds other names that begin alike. */
+/**
+ * Returns the variables that look like misspelt settings, each with a suggestion. Other `QUORATE_*` variables are not
+ * reported.
+ */
 export function misspeltVariables(environment: SettingSources['environment']): readonly string[] {
   const known = settingKeys.map(variableName);
   const strangers = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.includes(name));
   return strangers.flatMap((name) => {
-    // What they have in common does not make them alike.
+    // Compare without the common prefix, which would make all names look similar.
     const hint = hintFor(
       name.slice('QUORATE_'.length),
       known.map((each) => each.slice('QUORATE_'.length)),
@@ -284,7 +342,7 @@ export function misspeltVariables(environment: SettingSources['environment']): r
 function fallbackOf(key: keyof NodeSettings): unknown {
   if (isRequired(key)) {
     throw new SettingsError(
-      `${key} is missing: give --${flagName(key)}, ${variableName(key)}, or "${key}" in the configuration file`,
+      `${key} is missing: set --${flagName(key)}, ${variableName(key)}, or "${key}" in the configuration file`,
     );
   }
   return settingTable[key].fallback;
@@ -306,7 +364,7 @@ function readSettingsFile(path: string): SettingsFile {
   }
   const { value: parsed, places } = file;
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw new SettingsError(`the configuration file ${path} must hold one JSON object`);
+    throw new SettingsError(`the configuration file ${path} must contain one JSON object`);
   }
   const unknown = objectionToNames(Object.keys(parsed), settingKeys, (name) => {
     return ` in ${path}, ${places.get(name)?.key}`;
@@ -326,9 +384,9 @@ function parseSetting(kind: Kind, value: unknown, origin: string): unknown {
   }
   switch (kind) {
     case 'text':
-      return typeof value === 'string' && value.trim() !== '' ? value.trim() : fail('a text that is not empty');
+      return typeof value === 'string' && value.trim() !== '' ? value.trim() : fail('a non-empty string');
     case 'exact':
-      return typeof value === 'string' && value.length > 0 ? value : fail('a text that is not empty');
+      return typeof value === 'string' && value.length > 0 ? value : fail('a non-empty string');
     case 'port': {
       const port = wholeNumber(value);
       return port >= 0 && port <= PORT_MAX ? port : fail('a port from 0 to 65535');
@@ -345,11 +403,11 @@ function parseSetting(kind: Kind, value: unknown, origin: string): unknown {
     case 'retention':
       return typeof value === 'string' || typeof value === 'number'
         ? String(value).trim().toLowerCase()
-        : fail('a text or a number');
+        : fail('a string or a number');
     case 'version':
       return /^3\.([4-9]|[1-9]\d)\.\d{1,3}$/.test(String(value).trim())
         ? String(value).trim()
-        : fail('a version of etcd from 3.4.0 on, like 3.5.33');
+        : fail('an etcd version of 3.4.0 or later, like 3.5.33');
     case 'list': {
       const items = itemsOf(value);
       return items.every(isAddress) ? items : fail('host:port addresses, separated by commas');
@@ -365,20 +423,20 @@ function parseSetting(kind: Kind, value: unknown, origin: string): unknown {
   }
 }
 
-/** In a file also an array. */
+/** Parses a comma-separated list, or an array from the configuration file. */
 function itemsOf(value: unknown): string[] {
   const items = Array.isArray(value) ? value.map(String) : String(value).split(',');
   return items.map((item) => item.trim()).filter((item) => item !== '' || Array.isArray(value));
 }
 
-/** As JSON, where that says what it is: it has no words for `NaN`, and none at all for a bigint. */
+/** Formats a value for an error message. Numbers bypass JSON, which cannot represent `NaN` or a bigint. */
 function shown(value: unknown): string {
   return typeof value === 'number' || typeof value === 'bigint' ? String(value) : JSON.stringify(value);
 }
 
 export const isAddress = (text: string): boolean => findAddress(text) !== undefined;
 
-/** NaN when it is none: an empty text, null and true are not numbers here, whatever `Number` makes of them. */
+/** Returns NaN unless the value is an integer. Unlike `Number()`, it rejects an empty string, null and true. */
 function wholeNumber(value: unknown): number {
   const number = typeof value === 'string' && value.trim() !== '' ? Number(value) : value;
   return Number.isSafeInteger(number) ? (number as number) : Number.NaN;
@@ -405,26 +463,26 @@ function parseCluster(value: unknown): Record<string, string> | undefined {
   return Object.keys(cluster).length === pairs.length ? cluster : undefined;
 }
 
-/** `insecure`: how the caller allows it. */
+/** Validates combinations of settings. `insecure` is how that setting is spelt in the error message. */
 function checkTogether(given: NodeSettings, insecure: string): NodeSettings {
-  // In a URL an IPv6 address stands in brackets, and from there it is copied.
+  // Accept an IPv6 address in brackets, as copied from a URL.
   const settings = { ...given, host: given.host.replace(/^\[(.*:.*)\]$/, '$1') };
   if (!isLoopback(settings.host) && !settings.insecure && tlsOptionsOf(settings) === undefined) {
     throw new SettingsError(
-      `host ${settings.host} is reachable from other machines, and without certificates everybody there could read and write: give some (quorate certs makes them, tls names their directory), listen on 127.0.0.1, or say ${insecure} if the network is trusted`,
+      `host ${settings.host} is reachable from other machines, which could read and write all data without TLS: set tls to a directory created by quorate certs, listen on 127.0.0.1, or set ${insecure} if the network is trusted`,
     );
   }
   if (settings.join.length === 0) {
     const own = settings.initialCluster[settings.name];
     if (own === undefined) {
       throw new SettingsError(
-        `initialCluster must name this node, ${settings.name}: it names ${Object.keys(settings.initialCluster).join(', ') || 'nobody'} (or use join to enter an existing cluster)`,
+        `initialCluster must name this node, ${settings.name}: it names ${Object.keys(settings.initialCluster).join(', ') || 'no members'} (to join an existing cluster, set join instead)`,
       );
     }
   }
   const { autoCompactionMode: mode, autoCompactionRetention: retention } = settings;
   if (historyLimits(mode, retention) === undefined) {
-    const expected = mode === 'periodic' ? 'a time, like 30m, 1h or 0' : 'a number of revisions';
+    const expected = mode === 'periodic' ? 'a duration, like 30m, 1h or 0' : 'a number of revisions';
     throw new SettingsError(`autoCompactionRetention: expected ${expected}, got ${shown(retention)}`);
   }
   if (settings.heartbeatIntervalMs * 2 > settings.electionTimeoutMs) {

@@ -41,14 +41,14 @@ describe('anything else is refused with its place', () => {
     ["{ 'a': 1 }", 'line 1, column 3', /a name in double quotes/],
     ['{ a: 1 }', 'line 1, column 3', /a name in double quotes/],
     ['{ "a" = 1 }', 'line 1, column 7', /a colon after "a"/],
-    ['{ "a": info }', 'line 1, column 8', /a text stands in double quotes, found "info }"/],
+    ['{ "a": info }', 'line 1, column 8', /\(strings need double quotes\), found "info }"/],
     ['{ "a": \'b\' }', 'line 1, column 8', /expected a value, found/],
-    ['{ "a": "C:\\data" }', 'line 1, column 8', /a backslash is written twice/],
-    ['{ "a": "b\n" }', 'line 1, column 8', /ends with a double quote on the same line/],
+    ['{ "a": "C:\\data" }', 'line 1, column 8', /write a backslash as \\\\\)/],
+    ['{ "a": "b\n" }', 'line 1, column 8', /a closing double quote on the same line/],
     ['{ "a": 1,, }', 'line 1, column 10', /a name in double quotes/],
     ['{ "a": 1 ', 'line 1, column 10', /a comma or }, found the end/],
     ['{} {}', 'line 1, column 4', /the end of the text/],
-    ['{} /* a', 'line 1, column 4', /a comment that ends/],
+    ['{} /* a', 'line 1, column 4', /to close the comment/],
     ['['.repeat(200), 'line 1, column 102', /at most 100/],
   ])('%j', (text, place, message) => {
     let error: unknown;

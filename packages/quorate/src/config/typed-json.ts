@@ -1,9 +1,10 @@
 /**
- * JSON as people type and editors save it: with a byte-order mark, as UTF-16, with comments and a comma too many. Everything else is refused with its
- * line and column. `JSON.parse` knows none of that, and says in another way with every version of Node.js where it stopped.
+ * A lenient JSON parser for handwritten files. It accepts a byte-order mark, UTF-16, comments and trailing commas, and
+ * reports other errors with their line and column. `JSON.parse` accepts none of these, and its error positions vary
+ * between Node.js versions.
  */
 
-/** `message` begins with what was wrong; `place` says where, as `line 3, column 5`. */
+/** A syntax error. `place` is its position, such as `line 3, column 5`. */
 export class TypedJsonError extends Error {
   override readonly name = 'TypedJsonError';
   readonly place: string;
@@ -15,7 +16,10 @@ export class TypedJsonError extends Error {
 
 export interface TypedJson {
   readonly value: unknown;
-  /** Where the outermost object's key of that name stands, and where its value: `line 3, column 5`. Of a key that is there twice, the last. */
+  /**
+   * The positions of each top-level key and its value, such as `line 3, column 5`. For a duplicate key, the last one
+   * wins.
+   */
   readonly places: ReadonlyMap<string, { readonly key: string; readonly value: string }>;
 }
 
@@ -27,17 +31,17 @@ const BLANK = /(?:[\s\ufeff]+|\/\/[^\n\r]*|\/\*[\s\S]*?\*\/)*/y;
 const STRING = /"(?:[^"\\\n\r]|\\.)*"/y;
 const SCALAR = /[^\s,:{}[\]"'/]+/y;
 
-/** The text of a file, whatever it was saved as. */
+/** Decodes a file as UTF-8 or UTF-16, detecting the encoding. */
 export function textOf(bytes: Uint8Array): string {
   const begins = ([first, second]: readonly (number | undefined)[]): boolean =>
     bytes[0] === first && bytes[1] === second;
-  // Without a mark: the text begins with a brace or a blank, and one half of that is 0.
+  // Without a byte-order mark, rely on the first character being ASCII: in UTF-16, one of its bytes is 0.
   const little = begins(UTF16_LITTLE) || (bytes.length > 1 && bytes[0] !== 0 && bytes[1] === 0);
   const big = begins(UTF16_BIG) || (bytes.length > 1 && bytes[0] === 0 && bytes[1] !== 0);
   return new TextDecoder(little ? 'utf-16le' : big ? 'utf-16be' : 'utf-8').decode(bytes);
 }
 
-/** Throws `TypedJsonError`. */
+/** Parses lenient JSON. Throws `TypedJsonError` on a syntax error. */
 export function parseTypedJson(text: string): TypedJson {
   return new Reader(text).read();
 }
@@ -60,7 +64,7 @@ class Reader {
 
   #value(depth: number): unknown {
     this.#blank();
-    if (depth > DEPTH_MAX) this.#fail(`expected at most ${DEPTH_MAX} objects and arrays within each other`);
+    if (depth > DEPTH_MAX) this.#fail(`expected at most ${DEPTH_MAX} levels of nesting`);
     switch (this.#text[this.#at]) {
       case '{':
         return this.#object(depth);
@@ -95,7 +99,7 @@ class Reader {
     return items;
   }
 
-  /** From the opening bracket to behind the closing one; the last item may be followed by a comma. */
+  /** Reads the items from an opening bracket through the closing one. A trailing comma is allowed. */
   #items(end: string, item: () => void): void {
     this.#at += 1;
     for (;;) {
@@ -111,14 +115,14 @@ class Reader {
 
   #string(): string {
     const written = this.#match(STRING);
-    if (written === undefined) return this.#fail('expected a text that ends with a double quote on the same line');
-    return this.#parsed(written, 'expected a text without unknown escapes (a backslash is written twice)') as string;
+    if (written === undefined) return this.#fail('expected a closing double quote on the same line');
+    return this.#parsed(written, 'expected a string with valid escapes (write a backslash as \\\\)') as string;
   }
 
   #scalar(): unknown {
     const written = this.#match(SCALAR);
     if (written === undefined) return this.#fail('expected a value');
-    return this.#parsed(written, 'expected a value: a text stands in double quotes');
+    return this.#parsed(written, 'expected a value (strings need double quotes)');
   }
 
   #parsed(written: string, expected: string): unknown {
@@ -133,7 +137,7 @@ class Reader {
 
   #blank(): void {
     this.#at += this.#match(BLANK)?.length ?? 0;
-    if (this.#text.startsWith('/*', this.#at)) this.#fail('expected a comment that ends');
+    if (this.#text.startsWith('/*', this.#at)) this.#fail('expected */ to close the comment');
   }
 
   #match(pattern: RegExp): string | undefined {

@@ -1,11 +1,16 @@
-/** Nobody can tell which place of a data directory has all that was acknowledged. So what is in those that nobody has is merged into one's own: docs/decisions/0017. */
+/**
+ * Merges the data in unused slots of a data directory into this process's slot. No single slot is known to have every
+ * acknowledged write. See docs/decisions/0017.
+ */
 import { StorageError } from '@quorate/cluster/storage';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
 import { DiskError, type Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import { type Holders, holderOf, MERGED, noteHolder, placesThere, those, VISIT_MS, visit } from './slot-holders.ts';
 
-/** Ever more seldom: to try a lock is to write to the disk. */
+/**
+ * The polling interval starts here and doubles up to the maximum, because each attempt to lock a slot writes to disk.
+ */
 const LOOK_MS = 1000;
 const LOOK_MAX_MS = 10_000;
 
@@ -16,7 +21,7 @@ export class LeftPlaces implements AsyncDisposable {
   readonly #cluster: string;
   readonly #own: StoreDisk;
   readonly #node: Meetings;
-  /** But for those that could not be read. */
+  /** The other slots, excluding those that turned out to be unreadable. */
   readonly #others: Set<string>;
   readonly #warnedOf = new Set<string>();
   #looking = Promise.resolve();
@@ -32,12 +37,14 @@ export class LeftPlaces implements AsyncDisposable {
   }
 
   /**
-   * Resolves when those that are free are merged. The others are, should they stay free for some seconds later on. `before`: the holders before this process met anybody;
-   * of what was merged since, it may have got nothing.
+   * Merges the slots that are free now, then keeps polling for slots that become free later.
+   *
+   * `before` holds each slot's holder from before this process contacted any peer. A slot that was merged after that is
+   * merged again, because this process may not have received its data.
    */
   async adopt(before: Holders): Promise<void> {
     const { forgotten, isNew, path } = this.#own;
-    // The place into which the others were merged may be what is lost.
+    // Distrust the `merged` marks if the slot that received that data may be the one that was lost.
     const isInDoubt = !this.#node.hasHeard && (forgotten !== undefined || isNew || before.get(path) === MERGED);
     for (const place of await this.#there())
       if (isInDoubt || before.get(place) !== MERGED) await this.#merge(place, VISIT_MS);
@@ -50,7 +57,7 @@ export class LeftPlaces implements AsyncDisposable {
     return this.#looking;
   }
 
-  /** A place is merged at the second look: most that become free are taken again in a moment. */
+  /** Merges a slot only on the second poll that finds it, because most freed slots are taken again immediately. */
   #lookIn(ms: number, before: readonly string[]): void {
     const { clock, timers } = this.#env;
     const look = async (): Promise<void> => {
@@ -76,7 +83,7 @@ export class LeftPlaces implements AsyncDisposable {
     return (await holderOf(this.#env.disk, place)) === MERGED;
   }
 
-  /** Unless somebody has it. */
+  /** Merges one slot, unless another process holds it. */
   async #merge(place: string, waitMs: number): Promise<void> {
     const env = this.#env;
     try {
@@ -92,7 +99,7 @@ export class LeftPlaces implements AsyncDisposable {
       else if (!mayBeStale(error) || this.#warnedOf.has(place) || (await hasMet(env, this.#node, place))) return;
       if (this.#isClosed) return;
       this.#warnedOf.add(place);
-      env.log.warn('what another process has left in this directory may be missing', {
+      env.log.warn('cannot read the data that another process left in this directory; keys may be missing', {
         at: place,
         reason: reasonOf(error),
       });
@@ -100,7 +107,10 @@ export class LeftPlaces implements AsyncDisposable {
   }
 }
 
-/** Whether `node` has the data of who has that place. Earlier builds do not say who they are. */
+/**
+ * Whether `node` has received the data of the slot's holder. Older releases do not record the holder, so any peer
+ * counts.
+ */
 export async function hasMet({ disk }: Env, node: Meetings, place: string): Promise<boolean> {
   const holder = await holderOf(disk, place);
   return holder === undefined ? node.hasHeard : node.hasDataOf(holder);

@@ -1,7 +1,10 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
-/** Without the links that lead to it, which a deployment may remove while a node runs. It need not exist yet. */
+/**
+ * Resolves the symbolic links in a path, because a deployment may remove them while the node runs. The directory need
+ * not exist yet.
+ */
 export function realDirectory(given: string): string {
   const path = resolve(given);
   try {

@@ -1,6 +1,9 @@
 /**
- * Each process has a place of its own in a data directory. Deployments that overlap leave more places than there are processes, some with the data of long ago: so who has all
- * data goes on noting a number there that is above those of the others, and the free place with the highest is taken. No time: clocks are set back.
+ * Lets several processes share a data directory. Each takes its own numbered subdirectory, called a slot.
+ *
+ * Overlapping deployments leave more slots than processes, and some hold old data. An up-to-date process therefore
+ * keeps a counter in its slot above those of the other slots, and a starting process takes the free slot with the
+ * highest counter. Timestamps would not work, because clocks can be set back.
  */
 import { dirname, join, resolve } from 'node:path';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
@@ -19,22 +22,26 @@ import {
   writeNote,
 } from './slot-holders.ts';
 
-/** Processes on one machine that may have the same data directory. */
+/** Maximum number of processes that can share one data directory. */
 const PLACES = 64;
 const MEET_MS = 10_000;
 const NOTE_MS = 10_000;
-/** Always as many, so that a note takes the place of the last one. */
+/** The counter is padded to a fixed width, so that each write fully overwrites the previous one. */
 const DIGITS = 16;
 const noteOf = (place: string): string => join(place, 'used');
 
-/** In the order in which to try them. An application that has a place there passes over those of others; one that has none is most likely mistaken, and is told so. */
+/**
+ * Returns the slots in the order in which to try them. If the application already has a slot here, those of other
+ * applications are skipped. If it has none, the directory is probably wrong, so they stay in the list and opening one
+ * reports the mismatch.
+ */
 export async function placesIn(disk: Disk, dataDir: string, cluster: string): Promise<string[]> {
   const places = (await usesIn(disk, resolve(dataDir))).map(({ place }) => place);
   const areOwn = await Promise.all(places.map((place) => StoreDisk.isOf({ disk }, place, cluster)));
   return areOwn.includes(true) ? places.filter((_, at) => areOwn[at] !== false) : places;
 }
 
-/** The latest first. */
+/** Returns all slots with their counters, highest first. */
 async function usesIn(disk: Disk, directory: string): Promise<{ readonly place: string; readonly use: number }[]> {
   const there = new Set(await disk.list(directory).catch(() => []));
   const uses = Array.from({ length: PLACES }, async (_, at) => {
@@ -46,15 +53,21 @@ async function usesIn(disk: Disk, directory: string): Promise<{ readonly place: 
 
 interface Company {
   readonly cluster: string;
-  /** Seeds were named, if only this process itself. Else nobody is waited for. */
+  /** Whether any seed was configured, even if it is this process itself. Without seeds, it does not wait for peers. */
   readonly isExpected: boolean;
 }
 
-/** Of new ones that was not known at first. */
+/** Filters out the slots of other applications. The owner of a new slot may not have been known at start-up. */
 const ownAmong = (env: Env, places: readonly string[], { cluster }: Company): Promise<string[]> =>
   those(places, async (place) => (await StoreDisk.isOf(env, place, cluster)) !== false);
 
-/** Whether one of the later places, which were `passed` since others had them, has become free before `node` has got the data of one of them. Who has one may be busy, or about to end: so that is waited for. */
+/**
+ * Returns true if a newer slot becomes free before `node` has received the data of any newer slot's holder. The caller
+ * should then restart in that slot.
+ *
+ * `passed` are the newer slots, which were skipped because they were in use. Their holders may be busy or about to
+ * exit, so this waits for either outcome.
+ */
 export async function hasMissedPlace(
   env: Env,
   node: DataNode,
@@ -70,7 +83,7 @@ export async function hasMissedPlace(
     if (await isAny((place) => isFree(env, place))) return true;
     if (await waitsOn()) continue;
     env.log.warn(
-      'another process has later data in this directory, and has not given it: reads may miss keys until it answers or ends; containers need host and seeds to meet',
+      'another process has newer data in this directory but has not sent it: reads may miss keys until it responds or exits; in containers, set host and seeds so that the processes can connect',
       { at: later[0]! },
     );
     break;
@@ -78,7 +91,10 @@ export async function hasMissedPlace(
   return false;
 }
 
-/** Those who start at the same time have places that would else have been merged. This process must have noted its address: they wait for it as well. */
+/**
+ * Waits for the data of processes that are starting at the same time, whose slots would otherwise have been merged.
+ * This process must already have recorded its address, because they wait for it too.
+ */
 export async function awaitFellows(env: Env, node: DataNode, before: Holders, company: Company): Promise<void> {
   const waitsOn = patience(env, node, company);
   const isAwaited = async (place: string): Promise<boolean> =>
@@ -91,19 +107,22 @@ export async function awaitFellows(env: Env, node: DataNode, before: Holders, co
   while (places.length > 0 && (await waitsOn()));
   if (places.length > 0)
     env.log.warn(
-      'another process that starts here has not given its data: reads may miss keys until it answers or ends',
+      'another process that is starting in this directory has not sent its data: reads may miss keys until it responds or exits',
       { at: places[0]! },
     );
 }
 
-/** Gives what waits for a moment; that is false when nothing has come for too long, or nobody can be found. */
+/**
+ * Returns a function that sleeps briefly and resolves with true. It resolves with false once no progress was made for
+ * too long, or if no peers are expected.
+ */
 function patience(env: Env, node: DataNode, { isExpected }: Company): () => Promise<boolean> {
   const { clock } = env;
   let until = clock.monotonic() + (isExpected ? MEET_MS : 0);
   let received = 0;
   const isUnheard = (member: string): boolean => member !== node.address && !node.hasDataOf(member);
   return async () => {
-    // What comes from those who were met is no progress.
+    // Changes count as progress only while the data of some member is still missing.
     const { changesReceived } = node.figures;
     if (changesReceived > received && node.members.some(isUnheard)) until = clock.monotonic() + MEET_MS;
     received = changesReceived;
@@ -113,7 +132,10 @@ function patience(env: Env, node: DataNode, { isExpected }: Company): () => Prom
   };
 }
 
-/** Now, from time to time, whenever it has outlived another process, and at its end if it is the last. */
+/**
+ * Keeps this slot's counter the highest. It is updated now, periodically, when another process leaves, and on disposal
+ * if no other process remains.
+ */
 export async function noteUse(
   { clock, timers, disk }: Pick<Env, 'clock' | 'timers' | 'disk'>,
   place: string,
@@ -128,7 +150,7 @@ export async function noteUse(
   let timer: Disposable;
   const note = (): void => {
     if (node.isArriving || node.isFilling) return;
-    // A disk that fails says so by its log.
+    // A disk failure is logged by the store itself.
     written = written.then(write).catch(() => {});
   };
   const again = (): void => {

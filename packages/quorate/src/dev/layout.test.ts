@@ -39,7 +39,7 @@ test('a directory that cannot be made, and a file that describes no cluster, are
   writeFileSync(file, 'null');
   const options = { nodes: 3, basePort: 7400, fresh: false };
   expect(() => prepareDevCluster({ ...options, directory })).toThrow(`the cluster in ${file} has version undefined`);
-  expect(() => prepareDevCluster({ ...options, directory: file })).toThrow(`--data: ${file} cannot be made`);
+  expect(() => prepareDevCluster({ ...options, directory: file })).toThrow(`--data: cannot create ${file}`);
 });
 
 test('ports that do not exist are refused before anything is written', () => {

@@ -1,4 +1,7 @@
-/** Where `quorate dev` keeps a cluster: one directory, with the cluster's shape, a configuration file and a data directory per node. */
+/**
+ * The directory of a `quorate dev` cluster. It holds `cluster.json`, and for each node a configuration file, a log file
+ * and a data directory.
+ */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createNodeEnv } from '@quorate/env/node';
@@ -9,9 +12,9 @@ export interface DevOptions {
   readonly nodes: number;
   readonly directory: string;
   readonly basePort: number;
-  /** Forget what an earlier run left. */
+  /** Delete the data of an earlier run. */
   readonly fresh: boolean;
-  /** Nodes and clients have certificates, in `tls` of the directory. */
+  /** Use TLS, with certificates generated in the `tls` subdirectory. */
   readonly tls?: boolean;
   readonly etcdVersion?: string | undefined;
   /** Print the nodes' logs instead of writing them to files. */
@@ -37,21 +40,24 @@ interface ClusterFile {
 
 const HOST = '127.0.0.1';
 const CLUSTER_FILE = 'cluster.json';
-/** The nodes’ data directories and configuration files, and their certificates. */
+/** Matches what `quorate dev` creates: data directories, configuration files, logs and certificates. */
 const OWN = /^(?:n[1-9]\d*(?:\.json(?:\.tmp)?|\.log)?|tls)$/;
 const PORT_MAX = 65_535;
 
-/** Port of service `s` of the node with that ordinal, from 1: `basePort + 10·i + s`. */
+/** Returns the port of a service (0 to 4) on a node (numbered from 1). */
 const portOf = (basePort: number, ordinal: number, service: number): number => basePort + 10 * ordinal + service;
 
-/** Writes what the nodes need, or finds it from an earlier run. Throws `SettingsError` when the two do not fit. */
+/**
+ * Creates or reuses the cluster's directory, and writes the configuration files. Throws `SettingsError` if the options
+ * do not match an earlier run.
+ */
 export function prepareDevCluster(options: DevOptions): readonly DevNode[] {
   const directory = resolve(options.directory);
   const clusterFile = join(directory, CLUSTER_FILE);
   const highest = portOf(options.basePort, options.nodes, 4);
   if (highest > PORT_MAX) {
     throw new SettingsError(
-      `--base-port ${options.basePort}: node ${options.nodes} would listen on port ${highest}, and ${PORT_MAX} is the last one`,
+      `--base-port ${options.basePort}: node ${options.nodes} would listen on port ${highest}, but the highest port is ${PORT_MAX}`,
     );
   }
   if (options.fresh) removeCluster(directory, clusterFile);
@@ -60,7 +66,7 @@ export function prepareDevCluster(options: DevOptions): readonly DevNode[] {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
   } catch (cause) {
-    throw new SettingsError(`--data: ${directory} cannot be made: ${(cause as Error).message}`, { cause });
+    throw new SettingsError(`--data: cannot create ${directory}: ${(cause as Error).message}`, { cause });
   }
   const ordinals = Array.from({ length: options.nodes }, (_, at) => at + 1);
   const initialCluster = Object.fromEntries(
@@ -71,7 +77,7 @@ export function prepareDevCluster(options: DevOptions): readonly DevNode[] {
   return nodes;
 }
 
-/** Throws `SettingsError` while a node of an earlier run still holds its data. */
+/** Throws `SettingsError` if a node from an earlier run still holds its data directory. */
 export async function expectStopped(given: string): Promise<void> {
   const directory = resolve(given);
   if (!existsSync(join(directory, CLUSTER_FILE))) return;
@@ -89,14 +95,14 @@ export async function expectStopped(given: string): Promise<void> {
   }
 }
 
-/** Only what this command has laid out is ever removed: whatever else is in the directory stays. */
+/** Removes only the files that this command created, and leaves anything else in the directory. */
 function removeCluster(directory: string, clusterFile: string): void {
   if (existsSync(clusterFile)) {
     for (const name of readdirSync(directory)) if (OWN.test(name)) rmSync(join(directory, name), { recursive: true });
     rmSync(clusterFile);
   } else if (existsSync(directory)) {
     throw new SettingsError(
-      `--fresh: ${directory} exists but has no ${CLUSTER_FILE}, so it is not a dev cluster and is left alone`,
+      `--fresh: ${directory} has no ${CLUSTER_FILE}, so it is not a dev cluster and was not deleted`,
     );
   }
 }
@@ -111,7 +117,7 @@ function checkShape(clusterFile: string, wanted: ClusterFile): void {
   for (const key of ['version', 'nodes', 'basePort'] as const) {
     if (found[key] === wanted[key]) continue;
     throw new SettingsError(
-      `the cluster in ${clusterFile} has ${key} ${found[key]}, this run asks for ${wanted[key]}: use --${key === 'basePort' ? 'base-port' : key} ${found[key]}, another --data directory, or --fresh to forget it`,
+      `the cluster in ${clusterFile} has ${key} ${found[key]}, this run asks for ${wanted[key]}: use --${key === 'basePort' ? 'base-port' : key} ${found[key]}, another --data directory, or --fresh to delete it`,
     );
   }
 }

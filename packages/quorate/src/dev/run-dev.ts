@@ -12,7 +12,7 @@ import { Supervisor } from './supervisor.ts';
 const script = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
 const CERTIFICATE_DAYS = 365;
 
-/** Runs a cluster of processes on this machine until it is told to stop. Resolves with the exit status. */
+/** Runs a local cluster with one process per node until a stop signal arrives. Resolves with the exit status. */
 export async function runDev(options: DevOptions): Promise<number> {
   if (options.fresh) await expectStopped(options.directory);
   const nodes = prepareDevCluster(options);
@@ -53,7 +53,7 @@ export async function runDev(options: DevOptions): Promise<number> {
   });
 }
 
-/** New ones at each start, of the authority of the first. */
+/** Issues new certificates on every start, signed by the CA from the first start. */
 async function certifyAll(nodes: readonly DevNode[], { directory }: DevOptions): Promise<void> {
   const subjects = nodes.map(({ name, host }) => ({ name, hosts: [host], isServer: true }));
   const client = { name: 'client', hosts: [], isServer: false };

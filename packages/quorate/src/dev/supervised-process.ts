@@ -1,4 +1,4 @@
-/** One process of a node, for as long as the node is to run: whenever it dies, there is another one. */
+/** Runs the process of one node, and restarts it whenever it exits unexpectedly. */
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { Supervisor as Supervision, type SupervisorEffect, type SupervisorInput } from '@quorate/patterns/actors';
@@ -16,17 +16,17 @@ export interface ProcessOptions {
   readonly line: (node: string, text: string) => void;
   /** Reports that a node has exited unexpectedly. `lastLines` is the end of its output, if that may explain why. */
   readonly exited: (node: string, text: string, lastLines: readonly string[]) => void;
-  /** A node ended, before it was ever ready, with a status that a restart cannot mend. */
+  /** Reports that a node exited before it was ever ready, with a status that a restart cannot fix. */
   readonly hopeless: (node: string, lastLines: readonly string[]) => void;
 }
 
-/** What `quorate serve` tells its parent. */
+/** An IPC message from `quorate serve` to its parent process. */
 export interface ServeMessage {
-  /** `removed`: the node belongs to the cluster no more, and its process ends. */
+  /** `removed` means that the node was removed from the cluster and is about to exit. */
   readonly kind: 'ready' | 'removed';
 }
 
-/** A process that ends with this status says that starting it again is useless (usage, configuration, a port in use). */
+/** The exit status for errors that a restart cannot fix: bad usage, invalid configuration or a port in use. */
 export const HOPELESS_STATUS = 2;
 
 const BACK_OFF = { baseMs: 200, capMs: 5_000, jitter: { kind: 'none' } } as const;
@@ -54,7 +54,7 @@ export class SupervisedProcess {
     this.#supervision = new Supervision({
       strategy: 'one-for-one',
       children: [{ id: node.name, restart: 'transient', stop: { kind: 'ask', timeoutMs: STOP_PATIENCE_MS } }],
-      // Whoever looks at the terminal decides when it is enough.
+      // Restart indefinitely. The developer at the terminal decides when to give up.
       intensity: { restartsMax: Number.POSITIVE_INFINITY },
       backoff: BACK_OFF,
       stableMs: HEALTHY_AFTER_MS,
@@ -66,7 +66,7 @@ export class SupervisedProcess {
     this.#step({ kind: 'start' });
   }
 
-  /** Asks it to stop, insists after ten seconds, resolves when it has ended. */
+  /** Sends SIGTERM, then SIGKILL after ten seconds. Resolves when the process has exited. */
   stop(): Promise<void> {
     this.#isStopping = true;
     return new Promise((resolve) => {
@@ -75,7 +75,7 @@ export class SupervisedProcess {
     });
   }
 
-  /** At once, without its leave. */
+  /** Sends SIGKILL immediately. */
   kill(): void {
     this.#isStopping = true;
     this.#child?.kill('SIGKILL');
@@ -99,8 +99,8 @@ export class SupervisedProcess {
 
   #spawn(generation: number): void {
     const { name } = this.#node;
-    // A process group of its own: Ctrl-C in the terminal reaches the supervisor alone, which then stops all in order. A child whose
-    // supervisor is gone sees the channel close, and stops by itself.
+    // Use a separate process group, so that Ctrl-C reaches only the supervisor, which then stops the nodes gracefully.
+    // If the supervisor dies, the child sees the IPC channel close and stops by itself.
     const child = fork(this.#options.script, this.#node.arguments, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,

@@ -1,9 +1,9 @@
-/** Keeps one process per node running: restarts what dies, merges what they say, stops all of them. */
+/** Runs one process per node, restarts those that exit, and stops them all on request. */
 import { type ProcessOptions, type SupervisedNode, SupervisedProcess } from './supervised-process.ts';
 
 interface SupervisorOptions extends ProcessOptions {
   readonly nodes: readonly SupervisedNode[];
-  /** Every node has reported that it is ready, for the first time. */
+  /** Called once, when every node has reported that it is ready. */
   readonly ready: () => void;
 }
 
@@ -21,12 +21,12 @@ export class Supervisor {
     for (const supervised of this.#all) supervised.start();
   }
 
-  /** Asks all to stop, insists after ten seconds, resolves when all have ended. */
+  /** Stops all nodes gracefully, killing any that take over ten seconds. Resolves when all have exited. */
   async stop(): Promise<void> {
     await Promise.all(this.#all.map((supervised) => supervised.stop()));
   }
 
-  /** Ends all at once, without their leave. */
+  /** Kills all nodes immediately. */
   kill(): void {
     for (const supervised of this.#all) supervised.kill();
   }

@@ -1,9 +1,9 @@
 import { type NodeSettings, variableName } from '../config/settings.ts';
 
-/** What etcd has no flag for. */
+/** Settings for which etcd has no flag. */
 const KEYS: readonly (keyof NodeSettings)[] = ['auditLog', 'connectionsMax'];
 
-/** Settings for a node that is started as an etcd, by their own variables; still to be checked. */
+/** Reads those settings from their `QUORATE_*` variables, for `quorate etcd`. The values are not validated yet. */
 export function ownSettings(environment: Readonly<Record<string, string | undefined>>): Partial<NodeSettings> {
   const given = KEYS.map((key) => [key, environment[variableName(key)]] as const);
   return Object.fromEntries(given.filter(([, value]) => value !== undefined)) as Partial<NodeSettings>;

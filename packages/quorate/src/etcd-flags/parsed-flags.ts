@@ -2,37 +2,39 @@ import { hintFor } from '@quorate/patterns/base';
 import { SettingsError } from '../config/settings-error.ts';
 import { ETCD_FLAGS, ETCD_SWITCHES } from './table.ts';
 
-/** As Go reads them. */
+/** Boolean values, as Go parses them. */
 const ON = /^(1|t|true)$/i;
 const OFF = /^(0|f|false)$/i;
 const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
-/** What was given, by flag or by variable, with the name it came under. */
+/**
+ * The etcd flags given on the command line or in `ETCD_*` variables. Each value records its origin for error messages.
+ */
 export class Given {
   readonly #values: ReadonlyMap<string, { readonly value: string; readonly origin: string }>;
-  /** What is not looked at, and why that does no harm. */
+  /** One notice for each ignored flag, which explains why it is not needed. */
   readonly notes: readonly string[];
 
-  /** Throws `SettingsError` for what is no flag of etcd, lacks its value, or asks for what cannot be had. */
+  /** Throws `SettingsError` for an unknown flag, a missing value or an unsupported feature. */
   constructor(words: readonly string[], environment: Readonly<Record<string, string | undefined>>) {
     const values = new Map([...variables(environment), ...flags(words)]);
     const notes: string[] = [];
     for (const [name, { value, origin }] of values) {
-      // Tuning of one release, that the next one has no more.
+      // Experimental flags are tuning options that change from one etcd release to the next.
       if (name.startsWith('experimental-') && ETCD_FLAGS[name] === undefined) {
-        notes.push(`${origin} is not looked at: it is an experiment of etcd's`);
+        notes.push(`${origin} is ignored: it is an experimental etcd flag`);
         continue;
       }
       const { kind, why, unless } = ETCD_FLAGS[name]!;
       if (unless.includes(ETCD_SWITCHES.has(name) && OFF.test(value) ? 'false' : value)) continue;
-      if (kind === 'refused') throw new SettingsError(`${origin}=${value} cannot be had: ${why}`);
-      if (kind === 'left out') notes.push(`${origin} is not looked at: ${why}`);
+      if (kind === 'refused') throw new SettingsError(`${origin}=${value} is not supported: ${why}`);
+      if (kind === 'left out') notes.push(`${origin} is ignored: ${why}`);
     }
     this.#values = values;
     this.notes = notes;
   }
 
-  /** Undefined for what is absent or empty. */
+  /** Returns a flag's value, or undefined if it is absent or empty. */
   text(name: string): string | undefined {
     return this.#values.get(name)?.value || undefined;
   }
@@ -51,11 +53,11 @@ export class Given {
     return Number(value);
   }
 
-  /** As Go writes them: `5s`, `1m30s`, `0`. */
+  /** Parses a Go duration such as `5s`, `1m30s` or `0`. */
   durationMs(name: string): number | undefined {
     const value = this.text(name);
     if (value === undefined) return undefined;
-    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.objection(name, 'a time like 5s or 1m30s');
+    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.objection(name, 'a duration like 5s or 1m30s');
     const parts = [...value.matchAll(/([\d.]+)(h|ms|m|s)/g)];
     return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS_MS[unit!]!, 0);
   }
@@ -68,7 +70,7 @@ export class Given {
 
 type Entry = [name: string, given: { readonly value: string; readonly origin: string }];
 
-/** As Go reads them: `--name x`, `--name=x`, and both with one dash. */
+/** Parses flags as Go does: `--name x` or `--name=x`, with one dash or two. */
 function flags(words: readonly string[]): Entry[] {
   const entries: Entry[] = [];
   for (let at = 0; at < words.length; at++) {
@@ -77,7 +79,7 @@ function flags(words: readonly string[]): Entry[] {
     if (name === undefined) throw new SettingsError(`${JSON.stringify(word)} is not a flag: expected --name value`);
     if (ETCD_FLAGS[name] === undefined && !name.startsWith('experimental-'))
       throw new SettingsError(`etcd has no flag --${name}${hintFor(name, Object.keys(ETCD_FLAGS))}`);
-    // Of an experiment it is not known whether it takes a value.
+    // We cannot know whether an experimental flag takes a value, so assume not if another flag follows.
     const isBare = ETCD_FLAGS[name] === undefined && /^--?[a-z]/.test(words[at + 1] ?? '--end');
     let value = inline ?? (ETCD_SWITCHES.has(name) || isBare ? 'true' : undefined);
     if (value === undefined) {
@@ -90,7 +92,7 @@ function flags(words: readonly string[]): Entry[] {
   return entries;
 }
 
-/** `ETCD_DATA_DIR` for `--data-dir`. Others that begin so are for other programs. */
+/** Reads the variable of each flag, such as `ETCD_DATA_DIR` for `--data-dir`. Other `ETCD_*` variables are ignored. */
 function variables(environment: Readonly<Record<string, string | undefined>>): Entry[] {
   return Object.keys(ETCD_FLAGS).flatMap((name): Entry[] => {
     const origin = `ETCD_${name.toUpperCase().replaceAll('-', '_')}`;

@@ -1,6 +1,6 @@
-/** The flags of etcd 3.4 to 3.6, and what becomes of each. What it says here is said to whoever gives them. */
+/** How `quorate etcd` handles each flag of etcd 3.4 to 3.6. The explanations are shown to the user. */
 
-/** `unless`: values with which the flag asks for nothing. */
+/** How one flag is handled. `unless` lists values that request nothing, and are accepted silently. */
 interface Fate {
   readonly kind: 'taken' | 'left out' | 'refused';
   readonly why: string;
@@ -8,37 +8,37 @@ interface Fate {
 }
 
 const taken: Fate = { kind: 'taken', why: '', unless: [] };
-/** Without it, all is as safe and as whole as with it. */
+/** A flag that can be ignored without affecting safety or data. */
 const leftOut = (why: string, ...unless: string[]): Fate => ({ kind: 'left out', why, unless });
-/** Somebody relies on it. */
+/** A flag that must be rejected, because the deployment may rely on a feature that Quorate lacks. */
 const refused = (why: string, ...unless: string[]): Fate => ({ kind: 'refused', why, unless });
 
-const DISCOVERY = refused('members are named by --initial-cluster', '');
-const PROXY = refused('there is no proxy: clients take the addresses of several members', 'off', '');
-/** Files of settings name them with their defaults; they ask for nothing without the flag that they belong to. */
-const OF_DISCOVERY = leftOut('there is no discovery');
-const OF_PROXY = leftOut('there is no proxy');
-const WARNINGS = leftOut('what is slow shows in the metrics');
-const LOG_FILES = leftOut('the log goes to standard output: rotate it from there', 'false');
-const SOCKETS = leftOut('sockets have the options of Node.js', 'false');
-const TRACING = leftOut('there are no traces', 'false');
+const DISCOVERY = refused('list the members in --initial-cluster instead', '');
+const PROXY = refused('there is no proxy mode; give clients the addresses of several members', 'off', '');
+/** Configuration files often list these flags with their defaults. They have no effect without their main flag. */
+const OF_DISCOVERY = leftOut('discovery is not supported');
+const OF_PROXY = leftOut('there is no proxy mode');
+const WARNINGS = leftOut('slow requests are reported in the metrics');
+const LOG_FILES = leftOut('logs go to standard output; rotate them externally', 'false');
+const SOCKETS = leftOut('sockets use the default options of Node.js', 'false');
+const TRACING = leftOut('distributed tracing is not supported', 'false');
 const CHECKS = leftOut('files have checksums, and "etcdctl endpoint hashkv" compares members');
-const COMPACTION = leftOut('compaction goes on in slices by itself');
-const ONE_CERTIFICATE = refused('a member shows one certificate, for servers and clients', '');
-const KEPT = leftOut('files are kept for as long as they are needed');
-const OWN_CERTIFICATES = refused('make certificates with "quorate certs", and name their files', 'false');
-const REVOKED = refused('revoked certificates are not looked up: take an authority of its own for this cluster', '');
-const KEEPALIVE = leftOut('connections are probed all the same');
-const BATCHES = leftOut('writes are gathered by themselves');
+const COMPACTION = leftOut('compaction is batched automatically');
+const ONE_CERTIFICATE = refused('a member uses one certificate as both server and client', '');
+const KEPT = leftOut('storage files are managed automatically');
+const OWN_CERTIFICATES = refused('create certificates with "quorate certs", and pass their files', 'false');
+const REVOKED = refused('revocation lists are not checked; use a dedicated CA for this cluster', '');
+const KEEPALIVE = leftOut('connections are always monitored with keep-alive probes');
+const BATCHES = leftOut('writes are batched automatically');
 
 export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   name: taken,
   'data-dir': taken,
-  'wal-dir': leftOut('the log is in the data directory, too', ''),
+  'wal-dir': leftOut('the write-ahead log is stored in the data directory', ''),
   'snapshot-count': taken,
   'heartbeat-interval': taken,
   'election-timeout': taken,
-  'initial-election-tick-advance': leftOut('a member that starts is not in a hurry'),
+  'initial-election-tick-advance': leftOut('a starting member always waits for a full election timeout'),
   'listen-peer-urls': taken,
   'listen-client-urls': taken,
   'max-snapshots': KEPT,
@@ -63,12 +63,12 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'discovery-proxy': OF_DISCOVERY,
   'discovery-srv': DISCOVERY,
   'discovery-srv-name': OF_DISCOVERY,
-  'strict-reconfig-check': leftOut('changes that could cost the majority are always refused', 'true'),
-  'pre-vote': leftOut('members always ask before they stand for election', 'true'),
+  'strict-reconfig-check': leftOut('changes that could lose quorum are always rejected', 'true'),
+  'pre-vote': leftOut('pre-vote is always enabled', 'true'),
   'auto-compaction-retention': taken,
   'auto-compaction-mode': taken,
-  'enable-v2': refused('the API of etcd 2 is not served: leave the flag out if nobody uses it', 'false'),
-  'experimental-enable-v2v3': refused('the API of etcd 2 is not served', ''),
+  'enable-v2': refused('the etcd v2 API is not served; remove the flag if no client uses it', 'false'),
+  'experimental-enable-v2v3': refused('the etcd v2 API is not served', ''),
   proxy: PROXY,
   'proxy-failure-wait': OF_PROXY,
   'proxy-refresh-interval': OF_PROXY,
@@ -79,7 +79,10 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'key-file': taken,
   'client-cert-auth': taken,
   'client-crl-file': REVOKED,
-  'client-cert-allowed-hostname': refused('the common name of a certificate is a user: give that one roles', ''),
+  'client-cert-allowed-hostname': refused(
+    "a certificate's common name is treated as a user; grant roles to that user instead",
+    '',
+  ),
   'trusted-ca-file': taken,
   'auto-tls': OWN_CERTIFICATES,
   'peer-cert-file': taken,
@@ -90,25 +93,25 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'peer-cert-allowed-cn': taken,
   'peer-cert-allowed-hostname': taken,
   'peer-crl-file': REVOKED,
-  'cipher-suites': refused('the ciphers are those of Node.js (node --tls-cipher-list=…)', ''),
-  'host-whitelist': leftOut('pages of other sites are refused; --cors names exceptions', '*', ''),
-  'auth-token': refused('tokens are signed by the members themselves: only "simple" has a meaning', 'simple', ''),
-  'auth-token-ttl': leftOut('tokens last for five minutes', '300'),
-  'bcrypt-cost': leftOut('it is 10', '10'),
+  'cipher-suites': refused('cipher suites are configured in Node.js (node --tls-cipher-list=…)', ''),
+  'host-whitelist': leftOut('requests from other sites are rejected; list exceptions in --cors', '*', ''),
+  'auth-token': refused('members sign tokens themselves, so only "simple" is accepted', 'simple', ''),
+  'auth-token-ttl': leftOut('tokens are valid for five minutes', '300'),
+  'bcrypt-cost': leftOut('the cost is always 10', '10'),
   logger: taken,
   'log-level': taken,
-  'log-outputs': leftOut('the log goes to standard output: lead it from there', 'default', 'stdout', 'stderr'),
-  'log-package-levels': leftOut('--log-level is for all'),
+  'log-outputs': leftOut('logs go to standard output; redirect them from there', 'default', 'stdout', 'stderr'),
+  'log-package-levels': leftOut('--log-level applies to all components'),
   debug: taken,
-  'enable-pprof': leftOut('profiles come from Node.js (node --cpu-prof)', 'false'),
-  metrics: leftOut('there is one set of them'),
+  'enable-pprof': leftOut('use the profiler of Node.js (node --cpu-prof)', 'false'),
+  metrics: leftOut('there is only one set of metrics'),
   'listen-metrics-urls': taken,
-  'enable-grpc-gateway': leftOut('it is always there', 'true'),
-  'force-new-cluster': refused('"quorate recover" begins a new cluster with what one member has', 'false'),
-  'unsafe-no-fsync': leftOut('every write is on the disk before it is confirmed', 'false'),
-  'config-file': refused('give its settings as flags, or as ETCD_… variables', ''),
+  'enable-grpc-gateway': leftOut('the gateway is always enabled', 'true'),
+  'force-new-cluster': refused('use "quorate recover" to create a new cluster from one member', 'false'),
+  'unsafe-no-fsync': leftOut('every write is synced to disk before it is acknowledged', 'false'),
+  'config-file': refused('pass its settings as flags or ETCD_* variables', ''),
   'experimental-watch-progress-notify-interval': taken,
-  // From 3.5 on.
+  // Added in etcd 3.5 and later.
   'watch-progress-notify-interval': taken,
   'listen-client-http-urls': taken,
   'tls-min-version': taken,
@@ -117,17 +120,17 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'client-key-file': ONE_CERTIFICATE,
   'peer-client-cert-file': ONE_CERTIFICATE,
   'peer-client-key-file': ONE_CERTIFICATE,
-  'self-signed-cert-validity': leftOut('certificates come from files'),
+  'self-signed-cert-validity': leftOut('certificates are read from files'),
   'log-format': taken,
   'enable-log-rotation': LOG_FILES,
   'log-rotation-config-json': LOG_FILES,
-  'max-concurrent-streams': leftOut('a connection has at most 10,000'),
+  'max-concurrent-streams': leftOut('the limit is always 10,000 streams per connection'),
   'socket-reuse-address': SOCKETS,
   'socket-reuse-port': SOCKETS,
   'raft-read-timeout': KEEPALIVE,
   'raft-write-timeout': KEEPALIVE,
-  'v2-deprecation': leftOut('there are no data of etcd 2'),
-  'feature-gates': leftOut('they are experiments of etcd’s', ''),
+  'v2-deprecation': leftOut('there is no etcd v2 data'),
+  'feature-gates': leftOut('feature gates are specific to etcd', ''),
   'warning-apply-duration': WARNINGS,
   'warning-unary-request-duration': WARNINGS,
   'corrupt-check-time': CHECKS,
@@ -136,8 +139,8 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'compaction-sleep-interval': COMPACTION,
   'snapshot-catchup-entries': KEPT,
   'bootstrap-defrag-threshold-megabytes': KEPT,
-  'downgrade-check-time': leftOut('members agree on their formats by themselves'),
-  'max-learners': leftOut('several may learn at once'),
+  'downgrade-check-time': leftOut('members negotiate their formats automatically'),
+  'max-learners': leftOut('several learners are always allowed'),
   'memory-mlock': leftOut('memory is not locked', 'false'),
   'enable-distributed-tracing': TRACING,
   'distributed-tracing-address': TRACING,
@@ -148,7 +151,7 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'discovery-endpoints': DISCOVERY,
 };
 
-/** Those that need no value. */
+/** Boolean flags, which need no value. */
 export const ETCD_SWITCHES: ReadonlySet<string> = new Set([
   'initial-election-tick-advance',
   'strict-reconfig-check',

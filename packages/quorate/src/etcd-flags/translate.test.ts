@@ -106,19 +106,19 @@ describe('etcd’s flags', () => {
   });
 
   test.each([
-    ['--tls-max-version TLS1.2', /cannot be had/],
-    ['--watch-progress-notify-interval 5', /expected a time/],
+    ['--tls-max-version TLS1.2', /is not supported/],
+    ['--watch-progress-notify-interval 5', /expected a duration/],
     ['--nmae a', /no flag --nmae.*name/],
     ['--name', /--name needs a value/],
     ['start', /"start" is not a flag/],
-    ['--discovery https://d', /--discovery=https:\/\/d cannot be had/],
-    ['--enable-v2', /--enable-v2=true cannot be had/],
+    ['--discovery https://d', /--discovery=https:\/\/d is not supported/],
+    ['--enable-v2', /--enable-v2=true is not supported/],
     ['--listen-client-urls 10.0.0.1:2379', /--listen-client-urls: expected URLs/],
     ['--listen-client-urls https://10.0.0.1:2379', /--cert-file/],
     ['--listen-metrics-urls https://10.0.0.1:2381', /--cert-file/],
     ['--max-request-bytes 33554432', /--max-request-bytes: expected at most/],
     ['--election-timeout soon', /--election-timeout: expected a whole number/],
-    ['--initial-cluster a=http://10.0.0.1:2380', /--initial-cluster: expected default among them/],
+    ['--initial-cluster a=http://10.0.0.1:2380', /--initial-cluster: expected an entry for this node, default/],
   ])('%s is refused with the reason', (line, reason) => {
     expect(() => of(line)).toThrow(reason);
   });

@@ -1,4 +1,4 @@
-/** What etcd's flags mean for a node of ours. */
+/** The node settings and listeners that correspond to a set of etcd flags. */
 import { formatAddress, isLoopback } from '@quorate/cluster/client';
 import type { TlsOptions } from '@quorate/env/node';
 import type { Faces } from '../config/listeners.ts';
@@ -14,9 +14,9 @@ export interface Translated {
 
 const PEERS: ListenUrl = { host: '127.0.0.1', port: 2380, isSecure: false };
 const CLIENTS: ListenUrl = { ...PEERS, port: 2379 };
-/** As etcd's own defaults: more cannot be had. */
+/** Fixed limits, equal to etcd's defaults. They cannot be raised. */
 const BOUNDS = { 'max-txn-ops': 128, 'max-request-bytes': 1.5 * 1024 * 1024 } as const;
-/** As etcd's. */
+/** The minimum progress notification interval, as in etcd. */
 const PROGRESS_MIN_MS = 100;
 const LOG_LEVELS: Readonly<Record<string, StartNodeSettings['logLevel']>> = {
   debug: 'debug',
@@ -28,7 +28,7 @@ const LOG_LEVELS: Readonly<Record<string, StartNodeSettings['logLevel']>> = {
   fatal: 'error',
 };
 
-/** Throws `SettingsError` naming the flag that has no meaning. */
+/** Translates etcd flags. Throws a `SettingsError` that names any invalid flag. */
 export function translate(given: Given): Translated {
   for (const [name, most] of Object.entries(BOUNDS)) {
     if ((given.number(name) ?? 0) > most) throw given.objection(name, `at most ${most}`);
@@ -36,7 +36,8 @@ export function translate(given: Given): Translated {
   const name = given.text('name') ?? 'default';
   const peers = urlsOf(given, 'listen-peer-urls') ?? [PEERS];
   const [peer] = peers as [ListenUrl];
-  if (peers.length > 1) throw given.objection('listen-peer-urls', 'one URL: members are reached at one address');
+  if (peers.length > 1)
+    throw given.objection('listen-peer-urls', 'one URL, because a member has a single peer address');
   const logLevel = given.isOn('debug') ? 'debug' : LOG_LEVELS[given.text('log-level') ?? 'info'];
   if (logLevel === undefined) throw given.objection('log-level', `one of ${Object.keys(LOG_LEVELS).join(', ')}`);
   const numbers = {
@@ -75,14 +76,17 @@ function minVersionOf(given: Given): '1.2' | '1.3' {
   return version === 'TLS1.2' ? '1.2' : '1.3';
 }
 
-/** Kubernetes sets it: its watches of what seldom changes would otherwise fall behind the compactions. 0 is the default. */
+/**
+ * Kubernetes sets this flag, so that watches on rarely changing keys do not fall behind compaction. 0 means the
+ * default.
+ */
 function progressIntervalMsOf(given: Given): number | undefined {
   const name = 'watch-progress-notify-interval';
   const intervalMs = given.durationMs(name) ?? given.durationMs(`experimental-${name}`);
   return intervalMs ? Math.max(intervalMs, PROGRESS_MIN_MS) : undefined;
 }
 
-/** 0 is the default, less is no bound. */
+/** As in etcd, 0 means the default quota and a negative value means no limit. */
 function quotaOf(given: Given): number | undefined {
   const quota = given.number('quota-backend-bytes') ?? 0;
   return quota === 0 ? undefined : quota < 0 ? Number.MAX_SAFE_INTEGER : quota;
@@ -101,7 +105,7 @@ function clusterOf(given: Given, name: string, peer: ListenUrl): Partial<StartNo
     return member;
   });
   if (listed.length > 0 && !listedNames.includes(name))
-    throw given.objection('initial-cluster', `${name} among them, which is this node's name`);
+    throw given.objection('initial-cluster', `an entry for this node, ${name}`);
   const state = given.text('initial-cluster-state') ?? 'new';
   if (state !== 'new' && state !== 'existing') throw given.objection('initial-cluster-state', 'new or existing');
   const others = [...members].filter(([member]) => member !== name).map(([, address]) => address);
@@ -109,7 +113,7 @@ function clusterOf(given: Given, name: string, peer: ListenUrl): Partial<StartNo
   return { initialCluster: Object.fromEntries(members) };
 }
 
-/** Whoever writes http:// means it. */
+/** An explicit http:// URL is taken as consent to unencrypted traffic. */
 function peerTlsOf(given: Given, { host, isSecure }: ListenUrl): Partial<StartNodeSettings> {
   if (!isSecure) return { insecure: !isLoopback(host) };
   const tls = {
@@ -118,7 +122,7 @@ function peerTlsOf(given: Given, { host, isSecure }: ListenUrl): Partial<StartNo
     tlsCa: given.text('peer-trusted-ca-file'),
   };
   if (tls.tlsCert === undefined || tls.tlsKey === undefined)
-    throw new SettingsError('--listen-peer-urls says https: give --peer-cert-file and --peer-key-file as well');
+    throw new SettingsError('--listen-peer-urls uses https: also pass --peer-cert-file and --peer-key-file');
   const names = ['peer-cert-allowed-cn', 'peer-cert-allowed-hostname'].flatMap(
     (name) => given.text(name)?.split(',') ?? [],
   );
@@ -126,7 +130,7 @@ function peerTlsOf(given: Given, { host, isSecure }: ListenUrl): Partial<StartNo
   return { ...tls, tlsNames: names, tlsAnyClient: anyClient, tlsMinVersion: minVersionOf(given) };
 }
 
-/** etcd keeps all of it unless it is told otherwise, and takes a bare number for hours. */
+/** etcd keeps all history by default, and reads a bare number as hours. */
 function historyOf(given: Given): Partial<StartNodeSettings> {
   const mode = given.text('auto-compaction-mode') ?? 'periodic';
   if (mode !== 'periodic' && mode !== 'revision') throw given.objection('auto-compaction-mode', 'periodic or revision');
@@ -152,8 +156,8 @@ function facesOf(given: Given): Faces {
 function clientTlsOf(given: Given): TlsOptions {
   const [cert, key, ca] = ['cert-file', 'key-file', 'trusted-ca-file'].map((name) => given.text(name));
   if (cert === undefined || key === undefined)
-    throw new SettingsError('a URL for clients or metrics says https: give --cert-file and --key-file as well');
+    throw new SettingsError('a client or metrics URL uses https: also pass --cert-file and --key-file');
   if (ca === undefined && given.isOn('client-cert-auth'))
-    throw new SettingsError('--client-cert-auth needs --trusted-ca-file, with the authority of those certificates');
+    throw new SettingsError('--client-cert-auth needs --trusted-ca-file, with the CA of the client certificates');
   return { cert, key, ca, anyClient: ca === undefined, ...(minVersionOf(given) === '1.3' && { minVersion: '1.3' }) };
 }

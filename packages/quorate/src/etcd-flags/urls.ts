@@ -7,7 +7,9 @@ export interface ListenUrl {
   readonly isSecure: boolean;
 }
 
-/** `http://10.0.0.1:2379,https://…`, as etcd has them everywhere. Throws `SettingsError`. */
+/**
+ * Parses a flag with comma-separated URLs, such as `http://10.0.0.1:2379`. Throws `SettingsError` if one is invalid.
+ */
 export function urlsOf(given: Given, name: string): readonly ListenUrl[] | undefined {
   const text = given.text(name);
   return text?.split(',').map((each) => urlOf(given, name, each.trim()));
@@ -19,7 +21,10 @@ export function urlOf(given: Given, name: string, text: string): ListenUrl {
   return { host: ownName(host!), port: Number(port), isSecure: scheme.toLowerCase() === 'https' };
 }
 
-/** etcd takes `localhost` for 127.0.0.1, and no host for all addresses; some systems begin with ::1. */
+/**
+ * Normalises a host as etcd does. An empty host means all addresses, and `localhost` means 127.0.0.1, although some
+ * systems resolve it to ::1 first.
+ */
 function ownName(host: string): string {
   if (host === '') return '0.0.0.0';
   return host.toLowerCase() === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');

@@ -1,24 +1,25 @@
-/** Where an audit goes: a file, to which is only ever added, or standard output. */
+/** Writes the audit log to an append-only file or to standard output. */
 import { appendFile } from 'node:fs/promises';
 import type { Audit, AuditEntry } from '@quorate/cluster/core';
 import type { Log } from '@quorate/env';
 import { SettingsError } from '../config/settings-error.ts';
 
-/** What may wait for a slow disk. Entries beyond are lost, and counted. */
+/** Buffer limit for a slow disk. Further entries are dropped and counted. */
 const WAITING_MAX_BYTES = 16 * 1024 * 1024;
-/** For its owner alone: keys can be telling. */
+/** Readable only by the owner, because key names can be sensitive. */
 const MODE = 0o600;
 
 interface AuditFileOptions {
   readonly log: Log;
-  /** Milliseconds since 1970. */
+  /** Returns the time in milliseconds since the Unix epoch. */
   readonly now?: () => number;
 }
 
 /**
- * One line of JSON for each entry. All entries of one moment are one write. A file that was moved away or removed is begun anew: it can be rotated at any time.
+ * An audit log with one line of JSON per entry. Entries from the same event loop iteration are written together. The
+ * file is recreated if it is moved or deleted, so it can be rotated at any time.
  *
- * A disk that is full does not stop the node: what is lost is counted, and the next line that can be written says how much it was.
+ * A full disk does not stop the node. Dropped entries are counted, and the next successful write records their number.
  */
 export class AuditFile implements AsyncDisposable {
   readonly #path: string;
@@ -36,7 +37,7 @@ export class AuditFile implements AsyncDisposable {
     this.#now = now;
   }
 
-  /** `-`: standard output. Rejects with `SettingsError` when the file cannot be written. */
+  /** Opens the log. The path `-` means standard output. Rejects with `SettingsError` if the file is not writable. */
   static async open(path: string, options: AuditFileOptions): Promise<AuditFile> {
     const file = new AuditFile(path, options);
     if (path === '-') return file;
@@ -62,7 +63,7 @@ export class AuditFile implements AsyncDisposable {
   };
 
   async #writeAll(): Promise<void> {
-    // What comes in this turn goes with it.
+    // Wait for the other entries of this event loop iteration, to write them together.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#lines.length > 0) {
       const lines = this.#lines;
@@ -75,7 +76,7 @@ export class AuditFile implements AsyncDisposable {
   async #write(lines: readonly string[]): Promise<void> {
     const lost = this.#lost;
     const time = new Date(this.#now()).toISOString();
-    // What could be written of the last attempt may be half a line.
+    // A failed write may have left a partial line, so start a new one.
     const first = lost === 0 ? '' : `${this.#isFailing ? '\n' : ''}${JSON.stringify({ time, lost })}\n`;
     try {
       await this.#append(first + lines.join(''));
@@ -89,7 +90,7 @@ export class AuditFile implements AsyncDisposable {
     }
   }
 
-  /** Opened each time: so it is the file that has the name now. */
+  /** Reopens the file for every write, so that rotation takes effect immediately. */
   async #append(text: string): Promise<void> {
     if (this.#path !== '-') return appendFile(this.#path, text, { mode: MODE });
     await new Promise<void>((resolve, reject) => {
@@ -97,7 +98,7 @@ export class AuditFile implements AsyncDisposable {
     });
   }
 
-  /** Resolves when everything has been written, or could not be. */
+  /** Resolves when all pending entries have been written or dropped. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#writing;
   }

@@ -8,12 +8,17 @@ interface Site {
 
 let load: (() => Promise<Site>) | undefined;
 
-/** Says where the pages are. An import here would bring all that they are made of into every program that is bundled with a node, and break it into several files. */
+/**
+ * Registers the loader of the dashboard's files. Importing it here would pull its dependencies into every bundle that
+ * contains a node, and split that bundle into several files.
+ */
 export function pagesFrom(site: () => Promise<Site>): void {
   load = site;
 }
 
-/** What a node's pages are made of. It is read when somebody opens one: a node does without. */
+/**
+ * Returns the gateway options for the dashboard. Its files are read on first request, so a node can run without them.
+ */
 export function livePages(env: NodeEnv, data: NonNullable<LiveOptions['data']>): LiveOptions {
   return {
     env,
@@ -23,8 +28,8 @@ export function livePages(env: NodeEnv, data: NonNullable<LiveOptions['data']>):
         if (load === undefined) throw new Error('this program was bundled');
         return (await (await load()).siteFiles()).get(name);
       } catch (cause) {
-        const advice = 'where it was bundled, leave the package out of the bundle, or open the page of another node';
-        throw new Error(`its files are not beside this program: ${advice}`, { cause });
+        const advice = 'if the program is bundled, mark quorate as external, or open the dashboard of another node';
+        throw new Error(`the dashboard's files were not found: ${advice}`, { cause });
       }
     },
     copyToFile: withFooter,

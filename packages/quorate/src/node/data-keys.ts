@@ -1,4 +1,4 @@
-/** The keys with which processes that share data encrypt what they tell each other. */
+/** Loads the secret keys that encrypt traffic between processes that share data. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Log } from '@quorate/env';
@@ -6,24 +6,24 @@ import { SharedKeys } from '@quorate/env/node';
 import type { NodeSettings } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 
-/** Beside the certificates, where `quorate certs` puts it. */
+/** The name under which `quorate certs` stores the data key next to the certificates. */
 export const DATA_KEY_FILE = 'data.key';
 
 export interface GivenKeys {
-  /** One, or several, of which the first encrypts and all are accepted. */
+  /** One or more keys. The first encrypts, and all are accepted. */
   readonly keys: string | readonly string[] | undefined;
   readonly file: string | undefined;
 }
 
-/** Undefined where none are given. Rejects with `SharedKeyError` for what is no key. */
+/** Resolves with undefined if no key is configured. Rejects with `SharedKeyError` if a key is malformed. */
 export async function openKeys({ keys, file }: GivenKeys, log: Log): Promise<SharedKeys | undefined> {
   const given = typeof keys === 'string' ? [keys] : (keys ?? []);
   if (given.length > 0 && file !== undefined)
-    throw new SettingsError('keys are given, and a file of keys too: leave out one of the two');
+    throw new SettingsError('both data keys and a key file are set: remove one of them');
   return given.length === 0 && file === undefined ? undefined : SharedKeys.open({ keys: given, file, log });
 }
 
-/** Of a node. Those with certificates may have their key beside them. */
+/** Returns a node's key settings. A node with a `tls` directory defaults to the key file in it. */
 export function givenKeys({ dataKey: keys, dataKeyFile, tls }: NodeSettings): GivenKeys {
   const beside = tls === undefined ? undefined : join(tls, DATA_KEY_FILE);
   const isBeside = keys.length === 0 && beside !== undefined && existsSync(beside);

@@ -10,27 +10,44 @@ import type {
 } from '@quorate/cluster/store';
 import type { Json } from '@quorate/patterns/crdt';
 
-/** What processes share that needs no leader. */
+/** The shared data API of a node: replicated stores, presence and pub/sub. It works without a leader. */
 export interface Sharing {
-  /** Data that all processes have, or, with `replicas`, some of them for each key. Each may read and change all of it. */
+  /**
+   * Opens a replicated store. Every process can read and write every key. By default each process holds all the data;
+   * with `replicas`, each key is stored on that many processes.
+   *
+   * @example
+   * const visits = node.store('visits', { type: 'counter' });
+   * await visits.add('/home');
+   */
   store<K extends keyof StoreTypes = 'register', T = Json>(
     name: string,
     options?: StoreOptions & { readonly type?: K | undefined },
   ): StoreTypes<T>[K];
-  /** For calls of stores that are to see what those before them have written and read, in whichever process: a new one, or one that goes on from its `token`. */
+  /**
+   * Creates a session, or resumes one from its `token`. Store calls in a session see what its earlier calls wrote and
+   * read, even in another process.
+   */
   session(token?: string | null): Session;
-  /** Who is in a room, in whichever process. */
+  /** Tracks who is present in a room, across all processes. */
   presence<T = Json>(room: string): Presence<T>;
-  /** Messages to all processes that listen. */
+  /** Opens a pub/sub channel, whose messages go to all subscribed processes. */
   channel<T = Json>(name: string): Channel<T>;
   /**
-   * Resolves when so many processes are there, this one included, it has all that they had, and they get what is written here: for whoever starts several at once. Rejects with `timed-out` after `timeoutMs`
-   * (default 30,000), saying who is there.
+   * Waits until `members` processes are connected, including this one. By then this process has their data, and they
+   * receive its writes. Use it when several processes start together.
+   *
+   * Rejects with the code `timed-out` after `timeoutMs` (default: 30,000). The message lists the processes found.
    */
   ready(options: ReadyOptions): Promise<void>;
-  /** Numbers to watch, as this process has them: who is there, what was sent, compared, and found to differ. */
+  /** Returns this process's membership and replication statistics. */
   figures(): DataFigures;
-  /** Gives what this process keeps of stores with `replicas` to others, which go on reading and writing, and waits until they have all of the other stores. Before `stop`, when it is not to come back. Rejects when for 15 seconds nobody takes it, as in a cut. */
+  /**
+   * Moves this process's partitions to other processes, and waits until they also have its fully replicated data. Reads
+   * and writes continue meanwhile. Call it before `stop()` if the process will not return.
+   *
+   * Rejects if no process accepts data for 15 seconds, as during a network partition.
+   */
   drain(): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** The pages of the lab, as this machine serves them: by `quorate lab`, and by every node beside its status. */
+/** Loads the static files of the lab and the dashboard, which `quorate lab` and every node's HTTP port serve. */
 import { readdir, readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import type { SiteFile } from '@quorate/gateways/http';
@@ -14,7 +14,7 @@ const TYPES: Readonly<Record<string, string>> = {
 
 let site: Promise<ReadonlyMap<string, SiteFile>> | undefined;
 
-/** All of it, read once: it is smaller than a photograph. Rejects when it was not built. */
+/** Reads all the files once and caches them, as they are small. Rejects if they have not been built. */
 export function siteFiles(): Promise<ReadonlyMap<string, SiteFile>> {
   site ??= readSite().catch((error: unknown) => {
     site = undefined;
@@ -28,7 +28,7 @@ async function readSite(): Promise<ReadonlyMap<string, SiteFile>> {
     const names = await readdir(SITE);
     return new Map(await Promise.all(names.map(async (name) => [name, await readOne(name)] as const)));
   } catch (cause) {
-    throw new Error('the page of the lab was not built: run npm run build', { cause });
+    throw new Error('the lab has not been built: run npm run build', { cause });
   }
 }
 
@@ -39,7 +39,7 @@ async function readOne(name: string): Promise<SiteFile> {
       'content-type': TYPES[extname(name)] ?? 'application/octet-stream',
       'content-security-policy': SITE_POLICY,
       'x-content-type-options': 'nosniff',
-      // A page of somebody else could lay itself over this one, and have its buttons pressed.
+      // Prevent clickjacking: another site could embed this page and trick the user into pressing its buttons.
       'x-frame-options': 'DENY',
       'cache-control': 'no-cache',
       'referrer-policy': 'no-referrer',

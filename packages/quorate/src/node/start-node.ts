@@ -1,4 +1,4 @@
-/** One node in this process: the core over the real outside world, with its faces. */
+/** Starts a cluster node in this process: the Raft core on the real network and disk, and its protocol gateways. */
 
 import { type Client, type CoreStatus, findAddress, formatAddress } from '@quorate/cluster/client';
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
@@ -26,14 +26,20 @@ import { type NodeSharing, startSharing } from './start-shared-data.ts';
 
 export { pagesFrom } from './dashboard.ts';
 
-/** Settings as an application gives them: what is left out has its default; a port of `false` leaves that face out. */
+/**
+ * The options of `startNode()` for a cluster member. `name`, `dataDir` and either `initialCluster` or `join` are
+ * required. See {@link NodeSettings} for the other options and their defaults.
+ */
 export type StartNodeSettings = Partial<Omit<NodeSettings, 'httpPort' | 'etcdPort'>> &
   Pick<NodeSettings, 'name' | 'dataDir'> & {
-    /** HTTP: health, readiness, status, metrics. Default: none. */
+    /** HTTP port for health checks, status, metrics and the dashboard. Default: `false`, which disables it. */
     readonly httpPort?: number | false;
-    /** etcd v3. Default: none. */
+    /** Port of the etcd v3 API. Default: `false`, which disables it. */
     readonly etcdPort?: number | false;
-    /** Ends the wait for a cluster to join, which has no other end. Founders wait for nobody here: see `client`. */
+    /**
+     * Aborts the wait to join a cluster, which has no timeout. An initial member starts without waiting; its `client()`
+     * waits for a quorum instead.
+     */
     readonly signal?: AbortSignal | undefined;
   };
 
@@ -43,35 +49,59 @@ interface Addresses {
   redis: string | undefined;
 }
 
+/**
+ * A cluster member running in this process, as returned by `startNode()`. Its shared data methods need `dataPort`.
+ *
+ * @example
+ * const node = await startNode({ name: 'a', dataDir: './data', initialCluster: { a: '127.0.0.1:7410' } });
+ * const client = await node.client();
+ * await client.put('greeting', 'hello');
+ * await client.close();
+ * await node.stop();
+ */
 export interface RunningNode extends AsyncDisposable, Sharing {
+  /** The name of this member. */
   readonly name: string;
   /**
-   * A client of the cluster, by way of this node first. Resolves when there is a majority, however long that takes, unless `signal` ends the wait. The
-   * caller closes it; it ends with the node.
+   * Creates a client of the cluster that prefers this node. Waits without a timeout until there is a quorum, unless
+   * `signal` aborts.
+   *
+   * The caller should close the client. It also stops working when the node stops.
    */
   client(options?: {
+    /** Aborts the wait for a quorum. */
     readonly signal?: AbortSignal | undefined;
-    /** For a cluster with users. Default: what `QUORATE_USER` says, with the password in `QUORATE_PASSWORD` or in the file that `QUORATE_PASSWORD_FILE` names. */
+    /**
+     * User name, if authentication is enabled. Default: `QUORATE_USER`, with the password from `QUORATE_PASSWORD` or
+     * the file named by `QUORATE_PASSWORD_FILE`.
+     */
     readonly user?: string | undefined;
+    /** The password of `user`. */
     readonly password?: string | undefined;
   }): Promise<Client>;
+  /** The current state of this node, including its Raft role, revision and alarms. */
   readonly status: CoreStatus;
-  /** Where its faces listen. */
+  /** The `host:port` of the HTTP, etcd and Redis listeners. Each is undefined if it is disabled. */
   readonly addresses: Readonly<Addresses>;
-  /** Resolves with the reason when the disk failed: what is not known to be on disk never will be, and the process should end. */
+  /**
+   * Resolves with the error if the disk fails. The node can no longer make writes durable, so the process should exit.
+   */
   readonly fatal: Promise<Error>;
-  /** Resolves when this node was removed from its cluster: it serves nothing any more, and its data is of no further use. */
+  /** Resolves if this node is removed from its cluster. It then serves no requests, and its data can be deleted. */
   readonly removed: Promise<void>;
-  /** Hands the leadership over, finishes what is under way, closes. Idempotent. */
+  /** Shuts down gracefully: transfers leadership, finishes requests in flight and closes all ports. Idempotent. */
   stop(): Promise<void>;
 }
 
-/** Rejects, naming what is wrong, when a setting cannot be used, a port is taken, or the data belongs to another node or process. */
+/**
+ * Starts a cluster member. Rejects if a setting is invalid, a port is in use, or the data directory belongs to another
+ * node or process.
+ */
 export function startNode(given: StartNodeSettings): Promise<RunningNode> {
   return startWith(given, undefined);
 }
 
-/** `faces`: in place of what `host`, `httpPort` and `etcdPort` say. */
+/** Like `startNode`, but explicit listeners can replace those given by `host`, `httpPort` and `etcdPort`. */
 export async function startWith(given: StartNodeSettings, faces: Faces | undefined): Promise<RunningNode> {
   const { signal, ...others } = given ?? {};
   const asked = { ...others, httpPort: portOf(given?.httpPort), etcdPort: portOf(given?.etcdPort) };
@@ -88,7 +118,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
   const found = reachableHost(settings);
   if (settings.advertise === undefined) warnOfNoAddress(env.log, host, found, [...join, ...settings.dataSeeds]);
   const history = historyLimits(settings.autoCompactionMode, settings.autoCompactionRetention);
-  // Founders are found where the initial cluster says.
+  // An initial member is reached at its address in `initialCluster`, so only a joining node needs to advertise one.
   const advertise = settings.advertise ?? (join.length > 0 ? formatAddress({ host: found, port }) : undefined);
   const isSecure = credentials !== undefined;
   const placeOf = (port: number | undefined) => (port === undefined ? undefined : { host, port, isSecure });
@@ -142,7 +172,7 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     });
     const hasOthers = hasOtherVoters(node.core);
     const addresses: Addresses = { http: undefined, etcd: undefined, redis: undefined };
-    // What others are told to call this node is a name of it, also where it listens for this machine alone.
+    // Accept the advertised host as this node's own name, even if the node listens only on loopback.
     const sites = [...allowedSites, formatAddress({ host: found, port })].filter(isSite);
     const { connectionsMax, etcdVersion } = settings;
     const face = {
@@ -152,7 +182,8 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     const ownOf = (isSecure: boolean) => (isSecure ? (facesTls ?? credentials) : undefined);
     if (httpPlace !== undefined) {
       const own = ownOf(httpPlace.isSecure);
-      // Whoever names a place for metrics alone may have left it open to more people than the keys.
+      // Do not serve the dashboard on a dedicated metrics listener, which may be open to people who must not see the
+      // keys.
       const live = faces === undefined ? livePages(env, () => sharing) : undefined;
       const metrics = () => (sharing === undefined ? [] : dataMetrics(sharing.node.figures));
       const http = await startHttpGateway(node.core, {
@@ -213,7 +244,10 @@ const ALONE = 'it reaches no other process that shares data, and lacks what they
 const SILENT_DISK = 'the disk of shared data has not answered for half a minute';
 const TWO_CORES = 'it shares data with a node of another cluster, which gives out locks of its own';
 
-/** As the cluster is when it is asked, whatever the node was started with. While it knows no members it is not alone: it is joining some. */
+/**
+ * Returns a function that checks the current membership for other voters. An empty member list counts as true, because
+ * the node is still joining a cluster.
+ */
 function hasOtherVoters(core: CoreNode['core']): () => boolean {
   const { memberId } = core.status;
   return () => {
@@ -222,7 +256,7 @@ function hasOtherVoters(core: CoreNode['core']): () => boolean {
   };
 }
 
-/** Undefined for a node that speaks plain text. */
+/** Loads the node's certificates. Resolves with undefined if it does not use TLS. */
 async function credentialsOf(settings: NodeSettings, { log }: Env): Promise<Credentials | undefined> {
   const { advertise, initialCluster, join, name } = settings;
   const options = tlsOptionsOf(settings);
@@ -233,22 +267,22 @@ async function credentialsOf(settings: NodeSettings, { log }: Env): Promise<Cred
   const owner = { log, isNode: true, address: isAlone ? undefined : address };
   const credentials = await Credentials.open(options, owner);
   if (!credentials.hasAuthorities && !isAlone)
-    throw new SettingsError('tlsCa is missing: without the certificate of an authority no other node can be known');
+    throw new SettingsError('tlsCa is missing: a CA certificate is needed to verify the other nodes');
   if (settings.insecure)
     log.warn(
-      'plain text is served beside TLS, to whoever calls, because of the setting insecure: take it away when all speak TLS',
+      'unencrypted connections are accepted alongside TLS because insecure is set; remove it once all nodes and clients use TLS',
     );
   return credentials;
 }
 
-/** The native port's error says so by itself; the other faces pass on Node's, or wrap it. */
+/** Detects a raw or wrapped `EADDRINUSE` from a gateway. The native port already throws a `NetError` for it. */
 function isAddressInUse(error: unknown): error is Error {
   if (error === undefined || error instanceof NetError) return false;
   const { code, cause } = Object(error) as NodeJS.ErrnoException;
   return code === 'EADDRINUSE' || isAddressInUse(cause);
 }
 
-/** Undefined for a face that is left out. */
+/** Returns undefined for a disabled port. */
 function portOf(port: number | false | null | undefined): number | undefined {
   return port === false || port === null ? undefined : port;
 }
@@ -265,7 +299,7 @@ interface Parts {
 function running({ node, faces, addresses, env, data, auditFile }: Parts): RunningNode {
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
-    // The faces first: they answer nothing that the node could no longer keep.
+    // Close the gateways first, so that they accept no request that the node can no longer serve.
     await Promise.all(faces.map((face) => face.close()));
     await node.stop();
     await auditFile?.[Symbol.asyncDispose]();
@@ -280,7 +314,7 @@ function running({ node, faces, addresses, env, data, auditFile }: Parts): Runni
     addresses,
     ...sharingOf(() => {
       if (data !== undefined) return data;
-      throw new SettingsError('dataPort is missing: without it a node shares no data but by its clients');
+      throw new SettingsError('dataPort is missing: set it to use stores, presence and channels on this node');
     }),
     fatal: data === undefined ? node.fatal : Promise.race([node.fatal, data.fatal]),
     removed: node.removed,

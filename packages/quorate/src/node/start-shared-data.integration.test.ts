@@ -46,7 +46,7 @@ test('nodes with certificates share data with the key that lies beside them, and
   expect(await b.store('names').get('ann')).toBe('Ann');
   rmSync(join(directory, 'n0', 'data.key'));
   await expect(startNode({ ...settings(0), dataDir: join(directory, 'other') })).rejects.toThrow(
-    /^dataPort needs a key on a node with TLS, .*quorate data-key makes one/,
+    /^dataPort needs a key on a node with TLS, .*quorate data-key generates a key/,
   );
 });
 

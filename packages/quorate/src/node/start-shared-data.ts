@@ -1,4 +1,4 @@
-/** A node's part in the data that needs no leader. */
+/** Starts the shared data component of a cluster node. */
 import { resolve } from 'node:path';
 import { parseAddress } from '@quorate/cluster/client';
 import type { Core } from '@quorate/cluster/core';
@@ -11,9 +11,9 @@ import { tlsOptionsOf } from '../config/tls-settings.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
 import { givenKeys, openKeys } from './data-keys.ts';
 
-/** In the data directory: what stores hold. */
+/** The subdirectory of the data directory that holds the stores. */
 const SHARED = 'shared';
-/** Of others, for the pages. */
+/** Timeout for the dashboard's queries to other processes. */
 const ASK_MS = 1200;
 
 export interface NodeSharing extends LiveData {
@@ -21,7 +21,10 @@ export interface NodeSharing extends LiveData {
   close(): Promise<void>;
 }
 
-/** Undefined for a node that has no such part. `plainEnv` speaks plain text; `reachable` is the host by which others call this node. */
+/**
+ * Resolves with undefined if the node has no `dataPort`. `plainEnv` is the environment without TLS, and `reachable` is
+ * the host that the node advertises.
+ */
 export async function startSharing(
   plainEnv: NodeEnv,
   settings: NodeSettings,
@@ -30,14 +33,14 @@ export async function startSharing(
   const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster, replaceMs } = settings;
   if (port === undefined) {
     if (redisPort !== undefined)
-      throw new SettingsError('redisPort needs dataPort: what Redis clients write is kept there');
+      throw new SettingsError('redisPort needs dataPort, because Redis keys are stored as shared data');
     return undefined;
   }
   const isSecure = tlsOptionsOf(settings) !== undefined;
   const keys = await openKeys(givenKeys(settings), plainEnv.log);
   if (isSecure && keys === undefined)
     throw new SettingsError(
-      'dataPort needs a key on a node with TLS, the same on all nodes: name its file (dataKeyFile, --data-key-file); quorate data-key makes one, and quorate certs puts one beside the certificates',
+      'dataPort needs a key on a node with TLS, the same on all nodes: set dataKeyFile (--data-key-file); quorate data-key generates a key, and quorate certs puts one next to the certificates',
     );
   const env = keys === undefined ? plainEnv : plainEnv.secured(keys);
   let disk: StoreDisk | undefined;

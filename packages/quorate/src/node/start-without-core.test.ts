@@ -45,7 +45,9 @@ test.each([
 
 test('beyond this machine a key is enough, and nothing is not', async () => {
   const beyond = { core: false, host: '0.0.0.0', port: 0, seeds: [], cluster: 'keys' } as const;
-  await expect(startWithoutCore(beyond)).rejects.toThrow(/host 0\.0\.0\.0 is beyond this machine, .*same key/);
+  await expect(startWithoutCore(beyond)).rejects.toThrow(
+    /host 0\.0\.0\.0 is reachable from other machines, .*same key/,
+  );
   await (await startWithoutCore({ ...beyond, key: one })).stop();
   await expect(startWithoutCore({ ...beyond, key: 'secret' })).rejects.toThrow(/^key 1: expected a key/);
 });

@@ -1,4 +1,4 @@
-/** A process that shares data with others of its kind, and needs none that keeps a log. */
+/** Starts a process that shares data with its peers without any Raft cluster. */
 import { isIPv6 } from 'node:net';
 import { inspect } from 'node:util';
 import { findAddress, formatAddress, isLoopback } from '@quorate/cluster/client';
@@ -16,43 +16,62 @@ import { awaitFellows, hasMissedPlace, noteUse, placesIn } from '../data-dir/slo
 import { type GivenKeys, openKeys } from './data-keys.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 
-/** Where processes on one machine look for each other when nothing else is said: the first takes the first port that is free. */
+/** The default port range. Each process on a machine takes the first free port, and looks for peers on the others. */
 const FIRST_PORT = 7600;
 const PORTS = 16;
 
+/** The options of `startNode()` for a process that only shares data and is not a member of a Raft cluster. */
 export interface SharingNodeSettings
   extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'replaceMs' | 'logLevel' | 'logFormat'>> {
-  /** No leader, and nobody who must be there before it. */
+  /** Selects leaderless mode, in which a process needs no other process to be running when it starts. */
   readonly core: false;
-  /** Processes with the same name share their data. Default `quorate`. */
+  /** Name of the group. Only processes with the same name share data. Default: `quorate`. */
   readonly cluster?: string | undefined;
-  /** Where stores are kept, so that all processes may stop at once. Those on one machine may name the same. Default: in memory only. */
+  /**
+   * Directory in which stores are persisted, so that data survives when all processes stop. Processes on one machine
+   * may use the same directory. Default: none, which keeps data only in memory.
+   */
   readonly dataDir?: string | undefined;
-  /** For TCP and UDP. Default: the first of 7600 to 7615 that is free. */
+  /** TCP and UDP port. Default: the first free port from 7600 to 7615. */
   readonly port?: number | undefined;
-  /** Some of the others, `host:port`; one that answers is enough. Default: those ports on this machine; none when `port` is given. */
+  /**
+   * Addresses (`host:port`) of other processes. One reachable seed is enough. Default: ports 7600 to 7615 on this
+   * machine, or none if `port` is set.
+   */
   readonly seeds?: readonly string[] | undefined;
-  /** What others are told to call, when it is not `host`. */
+  /** The host or `host:port` that other processes should connect to. Default: derived from `host` and the port. */
   readonly advertise?: string | undefined;
-  /** Where this process is, as a room or a data centre: stores with `replicas` spread their copies over as many as there are. */
+  /**
+   * The failure domain of this process, such as a rack or data centre. Stores with `replicas` spread each key over as
+   * many zones as possible. Default: none.
+   */
   readonly zone?: string | undefined;
   /**
-   * Encrypts what the processes tell each other, and lets in whoever has it: the same in all of them, as `quorate data-key` makes it. Of several the first encrypts, and all
-   * are accepted. Default: what `QUORATE_DATA_KEY` says, several with commas.
+   * Secret keys from `quorate data-key` that authenticate processes and encrypt their traffic. They must be the same in
+   * all processes. The first key encrypts, and all are accepted. Default: the comma-separated keys in
+   * `QUORATE_DATA_KEY`.
    */
   readonly key?: string | readonly string[] | undefined;
-  /** A file with such keys, one a line. Default: what `QUORATE_DATA_KEY_FILE` says. */
+  /** File with such keys, one per line. Default: `QUORATE_DATA_KEY_FILE`. */
   readonly keyFile?: string | undefined;
 }
 
+/**
+ * A process that shares data with its peers without a leader, as returned by `startNode({ core: false })`.
+ *
+ * @example
+ * const node = await startNode({ core: false, cluster: 'shop' });
+ * await node.store('names').set('ann', 'Ann');
+ * await node.stop();
+ */
 export interface SharingNode extends AsyncDisposable, Sharing {
-  /** `host:port`: what others call this process. */
+  /** The `host:port` that other processes use to reach this one. */
   readonly address: string;
-  /** The processes that are there, this one included, as far as is known here. */
+  /** The addresses of the live processes as seen by this one, including its own. */
   readonly members: readonly string[];
-  /** Resolves with the reason when the disk has failed: writes are refused from then on, and the process should end. */
+  /** Resolves with the error if the disk fails. Writes are rejected from then on, so the process should exit. */
   readonly fatal: Promise<Error>;
-  /** Tells the others, and ends. Idempotent. */
+  /** Notifies the other processes and shuts down. Idempotent. */
   stop(): Promise<void>;
 }
 
@@ -78,10 +97,10 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const { env, seal } = await surroundings(given, host);
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
-    env.log.warn(`this process listens on ${host} alone, where ${far} cannot reach it from another machine: say host`);
+    env.log.warn(`this process listens only on ${host}, so ${far} cannot reach it from another machine: set host`);
   if (seal === undefined && given.cluster === undefined && !isLoopback(host))
     env.log.warn(
-      'without a key or a name, this application mixes with any such one that gets an address of its dead: say cluster, the same in all, and beside nodes their clusterToken',
+      'neither key nor cluster is set, so this application would share data with any other such application that reuses one of its addresses: set the same cluster in all processes, equal to the clusterToken of any nodes',
     );
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
@@ -108,7 +127,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     }
     const left = new LeftPlaces(env, cluster, disk, node, directories);
     await left.adopt(holders);
-    // A disk that fails says so by its log.
+    // A disk failure is logged by the store itself.
     await noteHolder(env.disk, disk.path, node.address).catch(() => {});
     await awaitFellows(env, node, holders, company);
     return sharing(node, env, left, await noteUse(env, disk.path, node));
@@ -118,13 +137,15 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     if (!isTaken(error)) throw error;
     const advice =
       given.port === undefined
-        ? `so are the ${PORTS - 1} ports before it: say port and seeds`
-        : 'each process of one machine needs a port of its own, and finds one where port is left out';
+        ? `so are the ${PORTS - 1} ports before it: set port and seeds`
+        : 'each process on a machine needs its own port; omit port to pick a free one';
     throw new NetError('address-in-use', `${error.message}; ${advice}`, { cause: error });
   }
 }
 
-/** Both often come from variables that are not set. A port may be the text of one. */
+/**
+ * Validates `port` and `advertise`, which often come from unset environment variables. A port may be a numeric string.
+ */
 function checkPlace({ port, advertise }: SharingNodeSettings): void {
   if (port !== undefined && findAddress(`host:${port}`) === undefined)
     throw new SettingsError(`port: expected a whole number from 0 to 65535, got ${inspect(port)}`);
@@ -140,12 +161,12 @@ async function placesOf(env: Env, dataDir: string | undefined, cluster: string):
   if (dataDir === undefined) return [];
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new SettingsError(
-      `dataDir: expected the name of a directory, got ${(dataDir as unknown) instanceof URL ? 'a URL: take fileURLToPath()' : JSON.stringify(dataDir)}`,
+      `dataDir: expected a directory path, got ${(dataDir as unknown) instanceof URL ? 'a URL: convert it with fileURLToPath()' : JSON.stringify(dataDir)}`,
     );
   return placesIn(env.disk, realDirectory(dataDir), cluster);
 }
 
-/** Under the port that it had, a process has its partitions at once. */
+/** Tries the previously used port first. A process that keeps its address gets its partitions back immediately. */
 function lastFirst(ports: readonly number[], lastName: string | undefined): readonly number[] {
   const last = lastName === undefined ? undefined : findAddress(lastName)?.port;
   return [...ports].sort((a, b) => Number(b === last) - Number(a === last));
@@ -156,18 +177,18 @@ async function surroundings(
   host: string,
 ): Promise<{ readonly env: NodeEnv; readonly seal: SharedKeys | undefined }> {
   const { insecure, logLevel = 'warn', logFormat = 'pretty' } = given;
-  // No write on the application's thread, which would stand still with a disk that hangs.
+  // Never write synchronously, because a hung disk would block the application's event loop.
   const env = createNodeEnv({ log: { level: logLevel, format: logFormat }, slowSyncMs: 0 });
   try {
     const keys = await openKeys(keysOf(given), env.log);
     if (keys !== undefined && ('bun' in process.versions || 'deno' in process.versions))
       env.log.warn(
-        'Bun and Deno make no connections with a key, so this process will share nothing: run it with Node.js',
+        'Bun and Deno do not support connections encrypted with a data key, so this process cannot share data: run it with Node.js',
       );
     if (keys !== undefined) return { env: env.secured(keys), seal: keys };
     if (isLoopback(host) || insecure === true) return { env, seal: undefined };
     throw new SettingsError(
-      `host ${host} is beyond this machine, and everybody who reaches it could take part: give all processes the same key (\`keyFile\` or \`key\`; quorate data-key makes one), or say \`insecure: true\` in a network that is trusted`,
+      `host ${host} is reachable from other machines, which could read and write all data: give all processes the same key (\`keyFile\` or \`key\`; see quorate data-key), or set \`insecure: true\` if the network is trusted`,
     );
   } catch (error) {
     env[Symbol.dispose]();
@@ -175,7 +196,7 @@ async function surroundings(
   }
 }
 
-/** What code says wins over the environment. */
+/** Options take precedence over environment variables. */
 function keysOf({ key, keyFile }: SharingNodeSettings): GivenKeys {
   if (key !== undefined || keyFile !== undefined) return { keys: key, file: keyFile };
   const { QUORATE_DATA_KEY: keys, QUORATE_DATA_KEY_FILE: file } = process.env;

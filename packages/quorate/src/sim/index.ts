@@ -1,4 +1,4 @@
-// The old name of `quorate/scenarios/core`, and the reader of scenario files.
+// The former import path of `quorate/scenarios/core`, plus the parser for scenario files.
 export {
   aimedShape,
   describeShape,

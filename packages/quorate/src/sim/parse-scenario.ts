@@ -1,7 +1,10 @@
 import { type LaidOut, readScenario } from '@quorate/scenarios/core';
 import { parseTypedJson, TypedJsonError } from '../config/typed-json.ts';
 
-/** JSON as people type it. Throws `SyntaxError` when it is none, and `RangeError` that names what is wrong where. */
+/**
+ * Parses a scenario file, which is JSON with optional comments and trailing commas. Throws `SyntaxError` if it is
+ * malformed, or a `RangeError` that names an invalid field.
+ */
 export function parseScenario(text: string): LaidOut {
   return readScenario(parsed(text));
 }

@@ -3,20 +3,20 @@ import { isUnanswered, patiently } from './retry.ts';
 import type { Side } from './side.ts';
 import { TransferError } from './transfer-error.ts';
 
-/** etcd takes 128 operations and 1.5 MiB in one request, unless it is told otherwise. */
+/** By default, etcd accepts 128 operations and 1.5 MiB per request. */
 const CHANGES_MAX = 128;
 const BYTES_MAX = 1024 * 1024;
-/** Requests under way at once: enough to keep a cluster busy. */
+/** Maximum number of requests in flight, which is enough to keep a cluster busy. */
 const REQUESTS_MAX = 8;
 
 export interface BatchParts {
   readonly target: Side;
   readonly signal: AbortSignal;
-  /** A write has had no answer: it may still be applied, after later ones. */
+  /** Called when a write got no response. It may still be applied, even after later writes. */
   readonly onUnknown: () => void;
 }
 
-/** Writes changes of different keys, many at a time, in no particular order. What fits into one request becomes one revision. */
+/** Writes changes to distinct keys in concurrent batches, in no particular order. Each batch becomes one revision. */
 export class Batches {
   readonly #parts: BatchParts;
   readonly #isPassing: (error: unknown) => boolean;
@@ -37,7 +37,7 @@ export class Batches {
     this.#bytes += bytes;
   }
 
-  /** Resolves when everything is there; rejects with the first failure. */
+  /** Resolves when all changes are written. Rejects with the first failure. */
   async finish(): Promise<void> {
     await this.#send();
     await Promise.all(this.#open);
@@ -66,14 +66,14 @@ export class Batches {
   }
 }
 
-/** A value that is too large is in a request of its own. */
+/** Adds the key to etcd's "too large" error. An oversized value is always alone in its batch. */
 function explained(error: unknown, changes: readonly DataChange[]): unknown {
   const [change] = changes;
   if (change?.kind !== 'put' || changes.length > 1 || !/too large|larger than max/.test(String(error))) return error;
   const { key, value } = change;
-  const advice = 'raise its limit (of etcd: --max-request-bytes), or delete the key and go on with --continue';
+  const advice = 'raise its limit (--max-request-bytes in etcd), or delete the key and resume with --continue';
   return new TransferError(
-    `the key ${Buffer.from(key)} has ${value.length} bytes, more than the target takes in a request: ${advice}`,
+    `the key ${Buffer.from(key)} has ${value.length} bytes, which exceeds the target's request size limit: ${advice}`,
     { cause: error },
   );
 }

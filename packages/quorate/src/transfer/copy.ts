@@ -5,25 +5,28 @@ import { scan } from './scan.ts';
 import type { Side } from './side.ts';
 
 export interface CopyCounts {
-  /** Keys that were looked at in the source. */
+  /** Keys read from the source. */
   keys: number;
   bytes: number;
-  /** What the target did not have, or had otherwise. */
+  /** Keys that were missing or different in the target. */
   written: number;
-  /** What only the target had. */
+  /** Keys that existed only in the target. */
   deleted: number;
-  /** Those that keys live by. */
+  /** IDs of the leases that the keys are attached to. */
   readonly leases: Set<bigint>;
 }
 
 export interface CopyParts extends BatchParts {
   readonly source: Side;
   readonly range: DataRange;
-  /** Undefined: nothing is written, and only counted. */
+  /** Undefined in a dry run, which counts without writing. */
   readonly leases: LeaseCopies | undefined;
 }
 
-/** Makes the target's keys those that the source had at `revision`. `isEmpty`: the target has none yet, so nothing is compared. Rejects with `CompactedMeanwhile`. */
+/**
+ * Makes the target equal to the source at `revision`. With `isEmpty`, the target is known to have no keys and is not
+ * scanned. Rejects with `CompactedMeanwhile` if the revision is compacted during the copy.
+ */
 export async function copyState(
   { source, target, range, leases, signal, onUnknown }: CopyParts,
   revision: bigint,
@@ -50,7 +53,7 @@ export async function copyState(
     if (same !== undefined) other = await nextOf(others);
     const lease = leases === undefined ? (same?.lease ?? 0n) : await leases.idOf(item.lease);
     if (lease === undefined) {
-      // Its lease has ended since: so has the key.
+      // The lease has expired since that revision, so the key is gone too.
       if (same !== undefined) await remove(same);
     } else if (same === undefined || same.lease !== lease || Buffer.compare(same.value, item.value) !== 0) {
       counts.written += 1;

@@ -9,8 +9,10 @@ import { isUnanswered } from './retry.ts';
 const RETRY_MS = 500;
 
 /**
- * Repeats in the target what happens in the source after `revision`, each revision as one, until the signal aborts. `seen` hears how far it is. Resolves with
- * the last revision repeated; before the signal aborts, when the history behind it is gone, so that the states have to be compared.
+ * Replicates the source's changes after `revision` to the target, one revision at a time, and reports each to `seen`.
+ *
+ * Resolves with the last replicated revision when the signal aborts. Resolves early if the next revision has been
+ * compacted, in which case the caller must compare the full states.
  */
 export async function follow(
   { source, target, range, signal, onUnknown }: CopyParts,
@@ -19,15 +21,16 @@ export async function follow(
   seen: (revision: bigint, changes: readonly DataChange[]) => void,
 ): Promise<bigint> {
   let last = revision;
-  // What has begun is finished: the target is never left with a part of a revision.
+  // This signal never aborts, so that a revision is never left partly applied in the target.
   const whole = new AbortController().signal;
   while (!signal.aborted) {
     try {
-      // Unlike a watch, a question logs in again, and finds a member that answers.
+      // Unlike a watch, a read logs in again and finds a responsive member.
       await source.page({ key: range.key, end: new Uint8Array() }, 0n, 0);
       for await (const next of source.changes(range, last + 1n, signal)) {
         if (next === undefined) return last;
-        // Without its lease, the revision is read again: that may have ended in the source too.
+        // If the target lacks a lease, read the revision again instead of retrying. The lease may have expired in the
+        // source too.
         const batches = new Batches(
           { target, signal: whole, onUnknown },
           (error) => isUnanswered(error) && !lacksLease(error),
@@ -48,19 +51,20 @@ export async function follow(
   return last;
 }
 
-/** Whether the target, which has followed up to `revision`, lacks a change. */
+/** Whether the source has changes that the target, which is at `revision`, lacks. */
 export async function lacksChanges({ source, target, range }: CopyParts, revision: bigint): Promise<boolean> {
   const present = (await source.page(range, 0n, 0))!;
-  // A lower one: the source was put back to a backup.
+  // A lower revision means that the source was restored from a backup.
   if (present.revision <= revision) return present.revision < revision;
-  // Those may be revisions of other keys. Without a later write, a deletion shows in the count.
+  // The newer revisions may concern keys outside the range. Look for later writes, and detect deletions by the key
+  // count.
   return present.count !== (await target.page(range, 0n, 0))!.count || source.hasLater(range, revision);
 }
 
-/** With the target's leases. A key whose lease has ended is deleted by one of the next revisions. */
+/** Maps the changes to the target's lease IDs. Skips keys whose lease has expired, as a later revision deletes them. */
 async function translated({ changes }: DataRevision, leases: LeaseCopies): Promise<readonly DataChange[]> {
   const own: DataChange[] = [];
-  // One transaction may delete a range and write a key of it.
+  // A transaction may delete a range and then write a key in it, so keep only the last change per key.
   const latest = new Map(changes.map((change) => [Buffer.from(change.key).toString('latin1'), change]));
   for (const change of latest.values()) {
     if (change.kind === 'delete') own.push(change);
@@ -74,6 +78,6 @@ async function translated({ changes }: DataRevision, leases: LeaseCopies): Promi
 
 const lacksLease = (error: unknown): boolean => /lease not found/.test(String(error));
 
-/** A connection that has ended, and not a refusal or a fault of ours. */
+/** Whether the error is a lost connection, as opposed to a rejected request or a bug. */
 const isLost = (error: unknown): boolean =>
   error instanceof EngineError ? error.retryable : (error as NodeJS.ErrnoException).code !== undefined;

@@ -2,11 +2,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { patiently } from './retry.ts';
 import type { Side } from './side.ts';
 
-/** How often leases are looked through for those that want to be renewed. */
+/** Interval at which leases are checked for renewal. */
 const LOOK_MS = 500;
-/** So that two renewals may fail before it is in danger. */
+/** Renew after this fraction of the TTL, so that two renewals can fail before a lease expires. */
 const RENEW_AFTER = 1 / 3;
-/** Fewer than there are connections: those that are due must not wait behind all. */
+/**
+ * Concurrency of `renewAll`. It is below the number of connections, so that renewals that are due are not queued behind
+ * it.
+ */
 const RENEWING_MAX = 16;
 
 interface LeaseCopy {
@@ -17,8 +20,11 @@ interface LeaseCopy {
 }
 
 /**
- * For every lease that keys of the source live by, one in the target: made when the first key needs it, and kept alive for as long as the original lives, for
- * its owner speaks to the source. Afterwards each has its whole time left, in which its owner can come to the target.
+ * Mirrors the source's leases in the target.
+ *
+ * A copy is created when the first key needs it. It is renewed for as long as the original exists, because the lease's
+ * owner still renews only at the source. After the transfer each copy has its full TTL left, which gives the owner time
+ * to switch to the target.
  */
 export class LeaseCopies implements Disposable {
   readonly #source: Side;
@@ -30,7 +36,7 @@ export class LeaseCopies implements Disposable {
   readonly #timer: NodeJS.Timeout;
   #loss = new AbortController();
 
-  /** `ownId`: the id in the target for one in the source. Called once for each. */
+  /** `ownId` maps a source lease ID to a target lease ID. It is called once per lease. */
   constructor(source: Side, target: Side, ownId: (id: bigint) => bigint, signal: AbortSignal) {
     this.#source = source;
     this.#target = target;
@@ -39,7 +45,10 @@ export class LeaseCopies implements Disposable {
     this.#timer = setInterval(() => this.#look(), LOOK_MS);
   }
 
-  /** The id in the target; 0 for none. Undefined when the lease is gone, and with it the keys that had it. */
+  /**
+   * Returns the target's ID for a source lease, or 0 for no lease. Returns undefined if the lease has expired, along
+   * with its keys.
+   */
   async idOf(id: bigint): Promise<bigint | undefined> {
     if (id === 0n) return 0n;
     let copy = this.#copies.get(id);
@@ -72,7 +81,7 @@ export class LeaseCopies implements Disposable {
     }
   }
 
-  /** Gives each its whole time, the shortest last. False when the target has failed to. */
+  /** Renews every copy, the shortest TTL last. Resolves with false if a renewal failed. */
   async renewAll(): Promise<boolean> {
     const copies = [...this.#live].sort((a, b) => b.seconds - a.seconds).values();
     const work = async (): Promise<boolean> => {
@@ -82,21 +91,24 @@ export class LeaseCopies implements Disposable {
     return (await Promise.all(Array.from({ length: RENEWING_MAX }, work))).every(Boolean);
   }
 
-  /** Aborts when a copy is found, from now on, to have ended before its original. It has been made anew then, without its keys. */
+  /**
+   * Returns a signal that aborts the next time a copy is found to have expired before its original. The copy has then
+   * been recreated, but without its keys.
+   */
   nextLoss(): AbortSignal {
     this.#loss = new AbortController();
     return this.#loss.signal;
   }
 
   async #renew(copy: LeaseCopy): Promise<boolean> {
-    // A source that does not answer soon has not ended it.
+    // If the source does not respond quickly, assume that the lease still exists.
     await Promise.race([this.#forgetIfEnded(copy).catch(() => {}), pause(LOOK_MS, undefined, { ref: false })]);
     try {
       if (this.#live.has(copy) && (await this.#target.keepAlive(copy.own)) === 0)
         await this.#target.grant(copy.own, copy.seconds).finally(() => this.#loss.abort());
       return true;
     } catch {
-      // The next look tries again.
+      // Retry at the next check.
       copy.renewAt = 0;
       return false;
     }

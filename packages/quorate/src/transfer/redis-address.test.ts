@@ -15,7 +15,7 @@ test.each([
 test.each(['redis://:sec#ret@host', 'redis://:sec%ret@host', 'redis://:12/secret@host'])(
   '%s is refused with how a password is written, and without it',
   (address) => {
-    expect(() => readRedisAddress(address)).toThrow(/^"redis:\/\/…@host" is no address of a Redis: .* as %23/);
+    expect(() => readRedisAddress(address)).toThrow(/^"redis:\/\/…@host" is not a Redis URL: .* as %23/);
   },
 );
 

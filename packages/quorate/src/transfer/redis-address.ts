@@ -3,15 +3,18 @@ import { SettingsError } from '../config/settings-error.ts';
 export interface RedisAddress {
   readonly url: URL;
   readonly database: string;
-  /** What `AUTH` gets; none without a password. */
+  /** The arguments for `AUTH`. Empty if there is no password. */
   readonly words: readonly string[];
 }
 
-/** As clients of Redis take it: database, user and password may also stand in its query. Errors do not show the password. */
+/**
+ * Parses a Redis URL. As in most clients, the database, user and password may also be query parameters. Errors never
+ * include the password.
+ */
 export function readRedisAddress(address: string): RedisAddress {
   const shown = address.replace(/\/\/.*@/s, '//…@').replace(/\?.*/s, '?…');
-  const advice = address.includes('@') ? '; in a password write # / ? % as %23 %2F %3F %25' : '';
-  const refusal = new SettingsError(`"${shown}" is no address of a Redis: redis://host:6379${advice}`);
+  const advice = address.includes('@') ? '; in a password, encode # / ? % as %23 %2F %3F %25' : '';
+  const refusal = new SettingsError(`"${shown}" is not a Redis URL: expected redis://host:6379${advice}`);
   if (!/^(redis|valkey)s?:\/\//.test(address) || !URL.canParse(address)) throw refusal;
   const url = new URL(address.replace(/^valkey/, 'redis'));
   const query = (name: string): string => url.searchParams.get(name) ?? '';

@@ -15,7 +15,7 @@ async function listening(attend: (socket: Socket) => void): Promise<string> {
 test('a server that stays silent, as one without TLS does to a greeting of TLS, is given up', async () => {
   const address = await listening((socket) => socket.resume());
   await expect(RedisConnection.open(`rediss://${address}`, { signal, timeoutMs: 50 })).rejects.toThrow(
-    'no answer within 50 ms: does it speak TLS?',
+    'no answer within 50 ms: does the server use TLS?',
   );
 });
 

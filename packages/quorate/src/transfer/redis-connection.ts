@@ -12,10 +12,10 @@ interface Login {
 
 interface Opening {
   readonly signal: AbortSignal;
-  /** Until the first answer; for later ones at least `SILENT_MS`. */
+  /** Timeout for the first reply. Later replies get at least `SILENT_MS`. */
   readonly timeoutMs: number;
   readonly login?: Login | undefined;
-  /** With it TLS is spoken, whatever the address says. */
+  /** If set, TLS is used regardless of the URL's scheme. */
   readonly tls?: ConnectionOptions | undefined;
 }
 
@@ -24,7 +24,7 @@ interface Waiter {
   reject(reason: Error): void;
 }
 
-/** A server says nothing while it reads or writes a large key. */
+/** Minimum timeout for replies. A server sends nothing while it processes a large key. */
 const SILENT_MS = 20_000;
 
 /** An error reply from a Redis server. */
@@ -41,7 +41,7 @@ export class RedisReplyError extends Error {
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof RedisReplyError && error.code === code;
 
-/** A Redis, or what speaks like one. Commands that are given in one turn travel together. */
+/** A minimal Redis client. Commands issued in the same tick are pipelined. */
 export class RedisConnection implements Disposable {
   readonly database: string;
   readonly #name: string;
@@ -70,7 +70,7 @@ export class RedisConnection implements Disposable {
     socket.on('close', () => this.#fail('the connection was closed'));
   }
 
-  /** `redis://user:password@host:port/database`, or `rediss://` for TLS. */
+  /** Connects to `redis://user:password@host:port/database`, or `rediss://` for TLS. */
   static async open(address: string, { signal, login, tls, timeoutMs }: Opening): Promise<RedisConnection> {
     const { url, database, words } = readRedisAddress(address);
     const { hostname, port } = url;
@@ -80,18 +80,19 @@ export class RedisConnection implements Disposable {
     const socket = isSecure ? connectSecurely({ ...at, ...named, ...tls }) : connect(at);
     const connection = new RedisConnection(`${url.protocol}//${url.host}`, database, socket);
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
-    const silence = `no answer within ${timeoutMs} ms${isSecure ? ': does it speak TLS?' : ''}`;
+    const silence = `no answer within ${timeoutMs} ms${isSecure ? ': does the server use TLS?' : ''}`;
     const timer = setTimeout(() => socket.destroy(new Error(silence)), timeoutMs);
     try {
       await connection.#begin(words, login);
       connection.#endAtSilence(Math.max(timeoutMs, SILENT_MS));
       return connection;
     } catch (error) {
-      // It would keep the process from ending.
+      // An open socket would keep the process alive.
       socket.destroy();
       if (url.username === '' || words.length > 0 || !hasCode(error, 'NOAUTH')) throw error;
-      // redis-cli takes it so, and most other clients for a user.
-      throw new Error(`${(error as Error).message} A password stands behind a colon: redis://:password@host`);
+      // redis-cli reads `redis://word@host` as a password, but most other clients, and this one, read it as a user
+      // name.
+      throw new Error(`${(error as Error).message} Put a colon before the password: redis://:password@host`);
     } finally {
       clearTimeout(timer);
     }
@@ -100,7 +101,7 @@ export class RedisConnection implements Disposable {
   #endAtSilence(ms: number): void {
     this.#socket.setTimeout(ms).on('timeout', () => {
       if (this.#waiters.length > 0)
-        this.#socket.destroy(new Error(`no answer within ${ms} ms: say a longer --timeout`));
+        this.#socket.destroy(new Error(`no answer within ${ms} ms: pass a longer --timeout`));
     });
   }
 
@@ -108,14 +109,14 @@ export class RedisConnection implements Disposable {
     if (login !== undefined) await this.ask('AUTH', login.user, login.password);
     else if (words.length > 0) await this.ask('AUTH', ...words);
     if (this.database !== '0') await this.ask('SELECT', this.database);
-    // A user that may only read may not ping; a node that loads is waited for when it is written to.
+    // A read-only user may not be allowed to PING. A node that is still loading is retried on the first write.
     else
       await this.ask('PING').catch((error: Error) =>
         hasCode(error, 'NOPERM') || hasCode(error, 'LOADING') ? undefined : Promise.reject(error),
       );
   }
 
-  /** Rejects with what the server says against it. */
+  /** Sends a command. Rejects with `RedisReplyError` if the server replies with an error. */
   ask(...command: readonly Argument[]): Promise<RedisReply> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#pieces.length === 0) queueMicrotask(() => this.#flush());

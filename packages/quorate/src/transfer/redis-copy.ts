@@ -1,4 +1,4 @@
-/** Copies the keys of a Redis to another, or to the Redis port of a node, with the time that they have left. */
+/** Copies keys, with their remaining time to live, from a Redis server to another one or to a node's Redis port. */
 import { setMaxListeners } from 'node:events';
 import { reasonOf } from '@quorate/patterns/base';
 import { CONSISTENT_PREFIXES } from '../config/settings.ts';
@@ -8,21 +8,28 @@ import { patiently } from './retry.ts';
 
 const KEYS_AT_ONCE = 100;
 const TYPE_CHANGES_MAX = 10;
-/** Elements of one command, so that none becomes too large. */
+/** Maximum number of elements per command. */
 const ELEMENTS_AT_ONCE = 1000;
-/** Of a command or a transaction, with so much for each argument: a node takes 64 MB. */
+/**
+ * Maximum size of a command or transaction, counting `ARGUMENT_BYTES` of overhead per argument. A node accepts 64 MB.
+ */
 const PART_BYTES = 32 * 1024 * 1024;
-/** Of a transaction, during which a node does nothing else. */
+/** Maximum number of elements per transaction, because a transaction blocks the node. */
 const TRANSACTION_ELEMENTS = 10_000;
 const ARGUMENT_BYTES = 100;
-/** No command could carry a larger element with its key, and a node counts up to 2⁵³: this is some 140,000 years. */
+/**
+ * Limits for ordinary keys. An element must fit in one command with its key. The TTL (about 140,000 years) keeps the
+ * expiry time below 2^53.
+ */
 const ORDINARY = { bytesMax: 64 * 1024 * 1024 - 1024, leftMsMax: 2 ** 52 };
-/** Of what the core keeps: one write has at most 7 MiB, and a lease some 285 years. */
+/**
+ * Limits for consistent keys, which are stored in the Raft cluster: 7 MiB per write, and a lease of about 285 years.
+ */
 const CONSISTENT = { bytesMax: 7 * 1024 * 1024 - 1024, leftMsMax: 9e12 };
 
 interface Reading {
   readonly read: (key: Buffer) => readonly Argument[];
-  /** What writes the elements. */
+  /** The command that writes the elements. */
   readonly write: string;
 }
 
@@ -36,9 +43,9 @@ const TYPES: Readonly<Record<string, Reading>> = {
 
 export interface RedisCopyOptions {
   readonly source: RedisConnection;
-  /** Undefined: only count. */
+  /** Undefined in a dry run, which only counts. */
   readonly target: RedisConnection | undefined;
-  /** Only keys that begin with it. */
+  /** Copy only keys with this prefix. */
   readonly prefix: string;
   readonly signal: AbortSignal;
   readonly progress: (counts: RedisCopied, total: number) => void;
@@ -47,25 +54,25 @@ export interface RedisCopyOptions {
 export interface RedisCopied {
   keys: number;
   bytes: number;
-  /** Keys of types that there are not here, by type. */
+  /** Number of keys skipped as unsupported, by type. */
   readonly left: Map<string, number>;
-  /** Keys with a text or an element that is too large. */
+  /** Keys skipped because a string or element is too large. */
   readonly tooLarge: string[];
-  /** How many keys the other databases of the source have, by their numbers. */
+  /** Number of keys in each of the source's other databases. */
   readonly databases: ReadonlyMap<string, number>;
-  /** The source is one node of a cluster, and has only its own keys. */
+  /** The source is a Redis Cluster node, so it has only some of the keys. */
   readonly isOfCluster: boolean;
-  /** The source is a replica that does not hear its master, or has not got its data yet. */
+  /** The source is a replica that is disconnected from its master or has not finished syncing. */
   readonly isBehind: boolean;
 }
 
-/** What is written to the source meanwhile may be missing. A key that is there already is replaced. */
+/** Copies the keys, replacing any that exist in the target. Writes to the source during the copy may be missed. */
 export async function copyRedis({ source, target, prefix, signal, progress }: RedisCopyOptions): Promise<RedisCopied> {
   const copied: RedisCopied = { keys: 0, bytes: 0, left: new Map(), tooLarge: [], ...(await unseenOf(source)) };
   const total = Number(await source.ask('DBSIZE'));
   const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&');
   const consistent = await consistentOf(target);
-  // All keys of one round may wait for a late node.
+  // Every key in a batch may be waiting on this signal to retry.
   setMaxListeners(0, signal);
   let cursor = '0';
   do {
@@ -82,18 +89,20 @@ export async function copyRedis({ source, target, prefix, signal, progress }: Re
 
 interface Copying extends Pick<RedisCopyOptions, 'source' | 'target' | 'signal'> {
   readonly copied: RedisCopied;
-  /** Beginnings of keys that can only be texts there. */
+  /** The target's consistent prefixes, under which only strings can be stored. */
   readonly consistent: readonly string[];
 }
 
-/** Who only counts asks no node, and takes it to be as most are. */
+/** Reads the target's consistent prefixes. A dry run has no target, and assumes the default. */
 async function consistentOf(target: RedisConnection | undefined): Promise<readonly string[]> {
   if (target === undefined) return CONSISTENT_PREFIXES;
   const found = await target.ask('CONFIG', 'GET', 'consistent-prefixes').catch(() => undefined);
   return Array.isArray(found) ? (String(found[1] ?? '').match(/\S+/g) ?? []) : [];
 }
 
-/** Its type may change between the question for that and its reading. One that does so again and again is passed over. */
+/**
+ * Copies a key, retrying if its type changes between `TYPE` and the read. A key whose type keeps changing is skipped.
+ */
 async function copyChanging(key: Buffer, copying: Copying): Promise<void> {
   for (let attempt = 0; attempt < TYPE_CHANGES_MAX; attempt++) {
     try {
@@ -107,7 +116,7 @@ async function copyChanging(key: Buffer, copying: Copying): Promise<void> {
 async function copyKey(key: Buffer, { source, target, signal, copied, consistent }: Copying): Promise<void> {
   const [named, left] = await Promise.all([source.ask('TYPE', key), source.ask('PTTL', key)]);
   const [type, endsAt] = [String(named), performance.now() + Number(left)];
-  // It has expired or was removed since it was listed, or expires in this millisecond.
+  // The key expired or was deleted after it was listed, or expires within this millisecond.
   if (type === 'none' || left === -2 || left === 0) return;
   const reading = TYPES[type];
   const prefix = consistent.find((each) => String(key).startsWith(each));
@@ -119,7 +128,7 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   if (elements.length === 0) return;
   if (type === 'hash' && (await hasExpiringField(source, key, elements))) return leave('hash with fields that expire');
   const { bytesMax, leftMsMax } = prefix === undefined ? ORDINARY : CONSISTENT;
-  // The core is told a key twice: to compare it, and to set it.
+  // A write to a consistent key contains the key twice, in the comparison and in the put.
   const keyBytes = key.length * (prefix === undefined ? 1 : 2);
   if (elements.some(({ length }) => keyBytes + length > bytesMax)) return void copied.tooLarge.push(String(key));
   copied.keys += 1;
@@ -128,7 +137,7 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   const commands = partsOf(type, elements).map((part) => [reading.write, key, ...part]);
   const expiry = (): Argument[][] =>
     left === -1 ? [] : [['PEXPIRE', key, Math.min(Math.ceil(endsAt - performance.now()), leftMsMax)]];
-  // What no transaction can hold is seen in parts for a moment.
+  // A key that is too large for one transaction is written in parts, so readers briefly see it incomplete.
   const bytes = bytesOf(elements) + (elements.length + commands.length * 2) * ARGUMENT_BYTES;
   const fits = bytes <= PART_BYTES && elements.length <= TRANSACTION_ELEMENTS;
   const replace = (): Promise<void> => (fits ? writeAtOnce : writeInParts)(target, [['DEL', key], ...commands], expiry);
@@ -137,7 +146,10 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   });
 }
 
-/** Since Redis 7.4 and Valkey 9; those before do not know the question, which is not the same as to forbid it. Here such a field would stay for ever. */
+/**
+ * Whether any field of a hash has a TTL (Redis 7.4, Valkey 9), which would be lost in the target. An older server does
+ * not know `HPTTL`, which means no. A permission error is rethrown.
+ */
 async function hasExpiringField(source: RedisConnection, key: Buffer, elements: readonly Buffer[]): Promise<boolean> {
   for (const part of partsOf('hash', elements)) {
     const fields = part.filter((_, at) => at % 2 === 0);
@@ -150,14 +162,17 @@ async function hasExpiringField(source: RedisConnection, key: Buffer, elements: 
   return false;
 }
 
-/** Another node was late, this one has just started, or the core has another leader. */
+/**
+ * Whether a write may succeed on retry: a replica was slow, the node is starting, or the leader changed. The node's
+ * Redis gateway sends most of these as plain `ERR` replies, so only the text on the wire identifies them.
+ */
 const isPassing = (error: unknown): boolean =>
   hasCode(error, 'LOADING') || /processes have it|outcome unknown|try again|no leader/.test(reasonOf(error));
 
 type Commands = readonly (readonly Argument[])[];
 
 async function writeInParts(target: RedisConnection, commands: Commands, expiry: () => Commands): Promise<void> {
-  // With each part: what an interruption leaves is not there for ever.
+  // Set the expiry with every part, so that a key left incomplete by an interruption still expires.
   for (const command of commands) await Promise.all([command, ...expiry()].map((each) => target.ask(...each)));
 }
 
@@ -169,7 +184,7 @@ async function writeAtOnce(target: RedisConnection, commands: Commands, expiry: 
   if (refused !== undefined) throw refused;
 }
 
-/** Each for one command. A field stays with its value, and a member with its score. */
+/** Splits elements into one group per command, keeping each field with its value and each member with its score. */
 function partsOf(type: string, elements: readonly Buffer[]): Buffer[][] {
   const width = type === 'hash' || type === 'zset' ? 2 : 1;
   const parts: Buffer[][] = [];
@@ -188,7 +203,9 @@ function partsOf(type: string, elements: readonly Buffer[]): Buffer[][] {
 
 const bytesOf = (elements: readonly Buffer[]): number => elements.reduce((sum, { length }) => sum + length, 0);
 
-/** What a scan of this connection does not come to. A server need not tell: some forbid `INFO`. */
+/**
+ * Detects data that a scan of this connection cannot reach. This is best effort, because some servers forbid `INFO`.
+ */
 async function unseenOf(source: RedisConnection): Promise<Pick<RedisCopied, 'databases' | 'isOfCluster' | 'isBehind'>> {
   const info = String(await source.ask('INFO').catch(() => ''));
   const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, number]) => number !== source.database);
@@ -199,7 +216,7 @@ async function unseenOf(source: RedisConnection): Promise<Pick<RedisCopied, 'dat
   };
 }
 
-/** `ZRANGE` tells the member first, and `ZADD` wants the score first. */
+/** Swaps each pair in a sorted set: `ZRANGE` returns the member first, but `ZADD` expects the score first. */
 function ordered(type: string, elements: readonly Buffer[]): readonly Buffer[] {
   return type === 'zset' ? elements.map((_, at) => elements[at ^ 1]!) : elements;
 }

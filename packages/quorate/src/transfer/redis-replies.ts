@@ -1,7 +1,7 @@
-/** Answers of a Redis, as they come in pieces (RESP2). */
+/** A RESP2 reply. */
 export type RedisReply = Buffer | number | null | Error | readonly RedisReply[];
 
-/** A list that is not complete. */
+/** An array whose elements have not all arrived. */
 interface Open {
   readonly items: RedisReply[];
   readonly count: number;
@@ -11,12 +11,12 @@ export class RedisReplies {
   #input: Buffer = Buffer.alloc(0);
   #later: Buffer[] = [];
   #laterBytes = 0;
-  /** So much must have come before it is worth another look. */
+  /** Number of buffered bytes needed before parsing can make progress. */
   #needed = 0;
   #at = 0;
   readonly #open: Open[] = [];
 
-  /** Those that are complete with this chunk. */
+  /** Adds a chunk of input, and returns the replies that it completes. */
   push(chunk: Buffer): RedisReply[] {
     this.#later.push(chunk);
     this.#laterBytes += chunk.length;
@@ -34,7 +34,7 @@ export class RedisReplies {
     return replies;
   }
 
-  /** The reply that this completes. */
+  /** Adds a value to the enclosing arrays, and returns the top-level reply if that is now complete. */
   #placed(part: RedisReply | Open): RedisReply | undefined {
     if (isOpen(part)) {
       this.#open.push(part);
@@ -50,7 +50,7 @@ export class RedisReplies {
     return complete;
   }
 
-  /** A value, or the beginning of a list; undefined: not all of it is there. */
+  /** Parses one value or array header. Returns undefined if more input is needed. */
   #part(): RedisReply | Open | undefined {
     const end = this.#input.indexOf('\r\n', this.#at);
     if (end < 0) return undefined;
@@ -79,7 +79,7 @@ export class RedisReplies {
         return count < 0 ? null : this.#input.subarray(end + 2, after - 2);
       }
       default:
-        throw new Error('this is no Redis: its answer cannot be read');
+        throw new Error("the server's reply is not in the Redis protocol");
     }
   }
 }

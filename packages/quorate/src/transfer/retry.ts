@@ -1,14 +1,16 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngineError } from '@quorate/engines';
 
-/** A cluster finds a new leader within seconds; a network that is away for longer is for a person to look at. */
+/** How long to keep retrying. A cluster elects a leader within seconds, so a longer outage needs an operator. */
 const PATIENCE_MS = 60_000;
 const PAUSE_MS = 500;
 
 export const isUnanswered = (error: unknown): boolean =>
   error instanceof EngineError && error.retryable && !/space exceeded/.test(error.message);
 
-/** Repeats a call that does the same when it is asked twice, while nobody answers. Rejects with the signal's reason when it aborts. */
+/**
+ * Retries an idempotent call after transient errors, for up to a minute. Rejects with the signal's reason if it aborts.
+ */
 export async function patiently<T>(
   signal: AbortSignal,
   call: () => Promise<T>,

@@ -2,17 +2,17 @@ import type { DataItem, DataPage, DataRange } from '@quorate/engines/etcd';
 import { patiently } from './retry.ts';
 import type { Side } from './side.ts';
 
-/** An answer should be large enough to be worth asking for, and small enough for any gateway. */
+/** Target page size: large enough to amortise a round trip, and small enough for any gateway. */
 const PAGE_BYTES = 1024 * 1024;
 const PAGE_ITEMS = 100;
 const PAGE_ITEMS_MAX = 5000;
 
-/** The revision was compacted before everything had been read. */
+/** The revision was compacted before the scan finished. */
 export class CompactedMeanwhile extends Error {
   override readonly name = 'CompactedMeanwhile';
 }
 
-/** All keys of a range in order, as of `revision`; 0: each page as it is then. */
+/** Yields all keys of a range in order, as of `revision`. With revision 0, each page reflects the latest state. */
 export async function* scan(
   data: Side,
   range: DataRange,
@@ -25,7 +25,7 @@ export async function* scan(
   const ask = (): Promise<DataPage | undefined> => {
     const asked = { key, end: range.end };
     const page = patiently(signal, () => data.page(asked, revision, limit));
-    // Whoever stops before does not ask how it went.
+    // Avoid an unhandled rejection if the consumer stops before this page is awaited.
     page.catch(() => {});
     return page;
   };
@@ -37,7 +37,7 @@ export async function* scan(
       const bytes = page.items.reduce((sum, item) => sum + item.key.length + item.value.length + 50, 0);
       limit = Math.max(1, Math.min(PAGE_ITEMS_MAX, Math.floor((page.items.length * PAGE_BYTES) / bytes)));
       key = Buffer.concat([last.key, Buffer.alloc(1)]);
-      // On its way while this one is worked on.
+      // Prefetch the next page while this one is processed.
       next = ask();
     }
     yield* page.items;

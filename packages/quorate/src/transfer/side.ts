@@ -1,4 +1,4 @@
 import type { EtcdData } from '@quorate/engines/etcd';
 
-/** What a copy asks of either side. */
+/** The operations that a transfer needs from its source and its target. */
 export type Side = Pick<EtcdData, keyof EtcdData>;

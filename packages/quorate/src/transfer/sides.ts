@@ -1,4 +1,4 @@
-/** How to reach the two sides of a copy. Both speak etcd's protocol, so either can be the source. */
+/** Connection options for both sides of a transfer. Both use the etcd protocol, so either can be the source. */
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import type { Client } from '@quorate/cluster/client';
 import type { EtcdCredentials, EtcdDataOptions } from '@quorate/engines/etcd';
@@ -17,7 +17,7 @@ export interface EtcdFlags {
   readonly etcdPasswordFile?: string;
 }
 
-/** `urls`: with commas. */
+/** Builds the connection options for etcd from comma-separated URLs and the `--etcd-*` flags. */
 export async function etcdAt(urls: string, flags: EtcdFlags): Promise<EtcdDataOptions> {
   const endpoints = urls.split(',').filter((url) => url.trim() !== '');
   const { etcdCa: ca, etcdCert: cert, etcdKey: key } = flags;
@@ -26,7 +26,7 @@ export async function etcdAt(urls: string, flags: EtcdFlags): Promise<EtcdDataOp
   return { endpoints, tls: credentials?.contextOptions, credentials: etcdLoginOf(flags) };
 }
 
-/** As etcdctl takes it: the variable may hold both, with a colon between. */
+/** As in etcdctl, the user may be given as `name:password`. */
 function etcdLoginOf({ etcdUser: user, etcdPasswordFile: file }: EtcdFlags): EtcdCredentials | undefined {
   if (user === undefined) return undefined;
   const [username = '', ...rest] = user.split(':');
@@ -34,10 +34,10 @@ function etcdLoginOf({ etcdUser: user, etcdPasswordFile: file }: EtcdFlags): Etc
   const password = rest.length > 0 ? rest.join(':') : process.env['ETCDCTL_PASSWORD'];
   if (rest.length > 0) warnOfCommandLine(user, 'ETCDCTL_USER', 'ETCDCTL_PASSWORD');
   if (password !== undefined) return { username, password };
-  throw new SettingsError(`etcdUser ${username} needs a password: set ETCDCTL_PASSWORD, or name a file that holds it`);
+  throw new SettingsError(`etcdUser ${username} needs a password: set ETCDCTL_PASSWORD or pass --etcd-password-file`);
 }
 
-/** With the name and the certificates that the command itself uses. */
+/** Builds the connection options for this cluster's etcd API, with the command's own login and certificates. */
 export async function ownAddress(
   client: Client,
   flags: ClientTlsFlags & LoginFlags,
@@ -45,8 +45,8 @@ export async function ownAddress(
 ): Promise<EtcdDataOptions> {
   const endpoints = (await client.cluster.members({ signal })).flatMap(({ clientUrls }) => clientUrls);
   if (endpoints.length === 0) {
-    const advice = 'by which data is copied: give them an address for it, with --etcd-port';
-    throw new TransferError(`no member of this cluster serves etcd's protocol, ${advice}`);
+    const advice = 'which is needed to copy data: start them with --etcd-port';
+    throw new TransferError(`no member of this cluster serves the etcd API, ${advice}`);
   }
   const login = loginOf(flags, process.env);
   const credentials = login && { username: login.user, password: login.password };
@@ -54,7 +54,7 @@ export async function ownAddress(
   return tls === undefined ? { endpoints, credentials } : { endpoints, credentials, tls };
 }
 
-/** For any port of the cluster's own nodes; undefined when no certificates are given. */
+/** Returns TLS options for any port of this cluster's nodes, or undefined if no certificates are configured. */
 export async function ownTls(flags: ClientTlsFlags): Promise<ConnectionOptions | undefined> {
   const options = tlsOf(flags);
   if (options === undefined) return undefined;
@@ -62,7 +62,7 @@ export async function ownTls(flags: ClientTlsFlags): Promise<ConnectionOptions |
   return { ...own.contextOptions, ...identityCheck(options.names ?? []) };
 }
 
-/** By the names that are given, instead of the address that is called. */
+/** Accepts a server certificate that matches one of `names`, as well as one that matches the host. */
 function identityCheck(names: readonly string[]): ConnectionOptions {
   if (names.length === 0) return {};
   return {

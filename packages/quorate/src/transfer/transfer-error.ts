@@ -1,4 +1,4 @@
-/** A copy that cannot be made, or cannot go on: the message says why, and what to do. */
+/** A transfer cannot start or continue. The message says why, and what to do. */
 export class TransferError extends Error {
   override readonly name = 'TransferError';
 }

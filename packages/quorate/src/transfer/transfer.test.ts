@@ -148,7 +148,7 @@ test('leaves out a key whose lease has ended since', async () => {
 test('refuses a target that has keys, and one that is the source', async () => {
   const { source, target, run } = pair();
   target.put('mine', '1');
-  await expect(run()).rejects.toThrow(/^the cluster is not empty: it has 1 keys there\..*--continue/);
+  await expect(run()).rejects.toThrow(/^the cluster is not empty: it has 1 keys in that range\..*--continue/);
   expect(target.content).toEqual(['mine=1']);
   await expect(run({ target: source })).rejects.toThrow('etcd and the cluster are the same cluster');
 });
@@ -163,7 +163,7 @@ test('a key that the target does not take is named', async () => {
     if (isLarge) throw new EngineError('refused', 'etcd: etcdserver: request is too large');
     await write(changes);
   };
-  await expect(run()).rejects.toThrow(/^the key vast has 2000000 bytes, more than the target takes in a request/);
+  await expect(run()).rejects.toThrow(/^the key vast has 2000000 bytes, which exceeds the target's request size limit/);
   expect(target.content).toEqual(['small=1']);
 });
 
@@ -191,7 +191,7 @@ test('history that is compacted meanwhile is made good by comparing; again and a
   };
   expect(await run()).toMatchObject({ keys: 9 });
   expect(target.content).toEqual(source.content);
-  expect(notices).toEqual(['etcd has compacted what comes next: comparing both anew']);
+  expect(notices).toEqual(['etcd has compacted revisions that were not copied yet: comparing both sides again']);
   source.beforePage = () => {
     source.put('k0', '3');
     source.compacted = source.revision;

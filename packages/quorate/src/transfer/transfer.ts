@@ -9,36 +9,42 @@ import { TransferError } from './transfer-error.ts';
 export interface TransferOptions {
   readonly source: Side;
   readonly target: Side;
-  /** What people call them, for messages. */
+  /** Display names for messages. */
   readonly names: { readonly source: string; readonly target: string };
   readonly range: DataRange;
-  /** The id that the target can give a lease of the source. Called once for each. */
+  /** Maps a source lease ID to a target lease ID. Called once per lease. */
   readonly ownLeaseId: (id: bigint) => bigint;
-  /** What the target has is from a copy that was interrupted: it is made equal. */
+  /** Resume an interrupted transfer: the target may already have keys, and is made equal to the source. */
   readonly goOn: boolean;
   readonly dryRun: boolean;
   readonly follow: boolean;
   readonly signal: AbortSignal;
-  /** Once it is certain that the target may be written, and before it is. */
+  /** Called after the target has been checked, and before the first write. */
   readonly begin?: () => Promise<void>;
-  /** `total`: keys in the source when it began. */
+  /** Reports progress. `total` is the number of keys in the source at the start. */
   readonly progress: (counts: Readonly<CopyCounts>, total: number) => void;
-  /** The target has everything up to that revision of the source. Again and again while it is followed. */
+  /** Called when the target has caught up to a revision of the source, and again for each revision while following. */
   readonly inStep: (revision: bigint) => void;
   readonly notice: (text: string) => void;
 }
 
 export interface TransferOutcome extends Readonly<CopyCounts> {
-  /** Of the source, up to which the target has everything. */
+  /** The source revision up to which the target is complete. */
   readonly revision: bigint;
-  /** It was stopped, and is not known to have all that the source has. */
+  /** The transfer was stopped, and the target may lack some changes. */
   readonly isBehind?: true;
 }
 
-/** Copies that are begun anew because history was compacted, or a lease has ended, before they had been made. */
+/**
+ * Maximum number of consecutive attempts. An attempt fails if history is compacted or a lease expires before it
+ * completes.
+ */
 const COPIES_MAX = 5;
 
-/** Copies all keys of a range, with their leases, and with `follow` what happens to them until the signal aborts. Rejects with `TransferError`, `EngineError`, or the signal's reason. */
+/**
+ * Copies all keys in a range with their leases. With `follow`, then replicates changes until the signal aborts. Rejects
+ * with `TransferError`, `EngineError` or the signal's reason.
+ */
 export async function transfer(options: TransferOptions): Promise<TransferOutcome> {
   const { source, target, range, signal } = options;
   const total = await checkedCount(options);
@@ -59,7 +65,7 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
     const isCopied = await copiedAt(parts, revision, isEmpty, counts, () => options.progress(counts, total));
     isEmpty = false;
     if ((await leases?.renewAll()) === false && !options.follow)
-      throw new TransferError(`${notRenewed(options)}: go on with --continue`);
+      throw new TransferError(`${notRenewed(options)}: resume with --continue`);
     if (isCopied && !loss?.aborted) {
       if (leases !== undefined) options.inStep(revision);
       if (leases === undefined || !options.follow) return { ...counts, revision };
@@ -72,10 +78,12 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
         return await stopped(options, parts, { ...counts, revision: reached }, { loss: loss!, hasDoubt });
       copies = 0;
     }
-    const why = loss?.aborted ? lostKeys(options) : `${options.names.source} has compacted what comes next`;
+    const why = loss?.aborted
+      ? lostKeys(options)
+      : `${options.names.source} has compacted revisions that were not copied yet`;
     if (copies === COPIES_MAX)
       throw loss?.aborted ? new TransferError(`${why}, ${COPIES_MAX} times`) : compactedTooSoon(options, revision);
-    options.notice(`${why}: comparing both anew`);
+    options.notice(`${why}: comparing both sides again`);
   }
 }
 
@@ -84,7 +92,9 @@ const notRenewed = ({ names }: TransferOptions): string =>
 const lostKeys = ({ names }: TransferOptions): string =>
   `${names.target} has lost the keys of a lease that was not renewed in time`;
 
-/** Who changes over now must hear of what is missing. */
+/**
+ * Checks for missing data after following stops, and warns the operator, who is probably about to switch clients over.
+ */
 async function stopped(
   options: TransferOptions,
   parts: CopyParts,
@@ -103,7 +113,7 @@ async function stopped(
     (!(await parts.leases!.renewAll()) && notRenewed(options)) ||
     (loss.aborted && lostKeys(options));
   if (why === false) return outcome;
-  notice(`${why}: before programs use ${names.target}, go on with --continue`);
+  notice(`${why}: before switching clients to ${names.target}, run again with --continue`);
   return { ...outcome, isBehind: true };
 }
 
@@ -117,7 +127,7 @@ async function copiedAt(...copy: Parameters<typeof copyState>): Promise<boolean>
   }
 }
 
-/** How many keys there are to copy, once it is certain that nothing in the target is lost by it. */
+/** Checks that the transfer cannot destroy data in the target, and returns the number of keys to copy. */
 async function checkedCount({ source, target, names, range, goOn }: TransferOptions): Promise<number> {
   const { count } = (await source.page(range, 0n, 0))!;
   const { count: there } = (await target.page(range, 0n, 0))!;
@@ -126,12 +136,12 @@ async function checkedCount({ source, target, names, range, goOn }: TransferOpti
   }
   if (there === 0 || goOn) return count;
   throw new TransferError(
-    `${names.target} is not empty: it has ${there} keys there. When they are from a copy that was interrupted, go on with --continue, which deletes what ${names.source} does not have`,
+    `${names.target} is not empty: it has ${there} keys in that range. If they are from an interrupted copy, resume with --continue, which deletes keys that ${names.source} does not have`,
   );
 }
 
 function compactedTooSoon({ names }: TransferOptions, revision: bigint): TransferError {
   return new TransferError(
-    `${names.source} compacted revision ${revision} before it had been copied, ${COPIES_MAX} times: let it keep its history for longer meanwhile (--auto-compaction-retention), and go on with --continue`,
+    `${names.source} compacted revision ${revision} before it had been copied, ${COPIES_MAX} times: increase its --auto-compaction-retention during the copy, and resume with --continue`,
   );
 }

@@ -3,11 +3,11 @@ import { TransferError } from './transfer-error.ts';
 
 export interface UsersOptions {
   readonly names: { readonly source: string; readonly target: string };
-  /** What sets a user's password in the target, and what makes names count there. */
+  /** The commands that set a password and enable authentication in the target, for messages. */
   readonly commands: { readonly password: string; readonly enable: string };
-  /** They are to be copied, and not only spoken of. */
+  /** Whether to copy the users. Otherwise their existence is only reported. */
   readonly wanted: boolean;
-  /** Some may have come with a copy that was interrupted. */
+  /** Resume an interrupted transfer: the target may already have some of the users. */
   readonly goOn: boolean;
   readonly dryRun: boolean;
   readonly notice: (text: string) => void;
@@ -20,15 +20,18 @@ export interface CopiedUsers {
 
 type Users = Pick<EtcdUsers, keyof EtcdUsers>;
 
-/** Copies users and roles, or says that there are some. Passwords cannot be copied between clusters that run: none tells them. */
+/**
+ * Copies users and roles, or reports that some exist. Passwords are not copied, because no running cluster exposes
+ * them.
+ */
 export async function copyUsers(source: Users, target: Users, options: UsersOptions): Promise<CopiedUsers | undefined> {
   const { names, commands, notice } = options;
   if (!options.wanted) {
-    // Who may not see them, or speaks to something without users, can copy keys all the same.
+    // Keys can still be copied if the caller may not list users, or the server does not support them.
     const count = await source.count().catch(() => 0);
     if (count > 0)
       notice(
-        `${names.source} has ${count} users, who are not copied: --users does that, but for their passwords, which only a snapshot has`,
+        `${names.source} has ${count} users, which are not copied: add --users to copy them without passwords, or restore a snapshot to keep the passwords`,
       );
     return undefined;
   }
@@ -36,16 +39,14 @@ export async function copyUsers(source: Users, target: Users, options: UsersOpti
   const there = await target.count();
   if (there > 0 && !options.goOn)
     throw new TransferError(
-      `${names.target} has ${there} users already: leave --users out, or go on with --continue, which adds what they lack`,
+      `${names.target} already has ${there} users: omit --users, or add --continue to copy only what is missing`,
     );
   const copied = { users: state.users.length, roles: state.roles.length };
   const what = `${copied.users} users and ${copied.roles} roles`;
   if (options.dryRun) notice(`would copy ${what}, without passwords`);
   else {
     await target.add(state);
-    notice(
-      `copied ${what}, without passwords: set each with ${commands.password}; names count from ${commands.enable} on`,
-    );
+    notice(`copied ${what}, without passwords: set each with ${commands.password}, then run ${commands.enable}`);
   }
   return copied;
 }

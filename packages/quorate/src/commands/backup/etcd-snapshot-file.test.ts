@@ -56,7 +56,7 @@ test('an etcd’s snapshot is known by its content, and verified by the checksum
 });
 
 test('a copy of a database without a checksum is taken when that is said', async () => {
-  await expect(opened(database())).rejects.toThrow(/no checksum at its end: it is cut off, or a copy/);
+  await expect(opened(database())).rejects.toThrow(/has no checksum: it is truncated, or was copied/);
   expect((await opened(database(), true)).fileBytes).toBe(4 * PAGE);
   const cut = database().subarray(0, 3 * PAGE);
   await expect(opened(cut, true)).rejects.toThrow(/snapshot.db is cut off: it says that it has 16384 bytes/);

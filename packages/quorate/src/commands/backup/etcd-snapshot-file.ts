@@ -1,4 +1,7 @@
-/** The other kind of file that `snapshot status` and `snapshot restore` take: an etcd's database, with a SHA-256 behind it when it is a snapshot. */
+/**
+ * Reads etcd snapshots for `snapshot status` and `snapshot restore`. An etcd snapshot is a bbolt database followed by
+ * its SHA-256 digest.
+ */
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import type { StoredUsers } from '@quorate/cluster/core';
@@ -6,15 +9,18 @@ import { BoltError, type BoltSource, DatabaseReader, isBolt } from '@quorate/gat
 import { type SnapshotFile, SnapshotFileError, verifySnapshotFile } from './snapshot-file.ts';
 
 const DIGEST_BYTES = 32;
-/** A database has whole pages, of which this is a part. */
+/** The size of a bbolt database is a multiple of this, so a remainder reveals an appended digest. */
 const PAGE_PART_BYTES = 512;
 
 export interface OpenedSnapshot extends SnapshotFile {
-  /** Of an etcd's snapshot: what passwords there were is of use. */
+  /** The users in an etcd snapshot, whose password hashes remain valid. Undefined for a Quorate snapshot. */
   readonly etcdUsers: Pick<StoredUsers, 'enabled' | 'users'> | undefined;
 }
 
-/** Verifies a snapshot of either kind. With `skipHashCheck` an etcd's may lack its checksum. Rejects with `SnapshotFileError`. */
+/**
+ * Opens and verifies a Quorate or etcd snapshot. With `skipHashCheck`, an etcd snapshot may lack its checksum. Rejects
+ * with `SnapshotFileError`.
+ */
 export async function openSnapshotFile(
   file: string,
   options: { readonly skipHashCheck: boolean },
@@ -26,7 +32,7 @@ export async function openSnapshotFile(
   if (contentBytes < source.sizeBytes && !options.skipHashCheck) {
     const expected = source.read(contentBytes, DIGEST_BYTES);
     if (!expected.equals(digest)) {
-      throw new SnapshotFileError(`${file} is damaged: its checksum does not match its content; use another copy`);
+      throw new SnapshotFileError(`${file} is damaged: its checksum does not match its content; use another backup`);
     }
   }
   const etcdUsers = await explained(file, async () => new DatabaseReader(source).storedUsers);
@@ -34,12 +40,12 @@ export async function openSnapshotFile(
   return { fileBytes: source.sizeBytes, digest: digest.toString('hex'), chunks, etcdUsers };
 }
 
-/** How much of the file is the database. */
+/** Returns the size of the database without the trailing digest. */
 async function checkedBytes(file: string, sizeBytes: number, skipHashCheck: boolean): Promise<number> {
   if (sizeBytes % PAGE_PART_BYTES === DIGEST_BYTES) return sizeBytes - DIGEST_BYTES;
   if (skipHashCheck) return sizeBytes;
   throw new SnapshotFileError(
-    `${file} has no checksum at its end: it is cut off, or a copy of an etcd's data directory and no snapshot; for a copy that was made while etcd was stopped, add --skip-hash-check`,
+    `${file} has no checksum: it is truncated, or was copied from etcd's data directory; if it was copied while etcd was stopped, add --skip-hash-check`,
   );
 }
 
@@ -64,17 +70,17 @@ async function* converted(file: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** A complaint about the content names the file. */
+/** Runs `work`, and adds the file name to any error about the database's content. */
 async function explained<T>(file: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
-    throw new SnapshotFileError(`${file} is ${error.message}; use another copy`);
+    throw new SnapshotFileError(`${file} is ${error.message}; use another backup`);
   }
 }
 
-/** Pages are read where they are, one at a time: a database has them in any order. */
+/** Random access to a database file, whose pages may be stored in any order. */
 class FileSource implements BoltSource, Disposable {
   readonly #handle: number;
   readonly sizeBytes: number;

@@ -1,4 +1,4 @@
-/** `import --from-redis`: by the Redis port of a node. */
+/** `import --from-redis`: copies keys from a Redis server to the Redis port of a node. */
 import { loginOf } from '../../client/login.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
@@ -24,11 +24,13 @@ interface ImportRedisFlags extends ClientTlsFlags {
   readonly passwordFile?: string | undefined;
 }
 
-/** Resolves with what is to be printed. */
+/** Runs the import, and resolves with the report to print. */
 export async function importRedis(flags: ImportRedisFlags, signal: AbortSignal): Promise<string> {
   const other = (['continue', 'follow', 'users'] as const).find((name) => flags[name]);
   if (other !== undefined)
-    throw new SettingsError(`--${other} is for an etcd: from a Redis all keys are copied, as often as you say it`);
+    throw new SettingsError(
+      `--${other} applies only to etcd: an import from Redis copies all keys, and can be run again at any time`,
+    );
   const timeoutMs = flags.timeout * 1000;
   using source = await RedisConnection.open(flags.fromRedis, { signal, timeoutMs });
   const login = loginOf(flags, process.env);
@@ -53,15 +55,20 @@ function textOf(
   isDryRun: boolean,
 ): string {
   const others = [...left].map(([type, count]) => `${count} of type ${type}`).join(', ');
-  const omitted = others === '' ? '' : `; not ${others}, which there is not here`;
+  const omitted = others === '' ? '' : `; skipped as unsupported: ${others}`;
   return [
     `${isDryRun ? 'would copy' : 'copied'} ${pluralize(keys, 'key')} (${formatBytes(bytes)})${omitted}`,
-    ...tooLarge.map((key) => `not ${JSON.stringify(key)}: a text or an element may have 64 MB here, 7 MiB in the core`),
+    ...tooLarge.map(
+      (key) =>
+        `skipped ${JSON.stringify(key)}: a string or element is limited to 64 MB, or 7 MiB under a consistent prefix`,
+    ),
     ...[...databases].map(
       ([number, count]) =>
-        `not ${pluralize(count, 'key')} of database ${number}: end the address with /${number} for ${count === 1 ? 'it' : 'them'}`,
+        `skipped ${pluralize(count, 'key')} in database ${number}: append /${number} to the URL to import ${count === 1 ? 'it' : 'them'}`,
     ),
-    ...(isOfCluster ? ['not the keys of the other nodes of that cluster: import from each of its masters'] : []),
-    ...(isBehind ? ['not what that replica lacks, which is not in step with its master: import from the master'] : []),
+    ...(isOfCluster ? ['skipped the keys on other nodes of that Redis cluster: import from each of its masters'] : []),
+    ...(isBehind
+      ? ['keys may be missing, because that replica is not in sync with its master: import from the master']
+      : []),
   ].join('\n');
 }

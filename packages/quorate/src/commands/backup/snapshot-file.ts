@@ -1,6 +1,6 @@
 /**
- * A saved snapshot: the stream as the cluster sent it, and behind it 48 bytes that say that it is whole: a magic with the format's version, the
- * stream's length (8 bytes, little-endian) and its SHA-256.
+ * The snapshot file format: the stream sent by the cluster, followed by a 48-byte footer. The footer holds a magic
+ * string with the format version, the stream's length (8 bytes, little-endian) and its SHA-256 digest.
  */
 import { createHash } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
@@ -13,7 +13,7 @@ const READ_BYTES = 256 * 1024;
 /** A snapshot contains every key, value and password hash. */
 const OWNER_ONLY = 0o600;
 
-/** The file is not a whole snapshot. */
+/** The file is damaged, incomplete or not a snapshot. */
 export class SnapshotFileError extends Error {
   override readonly name = 'SnapshotFileError';
 }
@@ -25,7 +25,10 @@ export interface SnapshotFile {
   chunks(): AsyncIterable<Uint8Array>;
 }
 
-/** Under a temporary name until it is whole and synced: a file of that name is never a part. Resolves with the file's size in bytes. */
+/**
+ * Saves a snapshot that only its owner can read, and resolves with the file's size in bytes. It is written under a
+ * temporary name and renamed after an fsync, so `file` is never incomplete.
+ */
 export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
   const part = `${file}.part`;
   // The mode applies only to a new file, so do not reuse one that an interrupted run left behind.
@@ -54,7 +57,7 @@ export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8
   return sizeBytes;
 }
 
-/** The content of such a file. */
+/** Yields the content of a snapshot file: the chunks, then the footer. */
 export async function* withFooter(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const hash = createHash('sha256');
   let sizeBytes = 0;
@@ -66,7 +69,7 @@ export async function* withFooter(chunks: AsyncIterable<Uint8Array>): AsyncGener
   yield footer(sizeBytes, hash.digest());
 }
 
-/** Reads everything once. Rejects with `SnapshotFileError` when the file is damaged or not whole. */
+/** Reads the whole file to verify its checksum. Rejects with `SnapshotFileError` if it is damaged or incomplete. */
 export async function verifySnapshotFile(file: string): Promise<SnapshotFile> {
   const handle = await open(file, 'r');
   try {
@@ -76,7 +79,7 @@ export async function verifySnapshotFile(file: string): Promise<SnapshotFile> {
     for await (const chunk of read(handle, size - FOOTER_BYTES)) hash.update(chunk);
     const digest = hash.digest();
     if (!digest.equals(expected)) {
-      throw new SnapshotFileError(`${file} is damaged: its checksum does not match its content; use another copy`);
+      throw new SnapshotFileError(`${file} is damaged: its checksum does not match its content; use another backup`);
     }
     return { fileBytes: size, digest: digest.toString('hex'), chunks: () => stream(file, size - FOOTER_BYTES) };
   } finally {
@@ -90,14 +93,14 @@ function footer(contentBytes: number, digest: Buffer): Buffer {
   return Buffer.concat([MAGIC, length, digest]);
 }
 
-/** The digest that the file ends with. */
+/** Validates the footer and returns the digest stored in it. */
 async function readFooter(handle: FileHandle, fileBytes: number, file: string): Promise<Buffer> {
   const bytes = Buffer.alloc(FOOTER_BYTES);
   if (fileBytes >= FOOTER_BYTES) await handle.read(bytes, 0, FOOTER_BYTES, fileBytes - FOOTER_BYTES);
   const digest = bytes.subarray(FOOTER_BYTES - DIGEST_BYTES);
   if (!footer(fileBytes - Math.min(fileBytes, FOOTER_BYTES), digest).equals(bytes)) {
     throw new SnapshotFileError(
-      `${file} is not a whole snapshot: expected a file that "quorate snapshot save" has written, all of it`,
+      `${file} is not a complete snapshot: it is truncated, or was not written by "quorate snapshot save"`,
     );
   }
   return digest;

@@ -1,4 +1,4 @@
-/** `snapshot save | status | restore`: copies of the state, and new clusters from them. */
+/** `snapshot save`, `snapshot status` and `snapshot restore`: backup and restore of a cluster. */
 import { resolve } from 'node:path';
 import { type SnapshotSummary, summarizeSnapshot } from '@quorate/cluster/core/machine';
 import { restoreDataDirectory } from '@quorate/cluster/node';
@@ -12,9 +12,17 @@ import { openSnapshotFile } from './etcd-snapshot-file.ts';
 import { saveSnapshotFile } from './snapshot-file.ts';
 
 function saveCommand(): Command {
-  return clientCommand('save', 'write the consistent state of a running cluster to a file, without shared data')
-    .argument('<file>')
-    .option('--serializable', 'what one node has; needs no leader, may lack the latest writes', false)
+  return clientCommand(
+    'save',
+    'back up the key-value store of a running cluster to a file; shared data is not included',
+    ['quorate snapshot save /var/backups/quorate.snapshot'],
+  )
+    .argument('<file>', 'file to write; only its owner can read it')
+    .option(
+      '--serializable',
+      'read the local state of one node; works without a leader, but may miss the latest writes',
+      false,
+    )
     .action(async (file: string, flags: ClientFlags & { serializable: boolean }) => {
       const { serializable } = flags;
       process.exitCode = await withClient(flags, async (client, signal) => {
@@ -27,9 +35,9 @@ function saveCommand(): Command {
 
 function statusCommand(): Command {
   return new Command('status')
-    .description("verify a snapshot, ours or an etcd's, and say what is in it; exit status 1 when it is damaged")
-    .argument('<file>')
-    .option('--json', 'machine-readable', false)
+    .description('verify a Quorate or etcd snapshot and summarise its content; exits with 1 if it is damaged')
+    .argument('<file>', 'a Quorate or etcd snapshot')
+    .option('--json', 'print the result as JSON', false)
     .addOption(skipHashCheck())
     .action(async (file: string, flags: { json: boolean; skipHashCheck: boolean }) => {
       const { fileBytes, digest, chunks } = await openSnapshotFile(file, flags);
@@ -57,7 +65,7 @@ function table(summary: SnapshotSummary, fileBytes: number, digest: string): str
           ],
         ]),
     ['size', `${formatBytes(sizeBytes)} in memory, ${formatBytes(fileBytes)} in the file`],
-    // An etcd's log is none that a cluster of ours could go on with.
+    // A converted etcd snapshot has no log position, because Quorate cannot continue etcd's Raft log.
     ...(appliedIndex === 0
       ? []
       : [['log', `index ${appliedIndex}, term ${leaseEpoch} or later`] satisfies [string, string]]),
@@ -68,7 +76,7 @@ function table(summary: SnapshotSummary, fileBytes: number, digest: string): str
 }
 
 const skipHashCheck = (): Option =>
-  new Option('--skip-hash-check', "take a copy of a stopped etcd's member/snap/db, which has no checksum").default(
+  new Option('--skip-hash-check', 'accept a copy of member/snap/db from a stopped etcd, which has no checksum').default(
     false,
   );
 
@@ -84,16 +92,16 @@ interface RestoreFlags {
 
 function restoreCommand(): Command {
   return new Command('restore')
-    .description('make the data directory of a founding member of a new cluster that begins with this state')
-    .argument('<file>', "the same one for every founding member; may be an etcd's")
-    .option('--config <file>', 'JSON file of settings, as for serve')
+    .description('create the data directory of one member of a new cluster from a snapshot')
+    .argument('<file>', 'a Quorate or etcd snapshot; use the same file for every initial member')
+    .option('--config <file>', 'JSON configuration file, as for serve')
     .option('--name <text>', 'name of the member')
-    .option('--data-dir <directory>', 'its data directory; must be empty, or not exist')
-    .option('--initial-cluster <cluster>', 'all founding members: name=host:port,…')
-    .option('--cluster-token <text>', 'keeps clusters with the same members apart')
+    .option('--data-dir <directory>', 'data directory to create; must be empty or not exist')
+    .option('--initial-cluster <cluster>', 'all initial members: name=host:port,…')
+    .option('--cluster-token <text>', 'distinguishes clusters that have the same members')
     .option(
       '--attempt <text>',
-      'tells the cluster from one that was restored from this file before; the same for all members',
+      'distinguishes this restore from an earlier one of the same file; use the same value for every member',
     )
     .addOption(skipHashCheck())
     .action(async (file: string, { config, skipHashCheck, attempt, ...flags }: RestoreFlags) => {
@@ -102,7 +110,7 @@ function restoreCommand(): Command {
       const { fileBytes, digest, chunks, etcdUsers } = await openSnapshotFile(file, { skipHashCheck });
       using env = createNodeEnv({ log: { level: 'warn' } });
       const dataDirectory = resolve(settings.dataDir);
-      using _ = explainedInterrupt(`no node starts with what is in ${dataDirectory}: remove that, and repeat`);
+      using _ = explainedInterrupt(`${dataDirectory} is incomplete: remove it and run the command again`);
       const origin = attempt === undefined ? digest : `${digest} ${attempt}`;
       const given = { name, dataDirectory, initialCluster, clusterToken, origin };
       const { clusterId } = await restoreDataDirectory(
@@ -112,16 +120,16 @@ function restoreCommand(): Command {
       );
       print(`restored ${name} of the new cluster ${clusterId} in ${dataDirectory}`);
       if (etcdUsers !== undefined && etcdUsers.users.length > 0) {
-        const rule = etcdUsers.enabled ? 'requests need a name, as before' : 'authentication is off, as before';
-        print(`with ${etcdUsers.users.length} users of etcd, their passwords and roles; ${rule}`);
+        const rule = etcdUsers.enabled ? 'authentication is on, as before' : 'authentication is off, as before';
+        print(`restored ${etcdUsers.users.length} etcd users with their passwords and roles; ${rule}`);
       }
-      print('do the same for every founding member, then start them with the same initial cluster and token');
+      print('repeat this for every initial member, then start them with the same initial cluster and token');
     });
 }
 
 export function snapshotCommand(): Command {
   return new Command('snapshot')
-    .description('copies of the state')
+    .description('back up and restore a cluster')
     .addCommand(saveCommand())
     .addCommand(statusCommand())
     .addCommand(restoreCommand());

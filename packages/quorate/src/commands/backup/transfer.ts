@@ -1,4 +1,4 @@
-/** `import | export`: moves a live cluster's data from an etcd and to one. */
+/** `import` and `export`: copy data between a running cluster and etcd, or from Redis. */
 import type { Client } from '@quorate/cluster/client';
 import { EtcdData, EtcdUsers } from '@quorate/engines/etcd';
 import { type Command, Option } from 'commander';
@@ -12,12 +12,12 @@ import { type ClientFlags, clientCommand, print, withClient } from '../support/w
 import { importRedis } from './import-redis.ts';
 
 const SHOW_MS = 200;
-/** Of the first node of `quorate dev`. */
+/** The Redis port of the first node of `quorate dev`. */
 const OWN_REDIS = 'redis://127.0.0.1:7413';
 
 type Direction = 'import' | 'export';
 
-/** Of the target. */
+/** The commands that finish setting up copied users in the target, for each direction. */
 const COMMANDS = {
   import: { password: 'quorate user password NAME', enable: 'quorate auth enable' },
   export: { password: 'etcdctl user passwd NAME', enable: 'etcdctl auth enable' },
@@ -42,29 +42,39 @@ function transferCommand(name: Direction, description: string, etcd: string): Co
   const example = `quorate ${name} --${etcd} http://10.0.0.9:2379`;
   const target = name === 'import' ? 'this cluster' : 'etcd';
   const command = clientCommand(name, description, [
-    `${example} --dry-run   # what would be copied`,
-    `${example} --follow    # copy, then repeat every change until Ctrl-C`,
+    `${example} --dry-run   # show what would be copied`,
+    `${example} --follow    # copy, then replicate changes until Ctrl-C`,
     ...(name === 'import' ? ['quorate import --from-redis redis://10.0.0.9:6379'] : []),
   ]);
-  const urls = 'http://host:2379, one or more, separated by commas';
+  const urls = 'comma-separated etcd URLs, such as http://host:2379';
   if (name === 'export') command.requiredOption(`--${etcd} <urls>`, urls);
   else
     command
       .option(`--${etcd} <urls>`, urls)
-      .addOption(option('--from-redis <url>', 'redis://host:6379, or rediss:// for TLS', 'QUORATE_FROM_REDIS'))
-      .addOption(new Option('--to-redis <url>', 'the Redis port of a node, for --from-redis').default(OWN_REDIS));
+      .addOption(
+        option(
+          '--from-redis <url>',
+          'Redis server to import from: redis://host:6379, or rediss:// for TLS',
+          'QUORATE_FROM_REDIS',
+        ),
+      )
+      .addOption(
+        new Option('--to-redis <url>', 'Redis URL of the node that receives the keys from --from-redis').default(
+          OWN_REDIS,
+        ),
+      );
   return command
-    .option('--prefix <text>', 'only keys that begin with it', '')
-    .option('--dry-run', 'only count what would be copied', false)
-    .option('--continue', `go on after an interruption; keys that only ${target} has are deleted`, false)
-    .option('--follow', 'go on with every change until Ctrl-C, for the switch', false)
-    .option('--users', 'also users and roles, for whom new passwords have to be set', false)
-    .option('--json', 'machine-readable result', false)
-    .addOption(option('--etcd-ca <file>', 'the authorities of an etcd with https', 'ETCDCTL_CACERT'))
-    .addOption(option('--etcd-cert <file>', 'the certificate to show to it', 'ETCDCTL_CERT'))
-    .addOption(option('--etcd-key <file>', 'its key', 'ETCDCTL_KEY'))
-    .addOption(option('--etcd-user <name>', 'a user of etcd; ETCDCTL_PASSWORD has the password', 'ETCDCTL_USER'))
-    .addOption(new Option('--etcd-password-file <file>', 'holds the password instead').hideHelp())
+    .option('--prefix <text>', 'copy only keys with this prefix', '')
+    .option('--dry-run', 'count what would be copied, without writing', false)
+    .option('--continue', `resume an interrupted copy; deletes keys that exist only in ${target}`, false)
+    .option('--follow', 'keep replicating changes until Ctrl-C, while clients switch over', false)
+    .option('--users', 'also copy users and roles; their passwords must be set again', false)
+    .option('--json', 'print the result as JSON', false)
+    .addOption(option('--etcd-ca <file>', 'CA certificates for an etcd that uses TLS', 'ETCDCTL_CACERT'))
+    .addOption(option('--etcd-cert <file>', 'client certificate for etcd', 'ETCDCTL_CERT'))
+    .addOption(option('--etcd-key <file>', 'private key of --etcd-cert', 'ETCDCTL_KEY'))
+    .addOption(option('--etcd-user <name>', 'etcd user; the password is read from ETCDCTL_PASSWORD', 'ETCDCTL_USER'))
+    .addOption(new Option('--etcd-password-file <file>', 'file that contains the etcd password').hideHelp())
     .action(async (flags: TransferFlags) => {
       if (name === 'import' && flags.fromEtcd === undefined) {
         process.exitCode = await fromRedis(flags);
@@ -76,7 +86,7 @@ function transferCommand(name: Direction, description: string, etcd: string): Co
 
 async function fromRedis(flags: TransferFlags): Promise<number> {
   const { fromRedis, toRedis = OWN_REDIS } = flags;
-  if (fromRedis === undefined) throw new SettingsError('say where from: --from-etcd or --from-redis, with an address');
+  if (fromRedis === undefined) throw new SettingsError('no source given: pass --from-etcd or --from-redis with a URL');
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort());
   try {
@@ -84,7 +94,9 @@ async function fromRedis(flags: TransferFlags): Promise<number> {
     return 0;
   } catch (error) {
     if (!interrupted.signal.aborted) throw error;
-    process.stderr.write('quorate: interrupted: what was copied stays; say it again to copy all\n');
+    process.stderr.write(
+      'quorate: interrupted; the keys copied so far are kept. Run the command again to copy all keys\n',
+    );
     return 130;
   }
 }
@@ -99,7 +111,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
   let users: CopiedUsers | undefined;
   using progress = new Progress();
   let reached: bigint | undefined;
-  // Again and again, so that the last revision is not one that came too soon after another to be shown.
+  // Progress output is throttled, so redraw on a timer. Otherwise the latest revision might never be shown.
   const shown = setInterval(() => {
     if (reached !== undefined) progress.show(() => `copied up to revision ${reached}`);
   }, SHOW_MS);
@@ -118,7 +130,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
       progress: ({ keys, bytes }, total) => progress.show(() => `${keys} of ${total} keys, ${formatBytes(bytes)}`),
       inStep(revision) {
         if (flags.follow && reached === undefined && !flags.json)
-          print(`in step at revision ${revision}; follows until Ctrl-C`);
+          print(`in sync at revision ${revision}; replicating changes until Ctrl-C`);
         reached = revision;
       },
     });
@@ -126,7 +138,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
     return outcome.isBehind ? 130 : 0;
   } catch (error) {
     if (!signal.aborted) throw error;
-    process.stderr.write('quorate: interrupted: what was copied stays; go on with --continue\n');
+    process.stderr.write('quorate: interrupted; the keys copied so far are kept. Resume with --continue\n');
     return 130;
   } finally {
     clearInterval(shown);
@@ -143,12 +155,12 @@ function textOf({ keys, bytes, written, deleted, leases, revision }: TransferOut
   return `${verb} ${what}: ${written} written, ${deleted} deleted; as of revision ${revision}`;
 }
 
-/** With an empty prefix all keys, of which none is empty. */
+/** Returns the key range for a prefix. An empty prefix selects all keys. */
 function rangeOf(prefix: string): { readonly key: Uint8Array; readonly end: Uint8Array } {
   const key = Buffer.from(prefix);
   if (key.length === 0) return { key: Buffer.alloc(1), end: Buffer.alloc(1) };
   const end = Buffer.from(key);
-  // Text has no byte of 255.
+  // UTF-8 never contains the byte 255, so this cannot overflow.
   end[end.length - 1]! += 1;
   return { key, end };
 }
@@ -157,9 +169,9 @@ export function transferCommands(): readonly Command[] {
   return [
     transferCommand(
       'import',
-      'copy all keys of a running etcd, or Redis, into this cluster, with the time that they have left',
+      'copy all keys from a running etcd or Redis server into this cluster, with their expiry',
       'from-etcd',
     ),
-    transferCommand('export', 'copy all keys of this cluster into a running etcd, with their leases', 'to-etcd'),
+    transferCommand('export', 'copy all keys from this cluster into a running etcd, with their leases', 'to-etcd'),
   ];
 }

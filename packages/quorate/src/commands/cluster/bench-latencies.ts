@@ -1,4 +1,4 @@
-/** Each power of two is cut into so many steps: what is read back is less than 1% above what was noted. */
+/** Buckets per power of two. A reported value is less than 1% above the recorded one. */
 const STEPS = 128;
 const STEP_BITS = 7;
 const POWERS = 32;
@@ -12,8 +12,8 @@ export interface LatencySummary {
 }
 
 /**
- * Durations, counted by size in microseconds: constant memory, whatever the number of them, and a constant relative error, as in Tene's HDR
- * histogram. Longer than 4,294 s counts as that.
+ * A latency histogram with constant memory and constant relative error, like Gil Tene's HdrHistogram. Durations are
+ * counted in microseconds and capped at 4,294 seconds.
  */
 export class Latencies {
   readonly #counts = new Float64Array(STEPS * (POWERS - STEP_BITS + 1));
@@ -27,7 +27,7 @@ export class Latencies {
     this.#maxMs = Math.max(this.#maxMs, ms);
   }
 
-  /** The least duration, in milliseconds, that at least this share of them did not exceed; 0 when there is none. */
+  /** Returns the quantile for `share` (0 to 1) in milliseconds, or 0 if nothing was recorded. */
   quantileMs(share: number): number {
     const rank = Math.max(1, Math.ceil(share * this.#count));
     let below = 0;
@@ -44,13 +44,13 @@ export class Latencies {
   }
 }
 
-/** Up to 255 µs each has a bucket of its own; from there on `STEPS` to a power of two. */
+/** Values up to 255 µs each have their own bucket. Above that there are `STEPS` buckets per power of two. */
 function bucketOf(micros: number): number {
   const shift = Math.max(0, 31 - Math.clz32(micros) - STEP_BITS);
   return shift * STEPS + (micros >>> shift);
 }
 
-/** The largest that falls into it. */
+/** Returns the largest value that falls into a bucket. */
 function upperMicros(bucket: number): number {
   const shift = Math.max(0, Math.floor(bucket / STEPS) - 1);
   return (bucket - shift * STEPS + 1) * 2 ** shift - 1;

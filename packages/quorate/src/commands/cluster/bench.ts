@@ -1,4 +1,7 @@
-/** `quorate bench`: a simple load on a running cluster. What it writes it deletes; the history of that stays until the next compaction. */
+/**
+ * `quorate bench`: a simple load generator. It deletes the keys that it writes, but their history remains until the
+ * next compaction.
+ */
 import { type Client, CoreError } from '@quorate/cluster/client';
 import { Command, InvalidArgumentError } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
@@ -8,47 +11,47 @@ import { type ClientFlags, endpointsOption, timeoutOption, withClients } from '.
 import { Latencies, type LatencySummary } from './bench-latencies.ts';
 
 export interface Load {
-  /** Connections. */
+  /** Number of connections. */
   readonly clients: number;
-  /** Requests that each of them keeps going. */
+  /** Concurrent requests per connection. */
   readonly inFlight: number;
   readonly seconds: number;
   readonly valueBytes: number;
-  /** How many of the requests are linearizable reads, from 0 to 1. */
+  /** Fraction of requests that are linearizable reads, from 0 to 1. */
   readonly reads: number;
 }
 
 export interface LoadReport extends Load {
-  /** How long it really took. */
+  /** The measured duration of the run. */
   readonly elapsedSeconds: number;
   readonly perSecond: number;
   readonly writes: LatencySummary;
   readonly readLatencies: LatencySummary;
-  /** Failed requests by code. */
+  /** Number of failed requests by error code. */
   readonly errors: Readonly<Record<string, number>>;
 }
 
 const KEYS = 1000;
-/** A request that was refused at once is not to be followed by another one at once. */
+/** Pause after an error, so that immediate rejections do not cause a busy loop. */
 const AFTER_ERROR_MS = 100;
 
 function fraction(text: string): number {
   const value = Number(text);
   if (text.trim() !== '' && value >= 0 && value <= 1) return value;
-  throw new InvalidArgumentError('expected a share from 0 to 1.');
+  throw new InvalidArgumentError('expected a fraction from 0 to 1.');
 }
 
 export function benchCommand(): Command {
   return withTlsOptions(new Command('bench'))
-    .description('load a running cluster for a while, and say how fast it answered; deletes what it wrote')
+    .description('measure the throughput and latency of a running cluster; deletes its keys afterwards')
     .addOption(endpointsOption())
     .addOption(timeoutOption())
-    .option('--clients <count>', 'connections', wholeNumber(1, 1000), 1)
-    .option('--in-flight <count>', 'requests that each client keeps going', wholeNumber(1, 4096), 100)
-    .option('--seconds <count>', 'how long', wholeNumber(1, 86_400), 10)
-    .option('--value-bytes <count>', 'size of each value', wholeNumber(0, 1024 * 1024), 256)
-    .option('--reads <share>', 'share of linearizable reads, from 0 to 1', fraction, 0)
-    .option('--json', 'machine-readable', false)
+    .option('--clients <count>', 'number of connections', wholeNumber(1, 1000), 1)
+    .option('--in-flight <count>', 'concurrent requests per client', wholeNumber(1, 4096), 100)
+    .option('--seconds <count>', 'duration of the run', wholeNumber(1, 86_400), 10)
+    .option('--value-bytes <count>', 'size of each value in bytes', wholeNumber(0, 1024 * 1024), 256)
+    .option('--reads <share>', 'fraction of requests that are linearizable reads, from 0 to 1', fraction, 0)
+    .option('--json', 'print the result as JSON', false)
     .action(async ({ json, ...flags }: ClientFlags & Load & { json: boolean }) => {
       process.exitCode = await withClients(flags, flags.clients, async (clients, signal) => {
         const { clients: count, inFlight, seconds, valueBytes, reads } = flags;

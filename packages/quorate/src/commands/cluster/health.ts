@@ -1,4 +1,4 @@
-/** `health`: whether each node could serve a client now. */
+/** `health`: checks whether each node can serve clients. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, CoreStatus } from '@quorate/cluster/client';
 import type { Command } from 'commander';
@@ -15,7 +15,7 @@ interface Health {
   readonly endpoint: string;
   readonly name: string | null;
   readonly healthy: boolean;
-  /** How long a linearizable read through it took. */
+  /** Latency of a linearizable read through this node, or null if none succeeded. */
   readonly readMs: number | null;
   readonly problems: readonly string[];
 }
@@ -26,14 +26,18 @@ interface HealthFlags extends ClientFlags {
 }
 
 export function healthCommand(): Command {
-  return clientCommand('health', 'ask each node to read; exit status 1 when one is unhealthy or has raised an alarm', [
-    'quorate health --endpoints 10.0.0.1:7410,10.0.0.2:7410',
-    'quorate health --cluster   # every member, found through any of them',
-    'quorate health --wait 60   # after a restart, before the next one',
-  ])
-    .option('--cluster', 'all members that the cluster has, instead of the endpoints', false)
-    .option('--wait <seconds>', 'ask again until all are healthy, for so long at most', seconds)
-    .option('--json', 'machine-readable', false)
+  return clientCommand(
+    'health',
+    'check that each node can serve reads; exits with 1 if a node is unhealthy or has an alarm',
+    [
+      'quorate health --endpoints 10.0.0.1:7410,10.0.0.2:7410',
+      'quorate health --cluster   # check every member of the cluster',
+      'quorate health --wait 60   # wait between the steps of a rolling restart',
+    ],
+  )
+    .option('--cluster', 'check every member of the cluster instead of only the endpoints', false)
+    .option('--wait <seconds>', 'retry for up to this long until all nodes are healthy', seconds)
+    .option('--json', 'print the result as JSON', false)
     .action(async (flags: HealthFlags & { json: boolean }) => {
       const all = await untilHealthy(flags);
       if (flags.json) print(JSON.stringify(all, null, 2));
@@ -61,7 +65,9 @@ async function untilHealthy(flags: HealthFlags): Promise<readonly Health[]> {
   }
 }
 
-/** `isPatient`: when nobody can be asked who the members are, there are none for now. */
+/**
+ * With `isPatient`, a failure to list the members yields an empty result instead of an error, so the caller retries.
+ */
 async function checkAll(flags: HealthFlags, isPatient: boolean): Promise<readonly Health[]> {
   let endpoints: readonly string[] = flags.endpoints.split(',');
   try {
@@ -73,7 +79,7 @@ async function checkAll(flags: HealthFlags, isPatient: boolean): Promise<readonl
   return await Promise.all(endpoints.filter((endpoint) => endpoint !== '').map((one) => check(flags, one)));
 }
 
-/** Any member knows them, also one without a leader. */
+/** Returns the members' addresses. Any member can list them, even without a leader. */
 async function membersOf(flags: ClientFlags): Promise<readonly string[]> {
   let found: readonly string[] = [];
   await withClient({ ...flags, serializable: true }, async (client, signal) => {
@@ -104,7 +110,7 @@ async function check(flags: ClientFlags, endpoint: string): Promise<Health> {
 async function timeRead(client: Client, signal: AbortSignal): Promise<number> {
   const began = performance.now();
   await client.get('\0', { signal }).catch((error: { readonly code?: string }) => {
-    // Permissions are looked at once a majority has confirmed the read.
+    // Permissions are checked after a majority has confirmed the read, so an authorisation error still proves health.
     if (error.code !== 'user-empty' && error.code !== 'permission-denied') throw error;
   });
   return Math.round((performance.now() - began) * 10) / 10;

@@ -7,7 +7,7 @@ interface Page {
   readonly text: string;
 }
 
-/** A page of a node's HTTP port, over TLS when there are certificates for it: `fetch` cannot be given any. */
+/** Sends a GET request to a node's HTTP port. Uses `node:http` because `fetch` does not accept client certificates. */
 export async function getPage(
   endpoint: string,
   path: string,
@@ -23,7 +23,7 @@ export async function getPage(
         ? { agent: false }
         : { createConnection: () => dialSecurely(credentials, { host, port }) }),
     });
-    // That time is up says more than that the request was given up.
+    // Prefer the cause: a timeout is more informative than the abort error that wraps it.
     asked.on('error', (error) => reject(error.cause instanceof Error ? error.cause : error));
     asked.on('response', (response) => {
       let text = '';

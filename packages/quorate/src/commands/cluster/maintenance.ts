@@ -1,4 +1,4 @@
-/** `compact defrag alarm`: room for new writes. */
+/** `compact`, `defrag` and `alarm`: reclaim space and resume writes. */
 import type { Client, CoreStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
@@ -7,12 +7,12 @@ import { formatBytes } from './status.ts';
 
 type Alarm = CoreStatus['alarms'][number];
 
-/** Of the present, as all members agree on it. */
+/** Returns the current revision, using a linearizable read. */
 async function presentRevision(client: Client, signal: AbortSignal): Promise<number> {
   return (await client.range('\0', { countOnly: true, signal })).revision;
 }
 
-/** What one member knows once it has caught up with the present. */
+/** Returns a member's status after it has caught up with the current revision. */
 async function presentStatus(client: Client, signal: AbortSignal): Promise<CoreStatus> {
   await presentRevision(client, signal);
   return await client.cluster.status({ signal });
@@ -22,13 +22,13 @@ const room = ({ sizeBytes, quotaBytes }: CoreStatus): string =>
   `${formatBytes(sizeBytes)} of ${formatBytes(quotaBytes)} in use`;
 
 function compactCommand(): Command {
-  return clientCommand('compact', 'forget old versions of keys, which makes room; the present state stays', [
-    'quorate compact                # all history up to now',
-    'quorate compact 120000         # up to that revision',
-    'quorate compact --keep 10000   # all but the last 10,000 revisions',
+  return clientCommand('compact', 'discard old revisions of keys to free space; current values are kept', [
+    'quorate compact                # discard all history',
+    'quorate compact 120000         # discard history up to that revision',
+    'quorate compact --keep 10000   # keep the last 10,000 revisions',
   ])
-    .argument('[revision]', 'forget what was superseded up to it (default: the present one)', wholeNumber(1))
-    .option('--keep <count>', 'how many revisions before the present one to keep', wholeNumber(0))
+    .argument('[revision]', 'discard history up to this revision (default: the current revision)', wholeNumber(1))
+    .option('--keep <count>', 'number of past revisions to keep', wholeNumber(0))
     .action(async (revision: number | undefined, flags: ClientFlags & { keep?: number }, command: Command) => {
       if (revision !== undefined && flags.keep !== undefined) {
         command.error("error: a revision and '--keep <count>' cannot be used together");
@@ -36,7 +36,8 @@ function compactCommand(): Command {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const { compactRevision } = await presentStatus(client, signal);
         const upTo = revision ?? (await presentRevision(client, signal)) - (flags.keep ?? 0);
-        // Who asks for an exact revision wants to hear that it is gone; otherwise there is just nothing left to do.
+        // An explicit revision that is already compacted is reported as an error by the server. Otherwise this is a
+        // no-op.
         if (revision === undefined && upTo <= Math.max(0, compactRevision)) {
           print(`nothing to compact: ${compactRevision > 0 ? `done up to revision ${compactRevision}` : 'no history'}`);
           return 0;
@@ -51,11 +52,11 @@ function compactCommand(): Command {
 function defragCommand(): Command {
   return clientCommand(
     'defrag',
-    'for those who know it from etcd: says that it is not needed, and what makes room',
+    'report space usage; exists for etcd users, as Quorate needs no defragmentation',
   ).action(async (flags: ClientFlags) => {
     process.exitCode = await withClient(flags, async (client, signal) => {
-      print('nothing to defragment: nodes give space back by themselves, in memory and on disk, as it becomes free');
-      print(`${room(await presentStatus(client, signal))}; to make room, delete keys, then: quorate compact`);
+      print('nothing to defragment: nodes reclaim free memory and disk space automatically');
+      print(`${room(await presentStatus(client, signal))}; to free space, delete keys and run quorate compact`);
       return 0;
     });
   });
@@ -64,15 +65,15 @@ function defragCommand(): Command {
 const memberName = (names: ReadonlyMap<number, string>, id: number): string =>
   id === 0 ? 'the cluster' : (names.get(id) ?? `member ${id}`);
 
-/** `no-space of a`, for each. */
+/** Formats each alarm with its member's name, as in `no-space of a`. */
 async function described(client: Client, alarms: readonly Alarm[], signal: AbortSignal): Promise<readonly string[]> {
   const names = new Map((await client.cluster.members({ signal })).map(({ id, name }) => [id, name]));
   return alarms.map(({ alarm, memberId }) => `${alarm} of ${memberName(names, memberId)}`);
 }
 
 function alarmListCommand(): Command {
-  return clientCommand('list', 'show the alarms that are raised')
-    .option('--json', 'machine-readable', false)
+  return clientCommand('list', 'list the active alarms')
+    .option('--json', 'print the result as JSON', false)
     .action(async (flags: ClientFlags & { json: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const { alarms } = await presentStatus(client, signal);
@@ -85,10 +86,10 @@ function alarmListCommand(): Command {
 }
 
 function alarmDisarmCommand(): Command {
-  return clientCommand('disarm', 'take all alarms back, so that writes are served again', [
-    'quorate compact && quorate alarm disarm   # after no-space: make room first',
+  return clientCommand('disarm', 'clear all alarms, so that the cluster accepts writes again', [
+    'quorate compact && quorate alarm disarm   # after a no-space alarm, free space first',
   ])
-    .option('--json', 'machine-readable: the alarms that were disarmed', false)
+    .option('--json', 'print the cleared alarms as JSON', false)
     .action(async (flags: ClientFlags & { json: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const disarmed: Alarm[] = [];
@@ -107,7 +108,9 @@ function alarmDisarmCommand(): Command {
 }
 
 export function maintenanceCommands(): readonly Command[] {
-  const alarm = new Command('alarm').description('what stops writes until an operator has looked');
+  const alarm = new Command('alarm').description(
+    'list and clear alarms, which block writes when the storage quota is exceeded',
+  );
   alarm.addCommand(alarmListCommand()).addCommand(alarmDisarmCommand());
   return [compactCommand(), defragCommand(), alarm];
 }

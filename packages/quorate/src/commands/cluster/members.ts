@@ -1,16 +1,16 @@
-/** `member …`: who belongs to the cluster. */
+/** The `member` commands, which manage cluster membership. */
 import { type CallOptions, type Client, CoreError, isLoopback, type MemberStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { address } from '../support/arguments.ts';
 import { tlsOf } from '../support/tls-flags.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 
-/** As people look for them; the cluster has them by id. */
+/** Sorts members by name for display. The cluster returns them ordered by ID. */
 export function byName(members: readonly MemberStatus[]): readonly MemberStatus[] {
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Members are named by id, also in the form in which etcdctl shows it, or by name. */
+/** Finds a member by name, by decimal ID, or by the hexadecimal ID that etcdctl prints. */
 async function memberCalled(client: Client, who: string, signal: AbortSignal): Promise<MemberStatus> {
   const members = await client.cluster.members({ signal });
   const found = members.find(({ id, name }) => {
@@ -20,15 +20,15 @@ async function memberCalled(client: Client, who: string, signal: AbortSignal): P
   if (found !== undefined) return found;
   throw new CoreError(
     'member-not-found',
-    `no member is called ${who}: there are ${members.map(({ name, id }) => `${name} (${id})`).join(', ')}`,
+    `member ${who} not found; the members are ${members.map(({ name, id }) => `${name} (${id})`).join(', ')}`,
   );
 }
 
 function listCommand(): Command {
-  return clientCommand('list', 'show all members')
-    .option('--json', 'machine-readable', false)
+  return clientCommand('list', 'list the members with their IDs, roles and addresses')
+    .option('--json', 'print the result as JSON', false)
     .action(async (flags: ClientFlags & { json: boolean }) => {
-      // Any member knows them, also one without a leader.
+      // Any member can list the members, even without a leader.
       process.exitCode = await withClient({ ...flags, serializable: true }, async (client, signal) => {
         const members = await client.cluster.members({ signal });
         if (flags.json) print(JSON.stringify(members, null, 2));
@@ -41,11 +41,15 @@ function listCommand(): Command {
 }
 
 function addCommand(): Command {
-  return clientCommand('add', 'admit a new member; then start it with --join')
-    .argument('<name>')
-    .argument('<address>', 'host:port of its native protocol', address)
-    .option('--voter', 'count it towards the majority at once, before it has any data', false)
-    .option('--client-urls <list>', 'URLs of its etcd face', '')
+  return clientCommand('add', 'add a member, which is then started with quorate serve --join')
+    .argument('<name>', 'name of the new member')
+    .argument('<address>', "host:port of the member's native protocol", address)
+    .option(
+      '--voter',
+      'add it as a voter instead of a learner; it counts towards the quorum before it has any data',
+      false,
+    )
+    .option('--client-urls <list>', "comma-separated URLs of the member's etcd API", '')
     .action(async (name: string, peerAddress: string, flags: ClientFlags & { voter: boolean; clientUrls: string }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const clientUrls = urlsOf(flags.clientUrls);
@@ -55,7 +59,7 @@ function addCommand(): Command {
         );
         print(`added ${added.name} as ${added.isLearner ? 'learner' : 'voter'} ${added.id}`);
         const { hostname, port } = new URL(`tcp://${peerAddress}`);
-        // As a rule; on the machine of another node the default ports are taken.
+        // Suggest consecutive ports, because the defaults are taken if another node runs on the same machine.
         const ports = `--port ${port} --http-port ${Number(port) + 1} --etcd-port ${Number(port) + 2}`;
         const safety = tlsOf(flags) === undefined ? '--insecure' : '--tls DIRECTORY';
         const host = isLoopback(hostname) ? hostname : `${hostname} ${safety}`;
@@ -70,13 +74,13 @@ function addCommand(): Command {
 const urlsOf = (list: string): readonly string[] => list.split(',').filter((url) => url !== '');
 
 function updateCommand(): Command {
-  return clientCommand('update', 'change what the cluster knows of a member; what is not given stays', [
+  return clientCommand('update', 'change the address, name or client URLs of a member', [
     'quorate member update b 10.0.0.7:7410   # after its machine has moved',
   ])
-    .argument('<member>', 'name or id')
-    .argument('[address]', 'host:port of its native protocol', address)
-    .option('--name <text>', 'call it so')
-    .option('--client-urls <list>', 'URLs of its etcd face')
+    .argument('<member>', 'member name or ID')
+    .argument('[address]', "new host:port of the member's native protocol", address)
+    .option('--name <text>', 'new name of the member')
+    .option('--client-urls <list>', "comma-separated URLs of the member's etcd API")
     .action(
       async (
         who: string,
@@ -110,7 +114,7 @@ function changeCommand(
   done: string,
 ): Command {
   return clientCommand(name, description)
-    .argument('<member>', 'name or id')
+    .argument('<member>', 'member name or ID')
     .action(async (who: string, flags: ClientFlags) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const { id } = await memberCalled(client, who, signal);
@@ -122,20 +126,20 @@ function changeCommand(
 }
 
 export function memberCommand(): Command {
-  const member = new Command('member').description('who belongs to the cluster');
+  const member = new Command('member').description('list, add, update and remove cluster members');
   member.addCommand(listCommand()).addCommand(addCommand()).addCommand(updateCommand());
   member.addCommand(
     changeCommand(
       'promote',
-      'make a learner a voter',
+      'promote a learner to a voting member',
       (client, id, options) => client.cluster.promoteMember(id, options),
-      'votes now',
+      'is now a voter',
     ),
   );
   member.addCommand(
     changeCommand(
       'remove',
-      'remove a member for good',
+      'remove a member permanently',
       (client, id, options) => client.cluster.removeMember(id, options),
       'is removed',
     ),
@@ -143,9 +147,9 @@ export function memberCommand(): Command {
   member.addCommand(
     changeCommand(
       'lead',
-      'hand the leadership to a member',
+      'transfer leadership to a member',
       (client, id, options) => client.cluster.moveLeader(id, options),
-      'leads',
+      'is now the leader',
     ),
   );
   return member;

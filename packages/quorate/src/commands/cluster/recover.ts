@@ -1,4 +1,4 @@
-/** `recover`: a new cluster from one survivor of an old one. */
+/** `recover`: creates a new cluster from one surviving member after quorum is permanently lost. */
 import { resolve } from 'node:path';
 import { type RecoveryReport, recoverDataDirectory } from '@quorate/cluster/node';
 import { createNodeEnv } from '@quorate/env/node';
@@ -17,22 +17,22 @@ interface RecoverFlags {
 
 export function recoverCommand(): Command {
   return new Command('recover')
-    .description('when a majority is gone for good: make the data directory of a survivor that of a new cluster')
-    .option('--config <file>', 'JSON file of settings, as for serve')
-    .option('--name <text>', 'name of the member')
-    .option('--data-dir <directory>', 'its data directory; no node may be running in it')
-    .option('--initial-cluster <cluster>', 'this member alone: name=host:port; others join it afterwards')
-    .option('--cluster-token <text>', 'keeps clusters with the same members apart')
+    .description('turn a surviving member into a new one-member cluster after quorum is permanently lost')
+    .option('--config <file>', 'JSON configuration file, as for serve')
+    .option('--name <text>', 'name of the surviving member')
+    .option('--data-dir <directory>', 'data directory of the member, which must be stopped')
+    .option('--initial-cluster <cluster>', 'this member only, as name=host:port; other members join later')
+    .option('--cluster-token <text>', 'distinguishes clusters that have the same members')
     .action(async ({ config, ...flags }: RecoverFlags) => {
       const { name, initialCluster, clusterToken, dataDir } = loadSettings({ flags, environment: {}, file: config });
       if (Object.keys(initialCluster).length > 1) {
         throw new SettingsError(
-          `the new cluster begins with one member, and others join it later: add --initial-cluster ${name}=${initialCluster[name]}`,
+          `a recovered cluster starts with one member, and others join later: add --initial-cluster ${name}=${initialCluster[name]}`,
         );
       }
       using env = createNodeEnv({ log: { level: 'error' } });
       const dataDirectory = resolve(dataDir);
-      using _ = explainedInterrupt('run the same command again, and it goes on');
+      using _ = explainedInterrupt('run the same command again to resume');
       const survivor = { name, dataDirectory, initialCluster, clusterToken };
       const report = await withSeconds('recovering', () => recoverDataDirectory(env, survivor));
       process.stdout.write(`${told(name, dataDirectory, initialCluster, report)}\n`);
@@ -47,16 +47,16 @@ function told(
 ): string {
   const lines = [
     `recovered ${name} of the new cluster ${clusterId} in ${directory}: revision ${revision}, ${leases} leases, from entry ${lastIndex} of the old log`,
-    'may be missing: the last writes that the lost members had acknowledged without this one',
+    'may be missing: recent writes that the lost members acknowledged without this member',
   ];
-  if (damage !== undefined) lines.push(`missing: what this member itself had lost: ${damage}`);
+  if (damage !== undefined) lines.push(`missing: data that was damaged on this member: ${damage}`);
   if (uncommitted > 0) {
-    lines.push(`kept: the last ${uncommitted} entries, of which it is not known whether they were committed`);
+    lines.push(`kept: the last ${uncommitted} entries, which may not have been committed`);
   }
   lines.push(
-    `what was there before is in ${kept}: remove it when all is well`,
-    `start it as always; then let others join it, with empty directories: --join ${members[name]}`,
-    `never start members of the old cluster ${oldClusterId} again: they are refused here, but a majority of them would go on by itself`,
+    `the previous data is in ${kept}: remove it once the new cluster works`,
+    `start this member as usual, then add others with empty data directories and --join ${members[name]}`,
+    `never restart members of the old cluster ${oldClusterId}: the new cluster rejects them, but a majority of them would run as a separate cluster`,
   );
   return lines.join('\n');
 }

@@ -8,21 +8,21 @@ const DEFAULT_HTTP = '127.0.0.1:7411,127.0.0.1:7421,127.0.0.1:7431';
 
 export function statusCommand(): Command {
   return withTlsOptions(new Command('status'))
-    .description('show every node: role, term, indexes, lag')
-    .option('--endpoints <list>', 'HTTP addresses of the nodes, host:port,…', addresses, DEFAULT_HTTP)
+    .description('show the role, term, log indexes and replication lag of each node')
+    .option('--endpoints <list>', 'HTTP addresses of the nodes: host:port,…', addresses, DEFAULT_HTTP)
     .addOption(
-      new Option('--native <list>', 'native addresses instead, as other commands take them; shows no PID')
+      new Option('--native <list>', 'use native protocol addresses instead, as other commands do; omits the PID')
         .env('QUORATE_ENDPOINTS')
         .argParser(addresses),
     )
-    .option('--json', 'machine-readable', false)
-    .option('--timeout <seconds>', 'how long to wait for a node', seconds, 2)
+    .option('--json', 'print the result as JSON', false)
+    .option('--timeout <seconds>', 'timeout for each node', seconds, 2)
     .action(
       async (
         options: ClientTlsFlags & { endpoints: string; native?: string; json: boolean; timeout: number },
         command: Command,
       ) => {
-        // What is typed wins over the environment.
+        // An explicit --endpoints flag takes precedence over QUORATE_ENDPOINTS.
         const native = command.getOptionValueSource('endpoints') === 'default' ? options.native : undefined;
         process.exitCode = await runStatus({
           endpoints: (native ?? options.endpoints).split(',').filter((endpoint) => endpoint !== ''),

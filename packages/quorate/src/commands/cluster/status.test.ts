@@ -16,7 +16,9 @@ test('a node that does not run is told from one that does not answer', () => {
   expect(whyNoAnswer('answered 500')).toBe('answered 500');
 });
 test('without a leader it is said how many voters must run', () => {
-  expect(adviceFor([{ leaderId: null, members }])).toMatch(/^no leader: 2 of 3 members must run.*; 1 answered\n/);
+  expect(adviceFor([{ leaderId: null, members }])).toMatch(
+    /^no leader: 2 of 3 members must be running.*; 1 responded\n/,
+  );
 });
 test('there is nothing to advise while somebody leads, or when nobody can tell', () => {
   expect(

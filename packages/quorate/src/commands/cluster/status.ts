@@ -1,4 +1,4 @@
-/** `quorate status`: asks each node, by its HTTP face or the native protocol, and shows one row per node. */
+/** `quorate status`: queries each node over HTTP or the native protocol, and prints one row per node. */
 import type { NodeStatus } from '@quorate/gateways/http';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
@@ -7,7 +7,7 @@ import { withClient } from '../support/with-client.ts';
 import { getPage } from './http-get.ts';
 
 interface StatusOptions {
-  /** `host:port` of the nodes' HTTP faces, or of their native protocol. */
+  /** `host:port` of each node's HTTP port, or of its native port if `native` is set. */
   readonly endpoints: readonly string[];
   readonly native: boolean;
   readonly json: boolean;
@@ -15,7 +15,7 @@ interface StatusOptions {
   readonly tls?: ClientTlsFlags;
 }
 
-/** The native protocol does not tell the process's id. */
+/** The native protocol does not report the process ID. */
 type ShownStatus = Omit<NodeStatus, 'pid'> & { readonly pid?: number };
 
 interface Asked {
@@ -24,7 +24,7 @@ interface Asked {
   readonly problem: string | undefined;
 }
 
-/** Exit status: 0 when every node answered and one leader is known to all, 1 otherwise. */
+/** Resolves with the exit status: 0 if every node responded and all agree on one leader, otherwise 1. */
 export async function runStatus(options: StatusOptions): Promise<number> {
   const askOne = options.native ? askNatively : ask;
   const asked = await Promise.all(options.endpoints.map((endpoint) => askOne(endpoint, options)));
@@ -79,19 +79,19 @@ const NO_ANSWER: readonly (readonly [RegExp, string])[] = [
   [/EHOSTUNREACH|ENETUNREACH/, 'there is no way to that address'],
 ];
 
-/** In a few words, when they say it all; else the error's own. */
+/** Summarises common connection errors by their system error code. Returns any other message unchanged. */
 export function whyNoAnswer(problem: string): string {
   return NO_ANSWER.find(([pattern]) => pattern.test(problem))?.[1] ?? problem;
 }
 
-/** What is to be done when nobody leads; undefined when somebody does, or no node can tell. */
+/** Returns advice for a cluster without a leader. Undefined if there is a leader or no node responded. */
 export function adviceFor(all: readonly Pick<ShownStatus, 'leaderId' | 'members'>[]): string | undefined {
   const [first] = all;
   if (first === undefined || all.some(({ leaderId }) => leaderId !== null)) return undefined;
   const voters = first.members.filter(({ isLearner }) => !isLearner).length;
   return [
-    `no leader: ${Math.floor(voters / 2) + 1} of ${voters} members must run, with their data, and reach each other; ${all.length} answered`,
-    '  start the others; only when most of them are gone for good: quorate recover --help',
+    `no leader: ${Math.floor(voters / 2) + 1} of ${voters} members must be running with their data and able to reach each other; ${all.length} responded`,
+    '  start the others; if a majority is permanently lost, see quorate recover --help',
   ].join('\n');
 }
 
@@ -117,7 +117,7 @@ function table(asked: readonly Asked[], address: string): string {
     if (status === undefined) return [known, endpoint, '', 'unreachable', '', '', '', '', '', '', '', problem ?? ''];
     const lag = leader?.members.find(({ id }) => id === status.memberId)?.lag;
     const notes = [
-      ...(status.damaged ? ['no vote until its data is complete'] : []),
+      ...(status.damaged ? ['not voting until its data is complete'] : []),
       ...status.alarms.map(({ alarm }) => `alarm ${alarm}`),
     ];
     return [
@@ -138,7 +138,7 @@ function table(asked: readonly Asked[], address: string): string {
   return columns([head, ...rows]);
 }
 
-/** 1536 → `1.5KiB`. */
+/** Formats a size with a binary unit: 1536 becomes `1.5KiB`. */
 export function formatBytes(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));

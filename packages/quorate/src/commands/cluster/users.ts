@@ -1,4 +1,4 @@
-/** `user …`, `role …`, `auth …`: who may do what. */
+/** The `user`, `role` and `auth` commands, which manage authentication and access control. */
 import { readFileSync } from 'node:fs';
 import { prefixEnd, toBytes, toText } from '@quorate/cluster/client';
 import type { Permission, UserChange } from '@quorate/cluster/core';
@@ -11,7 +11,7 @@ interface NewPasswordFlags extends ClientFlags {
   readonly withoutPassword?: boolean;
 }
 
-/** A command that makes one change, and says so. */
+/** Applies one change to users or roles, and prints `done`. */
 async function change(flags: ClientFlags, asked: UserChange, done: string): Promise<void> {
   process.exitCode = await withClient(flags, async (client, signal) => {
     await client.cluster.changeUsers(asked, { signal });
@@ -21,52 +21,57 @@ async function change(flags: ClientFlags, asked: UserChange, done: string): Prom
 }
 
 const newPassword = (): Option =>
-  new Option('--new-password-file <file>', 'holds the new password; - : the standard input').default('-');
+  new Option('--new-password-file <file>', 'file that contains the new password, or - for standard input').default('-');
 
 function passwordFrom({ newPasswordFile = '-' }: NewPasswordFlags): string {
-  if (newPasswordFile === '-' && process.stdin.isTTY) process.stderr.write('new password, then Enter and Ctrl-D: ');
+  if (newPasswordFile === '-' && process.stdin.isTTY)
+    process.stderr.write('Type the new password, then press Enter and Ctrl-D: ');
   const password = readFileSync(newPasswordFile === '-' ? 0 : newPasswordFile, 'utf8').replace(/\r?\n$/, '');
   if (password === '') throw new SettingsError('the new password is empty');
   return password;
 }
 
 function userCommand(): Command {
-  const user = new Command('user').description('who may ask for something');
+  const user = new Command('user').description('manage users and their passwords and roles');
   user.addCommand(
-    clientCommand('add', 'a new user, who may do nothing yet', ['quorate user add anna < password.txt'])
+    clientCommand('add', 'create a user, initially without any role', ['quorate user add anna < password.txt'])
       .argument('<name>')
       .addOption(newPassword())
-      .option('--without-password', 'known by the common name of a certificate alone', false)
+      .option(
+        '--without-password',
+        'create a user that authenticates only by the common name of a client certificate',
+        false,
+      )
       .action((name: string, flags: NewPasswordFlags) => {
         const password = flags.withoutPassword === true ? undefined : passwordFrom(flags);
         return change(flags, { action: 'add-user', user: name, password }, `user ${name} added`);
       }),
   );
   user.addCommand(
-    clientCommand('delete', 'what he was allowed ends at once')
+    clientCommand('delete', 'delete a user and revoke its access immediately')
       .argument('<name>')
       .action((name: string, flags: ClientFlags) =>
         change(flags, { action: 'delete-user', user: name }, `user ${name} deleted`),
       ),
   );
   user.addCommand(
-    clientCommand('password', 'another password: whoever has said the old one has to come again')
+    clientCommand('password', 'change the password of a user; clients that used the old one must log in again')
       .argument('<name>')
       .addOption(newPassword())
       .action((name: string, flags: NewPasswordFlags) =>
         change(
           flags,
           { action: 'change-password', user: name, password: passwordFrom(flags) },
-          `user ${name} has another password`,
+          `password of user ${name} changed`,
         ),
       ),
   );
   for (const [name, action, done] of [
-    ['grant', 'grant-role', 'has now the role'],
+    ['grant', 'grant-role', 'now has the role'],
     ['revoke', 'revoke-role', 'no longer has the role'],
   ] as const) {
     user.addCommand(
-      clientCommand(name, name === 'grant' ? 'give a user a role' : 'take a role from a user')
+      clientCommand(name, name === 'grant' ? 'grant a role to a user' : 'revoke a role from a user')
         .argument('<name>')
         .argument('<role>')
         .action((who: string, role: string, flags: ClientFlags) =>
@@ -75,7 +80,7 @@ function userCommand(): Command {
     );
   }
   user.addCommand(
-    clientCommand('list', 'show all users, each with his roles').action(async (flags: ClientFlags) => {
+    clientCommand('list', 'list the users and their roles').action(async (flags: ClientFlags) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         for (const { name, roles } of (await client.cluster.showUsers({}, { signal })).users) {
           print(`${name}\t${roles.join(',')}`);
@@ -92,13 +97,13 @@ interface RangeFlags extends ClientFlags {
   readonly fromKey: boolean;
 }
 
-/** `<key> [end]`, as `get` takes them. */
+/** Adds the arguments and flags that select a key range. */
 function onRange(command: Command): Command {
   return command
     .argument('<key>')
-    .argument('[end]', 'the first key that does not belong to it')
-    .option('--prefix', 'all keys that begin so', false)
-    .option('--from-key', 'all keys from there on', false);
+    .argument('[end]', 'end of the key range (exclusive)')
+    .option('--prefix', 'all keys that start with <key>', false)
+    .option('--from-key', 'all keys greater than or equal to <key>', false);
 }
 
 function rangeOf(key: string, end: string | undefined, { prefix, fromKey }: RangeFlags): Omit<Permission, 'access'> {
@@ -114,42 +119,47 @@ function shownRange({ key, rangeEnd }: Permission): string {
 }
 
 function roleCommand(): Command {
-  const role = new Command('role').description('what users may do');
+  const role = new Command('role').description('manage roles and their permissions on keys');
   for (const [name, action, done] of [
     ['add', 'add-role', 'added'],
     ['delete', 'delete-role', 'deleted'],
   ] as const) {
     role.addCommand(
-      clientCommand(name, name === 'add' ? 'a new role, without permissions' : 'also for those who have it')
+      clientCommand(
+        name,
+        name === 'add' ? 'create a role, initially without permissions' : 'delete a role and revoke it from all users',
+      )
         .argument('<name>')
         .action((which: string, flags: ClientFlags) => change(flags, { action, role: which }, `role ${which} ${done}`)),
     );
   }
   role.addCommand(
     onRange(
-      clientCommand('permit', 'let a role read or write keys', ['quorate role permit shop read-write shop/ --prefix'])
+      clientCommand('permit', 'grant a role read or write access to a key range', [
+        'quorate role permit shop read-write shop/ --prefix',
+      ])
         .argument('<role>')
         .addArgument(new Argument('<access>').choices(['read', 'write', 'read-write'])),
     ).action((which: string, access: Permission['access'], key: string, end: string | undefined, flags: RangeFlags) =>
       change(
         flags,
         { action: 'permit', role: which, permission: { access, ...rangeOf(key, end, flags) } },
-        `role ${which} has the permission`,
+        `permission granted to role ${which}`,
       ),
     ),
   );
   role.addCommand(
-    onRange(clientCommand('forbid', 'take a permission back, named by its range').argument('<role>')).action(
+    onRange(clientCommand('forbid', 'revoke the permission that a role has on a key range').argument('<role>')).action(
       (which: string, key: string, end: string | undefined, flags: RangeFlags) =>
         change(
           flags,
           { action: 'forbid', role: which, permission: { access: 'read', ...rangeOf(key, end, flags) } },
-          `role ${which} no longer has the permission`,
+          `permission revoked from role ${which}`,
         ),
     ),
   );
   role.addCommand(
-    clientCommand('list', 'show all roles, each permission on a line').action(async (flags: ClientFlags) => {
+    clientCommand('list', 'list the roles, with one permission per line').action(async (flags: ClientFlags) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         for (const { name, permissions } of (await client.cluster.showUsers({}, { signal })).roles) {
           if (permissions.length === 0) print(`${name}\t-`);
@@ -163,15 +173,17 @@ function roleCommand(): Command {
 }
 
 function authCommand(): Command {
-  const auth = new Command('auth').description('whether requests need a name');
+  const auth = new Command('auth').description('enable or disable authentication');
   auth.addCommand(
-    clientCommand('enable', 'from now on they do; the user root must be there, with the role root').action(
-      (flags: ClientFlags) => change(flags, { action: 'enable' }, 'requests need a name from now on'),
-    ),
+    clientCommand(
+      'enable',
+      'require authentication for all requests; first create the user root with the role root',
+    ).action((flags: ClientFlags) => change(flags, { action: 'enable' }, 'authentication enabled')),
   );
   auth.addCommand(
-    clientCommand('disable', 'whoever reaches a port may do everything again').action((flags: ClientFlags) =>
-      change(flags, { action: 'disable' }, 'whoever reaches a port may do everything now'),
+    clientCommand('disable', 'disable authentication, which gives every client full access').action(
+      (flags: ClientFlags) =>
+        change(flags, { action: 'disable' }, 'authentication disabled: every client now has full access'),
     ),
   );
   return auth;

@@ -4,9 +4,9 @@ import { print, withExamples } from '../support/with-client.ts';
 
 export function dataKeyCommand(): Command {
   return withExamples(new Command('data-key'), [
-    'quorate data-key > data.key    # then give a copy to all processes that share data',
-    'quorate data-key >> data.key   # a new one: once all accept it, put it first; once all use it, remove the old one',
+    'quorate data-key > data.key    # then copy the file to every process that shares data',
+    'quorate data-key >> data.key   # rotate: add the key everywhere, move it first everywhere, then remove the old one',
   ])
-    .description('make a key for processes that share data: whoever has it takes part, and nobody else can read')
+    .description('generate the secret key that authenticates processes and encrypts their shared data in transit')
     .action(() => print(makeSharedKey()));
 }

@@ -14,13 +14,13 @@ test('what all processes do with a key is added up, and who did not answer is na
   ]);
   expect(hotText(heatOfAll(heats, 2))).toBe(
     [
-      'STORE  KEY  READS/S  WRITES/S  OF ALL  NOTES',
-      'names  ann  200      0.4       50 %    hot: mostly read',
+      'STORE  KEY  READS/S  WRITES/S  SHARE  NOTES',
+      'names  ann  200      0.4       50 %   hot: mostly read',
       'names  ben  100      100       50 %',
-      'without c:1: no answer',
+      'no response from c:1',
       '',
     ].join('\n'),
   );
   expect(heatOfAll(heats, 1).keys).toHaveLength(1);
-  expect(hotText(heatOfAll(new Map(), 9))).toMatch(/^nothing was read or written/);
+  expect(hotText(heatOfAll(new Map(), 9))).toMatch(/^no keys were read or written/);
 });

@@ -1,13 +1,13 @@
-/** What `store hot` shows: the most used keys of all processes together. */
+/** The report of `store hot`: the most frequently used keys across all processes. */
 import type { SeenHeat, SeenHotKey } from '@quorate/cluster/store';
 import { columns } from '../support/columns.ts';
 
 export interface HeatOfAll extends SeenHeat {
-  /** Processes that did not say what they do. */
+  /** Addresses of the processes that did not respond. */
   readonly missing: readonly string[];
 }
 
-/** Adds up what each process says, of keys that are `shown`. */
+/** Sums the access rates reported by each process, and returns the top `limit` keys that pass the `shown` filter. */
 export function heatOfAll(
   heats: ReadonlyMap<string, SeenHeat | undefined>,
   limit: number,
@@ -41,9 +41,9 @@ export function hotText({ perSecond, keys, missing }: HeatOfAll): string {
   });
   const table =
     rows.length === 0
-      ? 'nothing was read or written in the last seconds\n'
-      : columns([['STORE', 'KEY', 'READS/S', 'WRITES/S', 'OF ALL', 'NOTES'], ...rows]);
-  return missing.length === 0 ? table : `${table}without ${missing.join(', ')}: no answer\n`;
+      ? 'no keys were read or written in the last few seconds\n'
+      : columns([['STORE', 'KEY', 'READS/S', 'WRITES/S', 'SHARE', 'NOTES'], ...rows]);
+  return missing.length === 0 ? table : `${table}no response from ${missing.join(', ')}\n`;
 }
 
 const rateOf = ({ readsPerSecond, writesPerSecond }: SeenHotKey): number => readsPerSecond + writesPerSecond;

@@ -14,27 +14,25 @@ test('what a process that leaves gives to whom is said before', () => {
   const keepers = members.map(({ address }) => ({ name: address }));
   const partitions = [keptBy('a:1', 'b:1', 'c:1'), keptBy('b:1', 'c:1', 'd:1')];
   expect(leavingText('a:1', members, { keepers, partitions })).toEqual({
-    plan: 'a:1 gives 1 partition to b:1, c:1, d:1',
+    plan: 'a:1 moves 1 partition to b:1, c:1, d:1',
     partitions: 1,
     takers: ['b:1', 'c:1', 'd:1'],
   });
   expect(leavingText('a:1', members.slice(0, 3), { keepers, partitions })).toMatchObject({
-    plan: 'a:1 gives 1 partition to b:1, c:1; then there are 2 copies instead of 3',
+    plan: 'a:1 moves 1 partition to b:1, c:1, leaving 2 replicas instead of 3',
   });
   expect(leavingText('a:1', members, { keepers: [], partitions: [] })).toEqual({
-    plan: 'a:1 keeps nothing that others lack',
+    plan: 'a:1 has no data that other processes lack',
     partitions: 0,
     takers: [],
   });
   const newcomer = [member('a:1'), member('b:1', { isHeard: false })];
   expect(leavingText('a:1', newcomer, { keepers: [], partitions: [] }, 2)).toMatchObject({
-    plan: 'a:1 gives back what it holds for others, of 2 partitions; it waits until its data has reached b:1',
+    plan: 'a:1 hands back the data of 2 partitions that it holds for other processes; it waits until its data has reached b:1',
     partitions: 2,
   });
   expect(shortText({ keepers, partitions })).toBeUndefined();
-  expect(shortText({ keepers, partitions: [keptBy('b:1', 'c:1')] })).toBe(
-    '1 partition has fewer copies than replicas says',
-  );
+  expect(shortText({ keepers, partitions: [keptBy('b:1', 'c:1')] })).toBe('1 partition is under-replicated');
   expect([1, 2].map(leftText)).toEqual(['1 partition is left', '2 partitions are left']);
 });
 
@@ -42,7 +40,8 @@ test('a process whose data nobody could take is not let go', () => {
   const keepers = [{ name: 'a:1' }, { name: 'b:1' }];
   const partitions = [keptBy('a:1', 'b:1')];
   expect(leavingText('a:1', [member('a:1'), member('b:1')], { keepers, partitions })).toEqual({
-    objection: 'stores with replicas: 3 need 2 others that use them, and there is b:1: start another process first',
+    objection:
+      'stores with replicas: 3 need 2 other processes that use them, and there is b:1: start another process first',
   });
   const three = ['a:1', 'b:1', 'c:1'];
   const objectionWith = (replicas: number, names: readonly string[]) =>
@@ -52,12 +51,12 @@ test('a process whose data nobody could take is not let go', () => {
       { keepers: names.map((name) => ({ name })), partitions: [{ ...keptBy('a:1'), replicas }] },
     );
   expect([objectionWith(1, []), objectionWith(5, three)]).toEqual([
-    { objection: expect.stringContaining('need 1 other that uses them, and there is none:') },
-    { objection: expect.stringContaining('need 3 others that use them, and there are b:1, c:1:') },
+    { objection: expect.stringContaining('need 1 other process that uses them, and there is none:') },
+    { objection: expect.stringContaining('need 3 other processes that use them, and there are b:1, c:1:') },
   ]);
   const gone = member('b:1', { state: 'dead', isConnected: false });
   expect(leavingText('a:1', [member('a:1'), gone], { keepers, partitions })).toMatchObject({
-    objection: expect.stringMatching(/^nobody else is there who could take what a:1 has/),
+    objection: expect.stringMatching(/^no other process can take over the data of a:1/),
   });
 });
 
@@ -75,15 +74,15 @@ test('two processes that run are brought together, and one of them is let go', a
   await run(joinCommand, ...join);
   await here.ready({ members: 2 });
   await run(() => leaveCommand('leave'), there.address);
-  const plan = `${here.address} and ${there.address} will share data: each gets what the others have, and stores of the same name become one\n`;
+  const plan = `${here.address} and ${there.address} will share data: each group receives the other's data, and stores with the same name are merged\n`;
   expect(said).toEqual([
     ...[plan, plan, '2 processes share data\n'],
-    'they share data already: quorate members shows who is there\n',
-    `${there.address} keeps nothing that others lack\n`,
-    'it keeps nothing any more: stop it\n',
+    'these processes already share data; quorate members lists them\n',
+    `${there.address} has no data that other processes lack\n`,
+    'the process is drained and can be stopped\n',
   ]);
   await there.stop();
-  await expect(run(() => leaveCommand('leave'), there.address)).rejects.toThrow('only a process that runs can leave');
+  await expect(run(() => leaveCommand('leave'), there.address)).rejects.toThrow('only a running process can leave');
   expect(joiningText([member('a:1')], [member('b:1', { state: 'left' }), member('a:1')])).toBeUndefined();
 });
 

@@ -1,4 +1,4 @@
-/** `join`: processes that run, and do not know of each other, share data from then on. */
+/** `join`: merges two running groups of processes, so that they share data from then on. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoreError } from '@quorate/cluster/client';
 import type { DataClient, SeenMember } from '@quorate/cluster/store';
@@ -10,20 +10,20 @@ import { type DataFlags, dataCommand, withData } from './with-data.ts';
 const LOOK_MS = 200;
 const PATIENCE_MS = 15_000;
 
-/** What would come of it; undefined when they share data already. */
+/** Describes the effect of the merge. Returns undefined if the two groups already share data. */
 export function joiningText(ours: readonly SeenMember[], theirs: readonly SeenMember[]): string | undefined {
   const [here, there] = [namesOf(ours), namesOf(theirs)];
   if (there.some((name) => here.includes(name))) return undefined;
-  return `${here.join(', ')} and ${there.join(', ')} will share data: each gets what the others have, and stores of the same name become one`;
+  return `${here.join(', ')} and ${there.join(', ')} will share data: each group receives the other's data, and stores with the same name are merged`;
 }
 
 export function joinCommand(): Command {
-  return dataCommand('join', 'let processes that run and those at another address find each other, and share data', [
-    'quorate join 10.0.0.6:7414 --dry-run                     # which processes would come together',
-    'quorate join 10.0.0.6:7414 --endpoints 10.0.0.5:7414     # tells the process at 10.0.0.5',
+  return dataCommand('join', 'merge two running groups of processes so that they share data', [
+    'quorate join 10.0.0.6:7414 --dry-run                     # show which processes would be merged',
+    'quorate join 10.0.0.6:7414 --endpoints 10.0.0.5:7414     # merge the groups of these two processes',
   ])
-    .argument('<address>', 'the data port of one of the others', address)
-    .option('--dry-run', 'only say what would be done', false)
+    .argument('<address>', 'data address (host:port) of a process in the other group', address)
+    .option('--dry-run', 'print the plan without applying it', false)
     .action(async (seed: string, flags: DataFlags & { dryRun: boolean }) => {
       await withData(flags, async (client, connect) => {
         using other = await connect(seed);
@@ -39,7 +39,7 @@ export function joinCommand(): Command {
         };
         const plan = joiningText(ours, theirs);
         if (plan === undefined)
-          return end('already-joined', namesOf(ours), 'they share data already: quorate members shows who is there');
+          return end('already-joined', namesOf(ours), 'these processes already share data; quorate members lists them');
         if (!flags.json) print(plan);
         if (flags.dryRun) return end('planned', namesOf(ours));
         await client.ask({ ask: 'join', seeds: [seed] });
@@ -49,7 +49,10 @@ export function joinCommand(): Command {
     });
 }
 
-/** Resolves with who is there, once the data of the others has come too; where that is much, when it is on its way. */
+/**
+ * Resolves with the merged member list once the other group's data has arrived. If that takes too long, it is enough
+ * that the groups see each other.
+ */
 async function untilMet(client: DataClient, theirs: readonly SeenMember[]): Promise<string[]> {
   const { address: expected } = theirs.find(({ isSelf }) => isSelf)!;
   for (let waitedMs = LOOK_MS; ; waitedMs += LOOK_MS) {
@@ -61,7 +64,7 @@ async function untilMet(client: DataClient, theirs: readonly SeenMember[]): Prom
     if (waitedMs >= PATIENCE_MS)
       throw new CoreError(
         'unavailable',
-        `they have not found each other within ${PATIENCE_MS / 1000} s: the data ports must be open for UDP too, and both sides must have the same \`cluster\` (--cluster-token)`,
+        `the groups did not connect within ${PATIENCE_MS / 1000} s: check that the data ports are open for UDP as well as TCP, and that both use the same \`cluster\` (--cluster-token)`,
       );
   }
 }

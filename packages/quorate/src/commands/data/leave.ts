@@ -1,4 +1,4 @@
-/** `leave`, also called `drain`: a process gives away what it keeps, before it is stopped for good. */
+/** `leave` and its alias `drain`: move a process's data to other processes before it is stopped permanently. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoreError } from '@quorate/cluster/client';
 import { type DataClient, DataHandshakeError, type SeenMember, type SeenRing } from '@quorate/cluster/store';
@@ -8,18 +8,22 @@ import { pluralize } from '../support/pluralize.ts';
 import { print } from '../support/with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
+const DESCRIPTION = 'move the data of a process to other processes before stopping it permanently';
 const LOOK_MS = 250;
-const GONE = 'only a process that runs can leave: one that has died is replaced by itself, which quorate ring shows';
+const GONE = 'only a running process can leave; a dead one is replaced automatically, as quorate ring shows';
 
 interface Leaving {
   readonly plan: string;
-  /** How many it keeps, is to keep, or holds for others. */
+  /** Number of partitions that the process owns, is about to own, or holds on behalf of others. */
   readonly partitions: number;
-  /** Who gets them. */
+  /** Addresses of the processes that receive the partitions. */
   readonly takers: readonly string[];
 }
 
-/** What would come of it; an `objection` when it would have no end, or leave data behind. `lent`: partitions that it holds for others. */
+/**
+ * Plans the departure of a process. Returns an `objection` if draining could not finish or would lose data. `lent` is
+ * the number of partitions that it holds on behalf of others.
+ */
 export function leavingText(
   leaving: string,
   members: readonly SeenMember[],
@@ -30,43 +34,41 @@ export function leavingText(
     return address !== leaving && state === 'alive' && isConnected;
   });
   if (others.length === 0)
-    return { objection: `nobody else is there who could take what ${leaving} has: start another process first` };
+    return { objection: `no other process can take over the data of ${leaving}: start another process first` };
   const kept = partitions.filter(({ owners, next }) => [...owners, ...next].includes(leaving));
   const takers = keepers
     .map(({ name }) => name)
     .filter((name) => others.some(({ address }) => address === name))
     .sort();
   const replicas = Math.max(0, ...kept.map((partition) => partition.replicas));
-  // More than half of the copies.
+  // A majority of the replicas must remain.
   const least = Math.floor(replicas / 2) + 1;
   if (kept.length > 0 && takers.length < least)
     return {
-      objection: `stores with replicas: ${replicas} need ${pluralize(least, 'other that uses', 'others that use')} them, and there ${takers.length > 1 ? 'are' : 'is'} ${takers.join(', ') || 'none'}: start another process first`,
+      objection: `stores with replicas: ${replicas} need ${pluralize(least, 'other process that uses', 'other processes that use')} them, and there ${takers.length > 1 ? 'are' : 'is'} ${takers.join(', ') || 'none'}: start another process first`,
     };
-  const copies = takers.length < replicas ? `; then there are ${takers.length} copies instead of ${replicas}` : '';
-  const given = `gives ${pluralize(kept.length, 'partition')} to ${takers.join(', ')}${copies}`;
+  const copies = takers.length < replicas ? `, leaving ${takers.length} replicas instead of ${replicas}` : '';
+  const given = `moves ${pluralize(kept.length, 'partition')} to ${takers.join(', ')}${copies}`;
   const lacking = others.filter(({ isHeard }) => isHeard === false).map(({ address }) => address);
   const deeds = [
     ...(kept.length > 0 ? [given] : []),
-    ...(lent > 0 ? [`gives back what it holds for others, of ${pluralize(lent, 'partition')}`] : []),
+    ...(lent > 0 ? [`hands back the data of ${pluralize(lent, 'partition')} that it holds for other processes`] : []),
     ...(lacking.length > 0 ? [`waits until its data has reached ${lacking.join(', ')}`] : []),
   ];
-  const plan = `${leaving} ${deeds.join('; it ') || 'keeps nothing that others lack'}`;
+  const plan = `${leaving} ${deeds.join('; it ') || 'has no data that other processes lack'}`;
   return { plan, partitions: kept.length + lent, takers: kept.length > 0 ? takers : [] };
 }
 
 export function leftText(left: number): string {
   return left === 0
-    ? 'it keeps nothing any more: stop it'
+    ? 'the process is drained and can be stopped'
     : `${pluralize(left, 'partition is', 'partitions are')} left`;
 }
 
-/** Undefined when all copies are there. */
+/** Describes under-replicated partitions. Returns undefined if there are none. */
 export function shortText({ partitions }: SeenRing): string | undefined {
   const { length } = partitions.filter(({ owners, replicas }) => owners.length < replicas);
-  return length === 0
-    ? undefined
-    : `${pluralize(length, 'partition has', 'partitions have')} fewer copies than replicas says`;
+  return length === 0 ? undefined : `${pluralize(length, 'partition is', 'partitions are')} under-replicated`;
 }
 
 async function drain(client: DataClient, tell: (text: string) => void): Promise<void> {
@@ -77,25 +79,25 @@ async function drain(client: DataClient, tell: (text: string) => void): Promise<
     before = left;
     await pause(LOOK_MS);
   }
-  // One who was to take them may have gone meanwhile.
+  // A process that was to receive partitions may have failed in the meantime.
   const short = shortText(await client.ask({ ask: 'ring' }));
   if (short !== undefined) tell(short);
   tell(leftText(0));
 }
 
 export function leaveCommand(name: string): Command {
-  return dataCommand(name, 'see to it that others have all that a process has, before it is stopped for good', [
-    `quorate ${name} 10.0.0.3:7414 --dry-run   # what would be given to whom`,
+  return dataCommand(name, name === 'leave' ? DESCRIPTION : 'alias of leave', [
+    `quorate ${name} 10.0.0.3:7414 --dry-run   # show which partitions would move`,
     `quorate ${name} 10.0.0.3:7414`,
   ])
-    .argument('<address>', 'its data port, as quorate members shows it', address)
-    .option('--dry-run', 'only say what would be done', false)
+    .argument('<address>', 'data address of the process, as listed by quorate members', address)
+    .option('--dry-run', 'print the plan without applying it', false)
     .action(async (endpoints: string, flags: DataFlags & { dryRun: boolean }) => {
       let isReached = false;
       await withData({ ...flags, endpoints }, async (client) => {
         isReached = true;
         const members = await client.ask({ ask: 'members' });
-        // It may be reached at another address than the one that others know.
+        // The address that we connected to may differ from the one that the process advertises.
         const leaving = members.find(({ isSelf }) => isSelf)!.address;
         const { partitionsLent } = await client.ask({ ask: 'figures' });
         const said = leavingText(leaving, members, await client.ask({ ask: 'ring' }), partitionsLent);

@@ -16,10 +16,10 @@ test('members are shown with what they are, for how long, and what is wrong', ()
   ];
   expect(membersText(members, startedMs + 180_000)).toBe(
     [
-      'ADDRESS  STATE      FOR    STARTED (UTC)        NOTES',
-      'a:1      there      3 min  2026-01-02T03:04:05  has answered',
-      'b:1      suspected  4 s    2026-01-02T03:04:05  no connection for data',
-      'c:1      died       2 min  2026-01-02T03:04:05',
+      'ADDRESS  STATE      SINCE  STARTED (UTC)        NOTES',
+      'a:1      alive      3 min  2026-01-02T03:04:05  responded',
+      'b:1      suspected  4 s    2026-01-02T03:04:05  no replication connection',
+      'c:1      dead       2 min  2026-01-02T03:04:05',
       '',
     ].join('\n'),
   );
@@ -27,13 +27,15 @@ test('members are shown with what they are, for how long, and what is wrong', ()
 
 test('one that is waited for is shown with how surprising its silence is', () => {
   const members = [0, 12, 4000].map((suspicion) => member('a:1', { suspicion }));
-  const notes = membersText(members, startedMs).match(/silent.*/g);
-  expect(notes).toEqual(['silent, suspicion 12', 'silent, suspicion above 99']);
+  const notes = membersText(members, startedMs).match(/not responding.*/g);
+  expect(notes).toEqual(['not responding, suspicion 12', 'not responding, suspicion above 99']);
 });
 
 test('one that has not got all data yet, or given it, has a note', () => {
   const members = [member('a:1', { isHeard: false }), member('b:1', { isHeard: true })];
-  expect(membersText(members, startedMs).match(/\S+ .*on its way/g)).toEqual([expect.stringMatching(/^a:1/)]);
+  expect(membersText(members, startedMs).match(/\S+ .*initial sync in progress/g)).toEqual([
+    expect.stringMatching(/^a:1/),
+  ]);
 });
 
 test('the ring is shown by who keeps how much, and what is on its way', () => {
@@ -45,24 +47,24 @@ test('the ring is shown by who keeps how much, and what is on its way', () => {
   const keepers = [{ name: 'c:1', zone: 'west' }, { name: 'a:1' }, { name: 'b:1' }];
   expect(ringText({ keepers, partitions })).toBe(
     [
-      'ADDRESS  ZONE  2 COPIES',
+      'ADDRESS  ZONE  2 REPLICAS',
       'a:1      -     2',
       'b:1      -     2',
       'c:1      west  0 +1',
-      'partitions on their way: 1',
+      'partitions being moved: 1',
       '',
     ].join('\n'),
   );
   expect(ringText({ keepers: [{ name: 'a:1' }], partitions })).toContain('b:1      -     2\n');
   const some = [stays, partition({ epoch: 4, isCommitted: true })];
   expect(ringText({ keepers, partitions: some })).toMatch(/committed by the core: 1 of 2 partitions, up to epoch 4\n$/);
-  expect(ringText({ keepers: [], partitions: [] })).toMatch(/^no store says replicas/);
+  expect(ringText({ keepers: [], partitions: [] })).toMatch(/^no store sets replicas/);
 });
 
 test('a key is shown with all values that were set at once', () => {
   expect(keyText({ type: 'register', value: ['by a', 'by b'], bytes: 90 })).toBe(
-    '"by a"\n"by b"\n(register, 90 bytes, 2 values that were set at once, the latest first)',
+    '"by a"\n"by b"\n(register, 90 bytes, 2 concurrent values, latest first)',
   );
-  expect(keyText({ type: 'register', value: [], bytes: 40 })).toMatch(/^nothing: it was removed\n/);
+  expect(keyText({ type: 'register', value: [], bytes: 40 })).toMatch(/^deleted: the key has no value\n/);
   expect(keyText({ type: 'counter', value: 3, bytes: 40 })).toBe('3\n(counter, 40 bytes)');
 });

@@ -1,4 +1,4 @@
-/** `members`, `ring`, and what changes them: the processes that share data. */
+/** `members`, `ring` and related commands, which inspect and change the group of processes that share data. */
 import type { SeenMember, SeenPartition, SeenRing } from '@quorate/cluster/store';
 import type { Command } from 'commander';
 import { columns } from '../support/columns.ts';
@@ -7,13 +7,13 @@ import { leaveCommand } from './leave.ts';
 import { ageOf, type DataFlags, dataCommand, show, withData } from './with-data.ts';
 
 const STATES: Readonly<Record<SeenMember['state'], string>> = {
-  alive: 'there',
+  alive: 'alive',
   suspect: 'suspected',
-  dead: 'died',
+  dead: 'dead',
   left: 'left',
 };
 
-/** It grows without end. */
+/** Display limit for the suspicion level, which grows without bound. */
 const SUSPICION_SHOWN = 99;
 
 export function membersText(members: readonly SeenMember[], nowMs: number): string {
@@ -22,22 +22,22 @@ export function membersText(members: readonly SeenMember[], nowMs: number): stri
     const started = new Date(startedMs).toISOString().slice(0, 19);
     return [address, STATES[state], ageOf(sinceMs, nowMs), started, noteOf(member)];
   });
-  return columns([['ADDRESS', 'STATE', 'FOR', 'STARTED (UTC)', 'NOTES'], ...rows]);
+  return columns([['ADDRESS', 'STATE', 'SINCE', 'STARTED (UTC)', 'NOTES'], ...rows]);
 }
 
 function noteOf({ state, isSelf, isConnected, isHeard, suspicion = 0 }: SeenMember): string {
   const isThere = state === 'alive' || state === 'suspect';
-  if (isSelf) return 'has answered';
-  if (isThere && !isConnected) return 'no connection for data';
+  if (isSelf) return 'responded';
+  if (isThere && !isConnected) return 'no replication connection';
   if (suspicion !== 0)
-    return `silent, suspicion ${suspicion > SUSPICION_SHOWN ? `above ${SUSPICION_SHOWN}` : suspicion}`;
-  return isThere && isHeard === false ? 'data is on its way' : '';
+    return `not responding, suspicion ${suspicion > SUSPICION_SHOWN ? `above ${SUSPICION_SHOWN}` : suspicion}`;
+  return isThere && isHeard === false ? 'initial sync in progress' : '';
 }
 
 export function ringText({ keepers, partitions }: SeenRing): string {
-  // One that drains, or is gone, takes nothing more, and may still keep something.
+  // A draining or dead process is no longer on the ring, but may still own partitions.
   const names = new Set([...keepers.map(({ name }) => name), ...partitions.flatMap(({ owners }) => owners)]);
-  if (names.size === 0) return 'no store says replicas: all processes have all data\n';
+  if (names.size === 0) return 'no store sets replicas: every process has all the data\n';
   const counts = [...new Set(partitions.map(({ replicas }) => replicas))].sort((a, b) => a - b);
   const rows = [...names].sort().map((name) => {
     const zone = keepers.find((keeper) => keeper.name === name)?.zone ?? '-';
@@ -50,8 +50,8 @@ export function ringText({ keepers, partitions }: SeenRing): string {
     return [name, zone, ...kept];
   });
   const moving = partitions.filter(isMoving).length;
-  const heads = counts.map((replicas) => (replicas === 1 ? '1 COPY' : `${replicas} COPIES`));
-  const last = moving === 0 ? '' : `partitions on their way: ${moving}\n`;
+  const heads = counts.map((replicas) => (replicas === 1 ? '1 REPLICA' : `${replicas} REPLICAS`));
+  const last = moving === 0 ? '' : `partitions being moved: ${moving}\n`;
   const committed = partitions.filter(({ isCommitted }) => isCommitted).length;
   const latest = Math.max(...partitions.map(({ epoch }) => epoch));
   const core =
@@ -61,20 +61,20 @@ export function ringText({ keepers, partitions }: SeenRing): string {
   return `${columns([['ADDRESS', 'ZONE', ...heads], ...rows])}${core}${last}`;
 }
 
-/** One that stays where it is names its owners twice, or nobody. */
+/** A partition is not moving if `next` is empty or has the same members as `owners`. */
 function isMoving({ owners, next }: SeenPartition): boolean {
   return next.length > 0 && [...owners, ...next].some((name) => !owners.includes(name) || !next.includes(name));
 }
 
 export function dataMemberCommands(): readonly Command[] {
   return [
-    dataCommand('members', 'show the processes that share data: who is there, since when, who is suspected').action(
+    dataCommand('members', 'list the processes that share data, with their state and uptime').action(
       async (flags: DataFlags) => {
         const members = await withData(flags, (client) => client.ask({ ask: 'members' }));
         show(flags, members, (all) => membersText(all, Date.now()));
       },
     ),
-    dataCommand('ring', 'show how many partitions each process keeps, of stores with replicas').action(
+    dataCommand('ring', 'show how the partitions of stores with replicas are distributed over the processes').action(
       async (flags: DataFlags) => show(flags, await withData(flags, (client) => client.ask({ ask: 'ring' })), ringText),
     ),
     joinCommand(),

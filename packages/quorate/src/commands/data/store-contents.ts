@@ -1,9 +1,12 @@
-/** What stores hold. Of one that all processes have the first one is asked; of one with `replicas` all are, for each has a part. */
+/**
+ * Reads the content of stores. A fully replicated store is read from one process. A partitioned store (one with
+ * `replicas`) is read from all of them.
+ */
 import { CoreError } from '@quorate/cluster/client';
 import type { DataClient, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { type DataFlags, withAll, withData } from './with-data.ts';
 
-/** The keys of stores with `replicas` are counted with all their copies. */
+/** Lists the stores. The key count of a partitioned store includes every replica. */
 export async function storesOf(flags: DataFlags): Promise<SeenStore[]> {
   const stores = new Map((await withData(flags, storesAt)).flatMap((each) => (each.isPart ? [] : [[each.name, each]])));
   for (const part of (await fromKeepers(flags, storesAt)).flat().filter(({ isPart }) => isPart)) {
@@ -26,7 +29,7 @@ export async function keysOf(flags: DataFlags, store: string, prefix: string | u
   return [...new Set(lists.flat())].sort();
 }
 
-/** Of several copies the first. */
+/** Reads one key. If several replicas have it, returns the first. */
 export async function keyOf(flags: DataFlags, store: string, key: string): Promise<SeenKey> {
   const ask = (client: DataClient): Promise<SeenKey | undefined> =>
     client.ask({ ask: 'key', store, key }).catch((error: unknown) => {
@@ -57,15 +60,15 @@ async function inStore<T>(flags: DataFlags, store: string, work: (client: DataCl
           )
         ).flat(1);
   if (found.length > 0) return found as T[];
-  throw new CoreError('invalid-request', `there is no store "${store}": quorate store list shows those that there are`);
+  throw new CoreError('invalid-request', `there is no store "${store}"; quorate store list shows the stores`);
 }
 
-/** From nobody where no store says `replicas`. */
+/** Runs `work` on every process if any store is partitioned. Otherwise returns an empty list. */
 async function fromKeepers<T>(flags: DataFlags, work: (client: DataClient) => Promise<T>): Promise<T[]> {
   const { partitions } = await withData(flags, (client) => client.ask({ ask: 'ring' }));
   if (partitions.length === 0) return [];
   return [...(await withAll(flags, work))].flatMap(([address, answer]) => {
-    if (answer === undefined) process.stderr.write(`${address} does not answer: what only it keeps is missing\n`);
+    if (answer === undefined) process.stderr.write(`${address} did not respond: data stored only there is not shown\n`);
     return answer === undefined ? [] : [answer];
   });
 }

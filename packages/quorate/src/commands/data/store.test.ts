@@ -39,7 +39,7 @@ test('stores, keys and values of a running process are shown to who has its key'
   expect(await said(storeCommand(), ['list'])).toBe('STORE  TYPE  KEYS  REMOVED\ncarts  set   3     0\n');
   expect(await said(storeCommand(), ['keys', 'carts', 'b'])).toBe('ben\nbob\n');
   expect(JSON.parse(await said(storeCommand(), ['get', 'carts', 'ann', '--json']))).toMatchObject({ value: ['tea'] });
-  expect(await said(members(), [])).toContain(`${node.address}  there`);
+  expect(await said(members(), [])).toContain(`${node.address}  alive`);
 });
 
 test('values that expire are shown by their own keys, and of stores with replicas what all processes keep', async () => {
@@ -54,7 +54,7 @@ test('values that expire are shown by their own keys, and of stores with replica
   );
   await expect.poll(() => other.figures().partitions, { timeout: 60_000 }).toBe(64);
   expect(await said(storeCommand(), ['list'])).toMatch(
-    /^logins +expiring +1 +0\nparts +register, all copies +\d+ +0$/m,
+    /^logins +expiring +1 +0\nparts +register, all replicas +\d+ +0$/m,
   );
   for (const words of [['list'], ['list', '--json'], ['hot', '--json']])
     expect(await said(storeCommand(), words)).not.toContain('quorate/');

@@ -1,4 +1,4 @@
-/** `store …`: what processes share, as one of them has it. */
+/** The `store` commands, which inspect shared data. */
 import type { DataFigures, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
@@ -9,14 +9,17 @@ import { heatOfAll, hotText } from './hot-keys.ts';
 import { keyOf, keysOf, storesOf } from './store-contents.ts';
 import { type DataFlags, dataCommand, fromAll, show, withData } from './with-data.ts';
 
-/** What presence and partitions are made of. What Redis's clients write is in `quorate/redis`. */
+/**
+ * Internal stores for presence and partitioning, hidden by default. `quorate/redis` holds user data, so it is not
+ * listed here.
+ */
 const INNER = ['quorate/presence', 'quorate/placements', 'quorate/keepers', 'quorate/types'];
 const isOwn = ({ name }: Pick<SeenStore, 'name'>): boolean => !INNER.includes(name);
 
 function storesText(stores: readonly SeenStore[]): string {
   const rows = stores.map(({ name, type, keys, removed, isPart }) => [
     name,
-    isPart ? `${type}, all copies` : type,
+    isPart ? `${type}, all replicas` : type,
     String(keys),
     String(removed),
   ]);
@@ -26,8 +29,8 @@ function storesText(stores: readonly SeenStore[]): string {
 export function keyText({ type, value, bytes }: SeenKey): string {
   const siblings = type === 'register' ? (value as readonly unknown[]) : [value];
   const lines = siblings.map((each) => JSON.stringify(each, null, type === 'register' ? 0 : 2));
-  const several = siblings.length < 2 ? '' : `, ${siblings.length} values that were set at once, the latest first`;
-  return `${lines.join('\n') || 'nothing: it was removed'}\n(${type}, ${pluralize(bytes, 'byte')}${several})`;
+  const several = siblings.length < 2 ? '' : `, ${siblings.length} concurrent values, latest first`;
+  return `${lines.join('\n') || 'deleted: the key has no value'}\n(${type}, ${pluralize(bytes, 'byte')}${several})`;
 }
 
 function figuresText(figures: DataFigures): string {
@@ -35,13 +38,13 @@ function figuresText(figures: DataFigures): string {
 }
 
 export function storeCommand(): Command {
-  const list = dataCommand('list', 'show the stores that there are')
-    .option('--all', 'also what presence and partitions are made of', false)
+  const list = dataCommand('list', 'list the stores')
+    .option('--all', 'include the internal stores for presence and partitioning', false)
     .action(async (flags: DataFlags & { all: boolean }) => {
       const stores = await storesOf(flags);
       show(flags, flags.all ? stores : stores.filter(isOwn), storesText);
     });
-  const keys = dataCommand('keys', 'list keys, those that begin with a prefix')
+  const keys = dataCommand('keys', 'list the keys of a store, optionally only those with a prefix')
     .argument('<store>')
     .argument('[prefix]')
     .action(async (store: string, prefix: string | undefined, flags: DataFlags) => {
@@ -49,22 +52,20 @@ export function storeCommand(): Command {
       if (flags.json) print(JSON.stringify(found, null, 2));
       else for (const key of found) print(withoutControls(key));
     });
-  const get = dataCommand('get', 'show what a key holds: all values, also those that were set at once')
+  const get = dataCommand('get', 'print the value of a key, including concurrently written values')
     .argument('<store>')
     .argument('<key>')
     .action(async (store: string, key: string, flags: DataFlags) =>
       show(flags, await keyOf(flags, store, key), keyText),
     );
-  const figures = dataCommand(
-    'figures',
-    'show the numbers of one process: what was sent, compared, found to differ',
-  ).action(async (flags: DataFlags) =>
-    show(flags, await withData(flags, (client) => client.ask({ ask: 'figures' })), figuresText),
+  const figures = dataCommand('figures', 'show the replication statistics of one process').action(
+    async (flags: DataFlags) =>
+      show(flags, await withData(flags, (client) => client.ask({ ask: 'figures' })), figuresText),
   );
-  const hot = dataCommand('hot', 'show which keys are read and written most, in all processes together', [
+  const hot = dataCommand('hot', 'list the most frequently read and written keys across all processes', [
     'quorate store hot --limit 3',
   ])
-    .option('--limit <count>', 'so many at most', wholeNumber(1, 100), 20)
+    .option('--limit <count>', 'maximum number of keys', wholeNumber(1, 100), 20)
     .action(async (flags: DataFlags & { limit: number }) => {
       const heats = await fromAll(flags, { ask: 'hot' });
       show(
@@ -73,7 +74,7 @@ export function storeCommand(): Command {
         hotText,
       );
     });
-  const command = new Command('store').description('look into the data that processes share without a leader');
+  const command = new Command('store').description('inspect the stores that processes share without a leader');
   for (const each of [list, keys, get, hot, figures]) command.addCommand(each);
   return command;
 }

@@ -1,4 +1,4 @@
-/** What commands need that ask processes which share data: their data ports, and the key. */
+/** Flags and connection handling for the commands that query processes on their data ports. */
 import { CoreError, findAddress } from '@quorate/cluster/client';
 import { type Answers, DataClient, DataHandshakeError, type Question } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
@@ -8,7 +8,7 @@ import { openKeys } from '../../node/data-keys.ts';
 import { addresses, seconds } from '../support/arguments.ts';
 import { print, withExamples } from '../support/with-client.ts';
 
-/** Those of `quorate dev`, and the first ones of applications. */
+/** The data ports of `quorate dev`, followed by the first default ports of `startNode({ core: false })`. */
 const LOCAL_DATA_PORTS = [7414, 7424, 7434, 7600, 7601, 7602, 7603].map((port) => `127.0.0.1:${port}`).join();
 
 export interface DataFlags {
@@ -22,17 +22,20 @@ export function dataCommand(name: string, description: string, examples: readonl
   return withExamples(new Command(name), examples)
     .description(description)
     .addOption(
-      new Option('--endpoints <list>', 'data ports of some processes, host:port,…; the first that answers is asked')
+      new Option('--endpoints <list>', 'data addresses to try in order: host:port,…')
         .env('QUORATE_DATA_ENDPOINTS')
         .argParser(addresses)
         .default(LOCAL_DATA_PORTS),
     )
-    .option('--data-key-file <file>', 'the key that these processes have in common (env: QUORATE_DATA_KEY_FILE)')
-    .option('--timeout <seconds>', 'how long to wait for each', seconds, 2)
-    .option('--json', 'machine-readable', false);
+    .option('--data-key-file <file>', 'file with the key shared by the processes (env: QUORATE_DATA_KEY_FILE)')
+    .option('--timeout <seconds>', 'timeout for each process', seconds, 2)
+    .option('--json', 'print the result as JSON', false);
 }
 
-/** Asks the first that answers, and closes. `connect` reaches others, by their addresses. */
+/**
+ * Runs `work` with a client of the first endpoint that responds, then closes it. `connect` opens clients of other
+ * processes.
+ */
 export async function withData<T>(
   flags: DataFlags,
   work: (client: DataClient, connect: (address: string) => Promise<DataClient>) => Promise<T>,
@@ -52,7 +55,10 @@ export async function withData<T>(
   }
 }
 
-/** What each process says that the first one to answer takes for alive. Who does not answer says undefined. */
+/**
+ * Sends a query to every process that the first reachable endpoint considers alive or suspect. The result is undefined
+ * for a process that does not respond.
+ */
 export function fromAll<Q extends Question>(
   flags: DataFlags,
   question: Q,
@@ -60,7 +66,7 @@ export function fromAll<Q extends Question>(
   return withAll(flags, (client) => client.ask(question));
 }
 
-/** The same for any work. */
+/** Like `fromAll`, but runs an arbitrary function with a client of each process. */
 export function withAll<T>(
   flags: DataFlags,
   work: (client: DataClient) => Promise<T>,
@@ -91,11 +97,11 @@ async function firstOf(env: Env, { endpoints, timeout }: DataFlags): Promise<Dat
       failures.push(error);
     }
   }
-  // Who answers and refuses says more than those who are not there.
+  // A refused handshake is more informative than an address where nothing listens.
   throw failures.find((error) => error instanceof DataHandshakeError) ?? failures[0];
 }
 
-/** As JSON where that was asked for, else as `text` has it. */
+/** Prints a value as JSON if `--json` was given, otherwise as formatted by `text`. */
 export function show<T>({ json }: DataFlags, value: T, text: (value: T) => string): void {
   print(json ? JSON.stringify(value, null, 2) : text(value).trimEnd());
 }
@@ -107,7 +113,7 @@ const UNITS = [
   [1000, 's'],
 ] as const;
 
-/** `3 min`: in the largest unit of which there is one. */
+/** Formats an elapsed time in its largest whole unit, such as `3 min`. */
 export function ageOf(sinceMs: number, nowMs: number): string {
   const ageMs = Math.max(0, nowMs - sinceMs);
   const [unitMs, name] = UNITS.find(([unitMs]) => ageMs >= unitMs) ?? UNITS[3];

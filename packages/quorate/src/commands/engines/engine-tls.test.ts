@@ -35,11 +35,11 @@ test.each([
 test.each(['postgres', 'mysql'])('%s is not spoken to in plain text when --tls was said', async (scheme) => {
   const url = parseEngineUrl(`${scheme}://127.0.0.1:1`);
   const opening = openEngine({ url, prefix: undefined, timeoutMs: 1000, tlsFlags: { tls: directory } });
-  await expect(opening).rejects.toThrow('say it in the address');
+  await expect(opening).rejects.toThrow('configure TLS in the URL');
 });
 
 test.each([
-  ['Redis: read ECONNRESET', false, /say rediss:/],
+  ['Redis: read ECONNRESET', false, /use rediss:/],
   ['Redis: read ECONNRESET', true, /--tls-cert/],
   ['self-signed certificate in certificate chain', true, /--tls-ca$/],
   ["Hostname/IP does not match certificate's altnames", true, /--tls-names$/],

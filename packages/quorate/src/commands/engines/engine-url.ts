@@ -1,4 +1,7 @@
-/** `--engine URL`: what an application gives to `quorate/engines` as code. The client packages are those of the application: this command brings none. */
+/**
+ * Opens the engine named by `--engine URL`. The CLI has no database clients of its own, and loads those that the
+ * application has installed.
+ */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -17,16 +20,16 @@ interface OpenEngine {
 
 interface EngineAccess {
   readonly url: URL;
-  /** Schema or prefix, when the application gives one. */
+  /** The schema or key prefix, if the application sets one. */
   readonly prefix: string | undefined;
   readonly timeoutMs: number;
   readonly tlsFlags?: ClientTlsFlags;
 }
 
-/** Where packages are looked for: in the application that one stands in, and beside this command. */
+/** Where client packages are resolved: first in the current directory, then next to the CLI. */
 const PLACES = [join(process.cwd(), 'package.json'), import.meta.url];
 
-/** The first of these packages that is installed. */
+/** Imports the first of these packages that is installed, and returns its name and exports. */
 export async function installed(
   names: readonly string[],
   places: readonly string[] = PLACES,
@@ -46,7 +49,7 @@ export async function installed(
   const [first, ...others] = names.map((name) => name.replace(/\/.*/, ''));
   const or = others.length === 0 ? '' : `, or ${others.join(' or ')}`;
   throw new SettingsError(
-    `there is no client for that engine here: npm install ${first}${or}, or go where your application is`,
+    `no client for this engine is installed: run npm install ${first}${or}, or run the command in your application's directory`,
   );
 }
 
@@ -58,13 +61,13 @@ async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<O
   const { postgres } = await import('@quorate/engines/postgres');
   const options = prefix === undefined ? {} : { schema: prefix };
   const [name, library] = await installed(['pg', 'postgres']);
-  if (name === 'pg') expectOneHost(url, 'with the package pg');
+  if (name === 'pg') expectOneHost(url, 'with the pg package');
   const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { url, prefix, timeoutMs });
   return { shared: postgres(client, options) as Coordinator<never>, close };
 }
 
 async function openRedis({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
-  expectOneHost(url, 'of Redis: of a cluster, that of any node');
+  expectOneHost(url, 'for Redis; for a cluster, use any node');
   const { redis } = await import('@quorate/engines/redis');
   const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
   const [name, library] = await installed(['ioredis', 'redis']);
@@ -79,12 +82,12 @@ async function openRedis({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess
 }
 
 async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
-  expectOneHost(url, 'of MySQL');
+  expectOneHost(url, 'for MySQL');
   const { mysql } = await import('@quorate/engines/mysql');
   const [, client] = await installed(['mysql2/promise']);
   const uri = uriForMysql2(url);
   const pool = client.createPool({ uri, connectionLimit: 2, connectTimeout: timeoutMs });
-  // A session that waits for a locked table does not notice that its client is gone.
+  // A session that is waiting for a table lock does not notice that its client has gone, so let the server time it out.
   pool.on('connection', (connection: { query(text: string, done: () => void): void }) =>
     connection.query(
       `set lock_wait_timeout = cast(least(@@lock_wait_timeout, ${Math.ceil(timeoutMs / 1000) + 1}) as unsigned)`,
@@ -95,14 +98,14 @@ async function openMysql({ url, prefix, timeoutMs }: EngineAccess): Promise<Open
   return { shared: mysql(pool, options) as Coordinator<never>, close: () => pool.end() };
 }
 
-/** `host:port,host:port` of an address, which may name several. */
+/** Splits the comma-separated hosts of a URL into `host:port` strings, adding the default port where needed. */
 const hostsOf = ({ host }: URL, port: number): string[] =>
   host.split(',').map((each) => (/:\d+$/.test(each) ? each : `${each}:${port}`));
 
 const userOf = ({ username, password }: URL): { username?: string; password?: string } =>
   username === '' ? {} : { username: decodeURIComponent(username), password: decodeURIComponent(password) };
 
-/** What etcd, Consul and ZooKeeper are all given. */
+/** Builds the options that the etcd, Consul and ZooKeeper engines have in common. */
 function placeOf({ url, prefix, tlsFlags = {} }: EngineAccess, port: number, schemes: readonly [string, string]) {
   const tls = engineTlsOf(tlsFlags) ?? (url.protocol.endsWith('s:') ? {} : undefined);
   const endpoints = hostsOf(url, port).map((host) => `${schemes[tls === undefined ? 0 : 1]}${host}`);
@@ -156,56 +159,54 @@ const OPENERS: Readonly<Record<string, (access: EngineAccess) => Promise<OpenEng
   quorate: openQuorate,
 };
 
-/** Nothing of the text is repeated in what is thrown: there may be a password in it. */
+/** Parses an engine URL. Errors never quote it, because it may contain a password. */
 export function parseEngineUrl(given: string): URL {
   const text = given.replace(/^valkey(s?):/, 'redis$1:');
   const known = 'postgres, redis, mysql, etcd, consul, zookeeper or quorate';
   const scheme = /^([a-z]+):\/\//.exec(text)?.[1];
   if (scheme === undefined || OPENERS[scheme] === undefined)
-    throw new SettingsError(
-      `--engine must be an address such as postgres://user@host/database; it begins with ${known}`,
-    );
-  // An address may name several hosts with their ports, or a user and no host, for a socket in its query. `URL` refuses both; they are put back as they were.
+    throw new SettingsError(`--engine must be a URL such as postgres://user@host/database, with the scheme ${known}`);
+  // `URL` rejects a list of hosts with ports, and a user without a host (used with a socket in the query). Parse these
+  // with a placeholder host, then restore the original.
   const [, before = '', hosts = '', after = ''] = /^([a-z]+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/s.exec(text) ?? [];
   if (/^:\d+$/.test(hosts))
-    throw new SettingsError(
-      '--engine names a port and no host: for a socket of PostgreSQL, say ?host=FOLDER&port=PORT',
-    );
+    throw new SettingsError('--engine has a port but no host: for a PostgreSQL socket, use ?host=DIRECTORY&port=PORT');
   const isOdd = hosts.includes(',') || (hosts === '' && before.endsWith('@'));
   try {
     const url = new URL(isOdd ? `${before}others${after}` : text);
     decodeURIComponent(url.username + url.password);
     return isOdd ? Object.defineProperties(url, { host: { value: hosts }, href: { value: text } }) : url;
   } catch {
-    throw new SettingsError(
-      '--engine cannot be read as an address: write signs such as @ : / # % in a password as %40 %3A %2F %23 %25',
-    );
+    throw new SettingsError('--engine is not a valid URL: in a password, encode @ : / # % as %40 %3A %2F %23 %25');
   }
 }
 
 export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
   const { protocol, pathname } = access.url;
-  // Passed over, it would show what somebody else holds, or nothing.
+  // Ignoring the path would list another application's data, or nothing.
   if (/^(etcd|consul|zookeeper|quorate)/.test(protocol) && pathname.length > 1)
-    throw new SettingsError(`--engine has no path after ${protocol}//host: give it as --prefix`);
-  // Passed over, the password might go out in plain text.
+    throw new SettingsError(`--engine does not accept a path after ${protocol}//host: pass it as --prefix`);
+  // Ignoring the flags could send the password unencrypted.
   if (/^(postgres|mysql|mariadb)/.test(protocol) && clientTlsOf(access.tlsFlags ?? {}) !== undefined) {
     const example = protocol.startsWith('postgres') ? 'sslmode=verify-full&sslrootcert=FILE' : 'ssl-ca=FILE';
-    throw new SettingsError(`--tls is not for ${protocol}//: say it in the address, as ?${example}`);
+    throw new SettingsError(`--tls does not apply to ${protocol}//: configure TLS in the URL, as in ?${example}`);
   }
   return OPENERS[protocol.slice(0, -1)]!(access);
 }
 
-/** What a client says may repeat what it was given. */
+/** Redacts the URL's secrets from an error message, because client libraries may quote their input. */
 export function withoutSecrets(message: string, { protocol, username, password, searchParams }: URL): string {
-  // Consul has no names, only tokens.
+  // Consul has no user names, so that part of the URL is a token.
   const written = [password, protocol.startsWith('consul') ? username : ''];
   const others = [...searchParams].flatMap(([name, value]) => (/pass|token|secret/i.test(name) ? [value] : []));
   const secrets = [...written, ...written.map((each) => decodeURIComponent(each)), ...others];
   return secrets.reduce((text, secret) => (secret === '' ? text : text.replace(patternOf(secret), '…')), message);
 }
 
-/** A short one only as a word: within others it would make the message unreadable, and be given away by that. */
+/**
+ * A short secret is matched only as a whole word. Redacting it inside other words would garble the message and reveal
+ * the secret.
+ */
 function patternOf(secret: string): RegExp {
   const literal = secret.replace(/[^\w\s]/g, '\\$&');
   return new RegExp(secret.length > 3 ? literal : `(?<![a-z\\d])${literal}(?![a-z\\d])`, 'g');

@@ -1,4 +1,4 @@
-/** `locks`, `jobs`, `outbox` and `sagas`: what applications share through an engine, seen from outside. They only read. */
+/** `locks`, `jobs`, `outbox` and `sagas`: read-only commands that list what applications store through an engine. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Coordinator, JobStatus, ListOptions } from '@quorate/engines';
 import { Command, Option } from 'commander';
@@ -21,9 +21,9 @@ interface EngineFlags extends ClientTlsFlags {
 type Cell = string | number | Date | undefined;
 
 interface Listed {
-  /** For people. */
+  /** The table to print, starting with its header. */
   readonly rows: readonly (readonly Cell[])[];
-  /** For programs. */
+  /** The records to print with `--json`. */
   readonly objects: readonly object[];
 }
 
@@ -43,7 +43,7 @@ interface Listing {
   ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions): Promise<Listed>;
 }
 
-/** To the second, which is what people can use. */
+/** Formats a table cell. Times are shown to the second. */
 function shown(cell: Cell): string {
   if (cell instanceof Date) return cell.toISOString().replace(/\.\d+Z$/, 'Z');
   return cell === undefined ? '-' : String(cell);
@@ -56,7 +56,7 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const error = new Error(
-      `no answer within ${seconds} s: is that the right address? Is a table locked? A long list needs a longer --timeout`,
+      `no answer within ${seconds} s: check the address and whether a table is locked; a long list needs a longer --timeout`,
     );
     timer = setTimeout(() => reject(error), seconds * 1000);
   });
@@ -70,23 +70,25 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
 const CLOSING_MS = 1000;
 
 async function show(listing: Listing, argument: string | undefined, flags: EngineFlags): Promise<void> {
-  // Checked here: what commander refuses it repeats, with the password.
+  // Validated here rather than by commander, whose errors would quote the URL with its password.
   if (flags.engine === undefined)
-    throw new SettingsError('where? Say --engine URL or QUORATE_ENGINE, as postgres://user@host/database');
+    throw new SettingsError(
+      'no engine given: pass --engine or set QUORATE_ENGINE to a URL such as postgres://user@host/database',
+    );
   const url = parseEngineUrl(flags.engine);
   if (url.password !== '') warnOfCommandLine(flags.engine, 'QUORATE_ENGINE');
   try {
     const timeoutMs = flags.timeout * 1000;
     const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs, tlsFlags: flags });
     try {
-      // So that the error is the one that names the flag.
+      // Give the engine slightly longer, so that the timeout reported is the one that mentions --timeout.
       const time = { timeoutMs: timeoutMs + 100 };
       const { rows, objects } = await within(flags.timeout, () => listing.ask(engine.shared, argument, time));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(columns(rows.map((row) => row.map(shown))));
     } finally {
       void Promise.allSettled([engine.close()]);
-      // A client may wait for ever for a server that has fallen silent. A slow reader gets all of the list first.
+      // A client may wait forever to disconnect from an unresponsive server. Force the exit once all output is flushed.
       setInterval(() => process.stdout.writableLength === 0 && process.exit(), CLOSING_MS).unref();
     }
   } catch (error) {
@@ -98,8 +100,8 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
 
 const locks: Listing = {
   name: 'locks',
-  description: 'show what applications hold on their own database: since when, and how many wait',
-  argument: ['prefix', 'only names that begin so'],
+  description: 'list the locks held in a database, with their fencing tokens and waiters',
+  argument: ['prefix', 'list only locks whose names have this prefix'],
   examples: [
     'quorate locks --engine postgres://app@db.example/shop',
     'quorate locks job/ --engine redis://cache.example',
@@ -111,7 +113,10 @@ const locks: Listing = {
     }),
 };
 
-/** Those whose last run is noted as running, before and after a moment at which nobody had their lease. */
+/**
+ * Returns the names of jobs with an abandoned run: one that is recorded as running both before and after a moment at
+ * which no process held the job's lease.
+ */
 async function abandonedOf(
   shared: Coordinator<never>,
   before: readonly JobStatus[],
@@ -129,20 +134,20 @@ async function abandonedOf(
 
 const jobs: Listing = {
   name: 'jobs',
-  description: 'show the last run of each job, or all that are kept of one',
-  argument: ['name', 'of one job: its runs, the newest first'],
+  description: 'show the last run of each cron job, or the run history of one job',
+  argument: ['name', 'show the history of this job, newest run first'],
   examples: ['quorate jobs --engine postgres://app@db.example/shop', 'quorate jobs nightly-report --json'],
   async ask(shared, only, time) {
     const all = await shared.jobs(time);
     const asked = all.filter(({ name }) => only === undefined || name === only);
     if (only !== undefined && asked.length === 0)
-      throw new Error(`there is no job ${only}; without a name all are shown`);
+      throw new Error(`there is no job ${only}; omit the name to list all jobs`);
     const abandoned = await abandonedOf(shared, asked, time);
     const runs = asked.flatMap(({ name, isPaused, runs: [last, ...before] }) => [
       { name, ...last, ...(isPaused && { isPaused }), ...(abandoned.includes(name) && { isAbandoned: true }) },
       ...(only === undefined ? [] : before.map((run) => ({ name, ...run }))),
     ]);
-    const head = ['NAME', 'FOR', 'OUTCOME', 'ATTEMPTS', 'STARTED', 'ENDED', 'ERROR'];
+    const head = ['NAME', 'SCHEDULED', 'OUTCOME', 'ATTEMPTS', 'STARTED', 'ENDED', 'ERROR'];
     return listed(head, runs, (run) => {
       const { name, scheduledAt, outcome, attempts, startedAt, endedAt, error } = run;
       const said = 'isAbandoned' in run ? 'abandoned' : outcome;
@@ -154,17 +159,17 @@ const jobs: Listing = {
 
 const outbox: Listing = {
   name: 'outbox',
-  description: 'show how many messages wait to be delivered, and what nobody took',
-  argument: ['name', 'of one outbox: the messages that nobody took, and why'],
+  description: 'show the pending and dead-lettered messages of each outbox',
+  argument: ['name', 'list the dead letters of this outbox, with their errors'],
   examples: ['quorate outbox --engine postgres://app@db.example/shop', 'quorate outbox webhooks'],
   async ask(shared, only, time) {
     if (only === undefined)
-      return listed(['NAME', 'WAITING', 'PARKED', 'SINCE'], await shared.outboxes(time), (each) => {
+      return listed(['NAME', 'PENDING', 'DEAD LETTERS', 'SINCE'], await shared.outboxes(time), (each) => {
         const since = each.since === undefined ? undefined : new Date(each.since);
         return [each.name, each.waiting, each.parked, since];
       });
     const limit = (await shared.outboxes(time)).find(({ name }) => name === only)?.parked ?? 0;
-    // What is in a message is nobody's business here.
+    // Leave out the message bodies, which may be confidential.
     const parked = (await shared.outbox(only).deadLetters({ limit: Math.max(1, limit), ...time })).map(
       ({ id, key, why, holdsKey }) => ({
         id,
@@ -173,7 +178,7 @@ const outbox: Listing = {
         holdsKey,
       }),
     );
-    return listed(['ID', 'KEY', 'HOLDS UP ITS KEY', 'WHY'], parked, ({ id, key, why, holdsKey }) => [
+    return listed(['ID', 'KEY', 'BLOCKS KEY', 'ERROR'], parked, ({ id, key, why, holdsKey }) => [
       ...[id, key, holdsKey ? 'yes' : 'no', why],
     ]);
   },
@@ -181,13 +186,12 @@ const outbox: Listing = {
 
 const sagas: Listing = {
   name: 'sagas',
-  description:
-    'show the sagas that have not ended: their version, at which step they are, since when, and what went wrong',
-  argument: ['name', 'only those of that name'],
+  description: 'list unfinished sagas with their current step, version and last error',
+  argument: ['name', 'list only sagas with this name'],
   examples: ['quorate sagas --engine postgres://app@db.example/shop', 'quorate sagas orders --json'],
   ask: async (shared, only, time) =>
-    listed(['NAME', 'ID', 'STATE', 'STEP', 'SINCE', 'VERSION', 'WHY'], await shared.openSagas(only, time), (saga) => {
-      const step = saga.direction === 'back' ? `${saga.step}, undone` : saga.step;
+    listed(['NAME', 'ID', 'STATE', 'STEP', 'SINCE', 'VERSION', 'ERROR'], await shared.openSagas(only, time), (saga) => {
+      const step = saga.direction === 'back' ? `${saga.step}, compensating` : saga.step;
       return [saga.name, saga.id, saga.state, step, saga.since, saga.version, saga.why];
     }),
 };
@@ -196,13 +200,13 @@ export function engineCommands(): Command[] {
   return [locks, jobs, outbox, sagas].map((listing) => {
     const { name, description, argument, examples } = listing;
     const engine =
-      'postgres:, redis:, valkey:, mysql:, etcd:, consul:, zookeeper: or quorate://user:password@host:port/database';
+      'URL of the database, with the scheme postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
     const command = withExamples(new Command(name), examples)
       .description(description)
       .argument(`[${argument[0]}]`, argument[1])
       .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
-      .option('--prefix <text>', 'the schema, database or prefix that the application gives, if it does')
-      .option('--json', 'one JSON object per line', false)
+      .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
+      .option('--json', 'print one JSON object per line', false)
       .addOption(timeoutOption());
     return withTlsOptions(command, 'for a quorate:// engine also ').action(
       (given: string | undefined, flags: EngineFlags) => show(listing, given, flags),

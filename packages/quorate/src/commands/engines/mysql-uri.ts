@@ -1,4 +1,4 @@
-/** Addresses are copied from other clients, whose wish for TLS mysql2 would pass over: it would connect without. */
+/** Translates the TLS parameters of other clients' URLs for mysql2, which would ignore them and connect without TLS. */
 import { readFileSync } from 'node:fs';
 import { SettingsError } from '../../config/settings-error.ts';
 
@@ -8,7 +8,10 @@ const CERTIFICATE = /^sslcert=./;
 const KEY = /^sslkey=./;
 const VERIFIED = { rejectUnauthorized: true, verifyIdentity: true };
 
-/** In the words of MySQL's own clients, of libpq, Prisma, JDBC and Go, without case, `-` and `_`. The strictest first. */
+/**
+ * TLS parameters of the MySQL clients, libpq, Prisma, JDBC and Go, strictest first. They are matched in lower case and
+ * without `-` and `_`.
+ */
 const WISHES: readonly (readonly [RegExp, object])[] = [
   [/^(sslmode=verify(identity|full)|sslrootcert=system|sslaccept=strict|tls=true)$/, VERIFIED],
   [/^(sslmode=verifyca|verifyservercertificate=true|ssl=true)$/, { rejectUnauthorized: true }],
@@ -26,7 +29,7 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   if (pairs.some((pair) => says(pair, /^sslmode=disabled?$/))) return uri;
   const wished = WISHES.find(([wish]) => pairs.some((pair) => says(pair, wish)))?.[1];
   const own = searchParams.get('ssl')?.replace(/^true$/, '{}') ?? null;
-  // The name of a profile cannot be added to.
+  // If `ssl` names a profile rather than holding JSON, nothing can be merged into it.
   if (wished === undefined || (own !== null && !own.startsWith('{'))) return uri;
   const textOf = (what: string, words: RegExp): string | undefined => {
     const file = pairs.find((pair) => says(pair, words))?.[1];
@@ -34,11 +37,11 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   };
   const key = textOf('the key', KEY);
   const ssl = {
-    ca: textOf('the authority', AUTHORITY),
-    // Without a key it is Prisma's word for the authority.
+    ca: textOf('the CA certificate', AUTHORITY),
+    // Prisma uses `sslcert` for the CA, so it is a client certificate only if there is also a key.
     ...(key !== undefined && { cert: textOf('the certificate', CERTIFICATE), key }),
-    ...read('the JSON of ssl', () => JSON.parse(own ?? '{}')),
-    // Whichever is stricter.
+    ...read('the JSON in the ssl parameter', () => JSON.parse(own ?? '{}')),
+    // The stricter setting wins: a mere request for encryption does not override an explicit `ssl` object.
     ...((own === null || wished !== ENCRYPTED) && wished),
   };
   const used = [...WISHES.map(([wish]) => wish), ...(key === undefined ? [] : [CERTIFICATE])];
@@ -47,7 +50,7 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   return `${uri.split('?')[0]}?${query}`;
 }
 
-/** The error might repeat a key. */
+/** Replaces any error with a generic one, because the original might quote a private key. */
 function read<T>(what: string, reading: () => T): T {
   try {
     return reading();

@@ -1,4 +1,4 @@
-/** Clients for one command. */
+/** Short-lived PostgreSQL clients for a single command. */
 import type { PostgresClient } from '@quorate/engines/postgres';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { Module } from './redis-clients.ts';
@@ -21,8 +21,11 @@ const CONNECTIONS = 2;
 const LISTED = ['lease', 'record', 'log', 'outbox'];
 
 /**
- * A session that waits for a locked table does not notice that its client is gone. So each table is first waited for by a query that the server ends by itself. Other ways
- * fail behind PgBouncer: a setting of the session reaches others, its statement mode takes no `begin`, and a cancel can make 1.18 exit.
+ * Wraps a query function so that it first waits for each table's lock with a server-side timeout. A session that is
+ * waiting for a lock does not notice that its client has gone.
+ *
+ * The alternatives fail behind PgBouncer: session settings leak to other clients, statement mode rejects `begin`, and a
+ * cancel request can crash version 1.18.
  */
 function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   const schema = prefix === undefined ? '' : `"${prefix.replaceAll('"', '""')}".`;
@@ -39,12 +42,16 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   };
 }
 
-/** It passes over the `dbname` of libpq, and would show what another database has. */
+/**
+ * Moves libpq's `dbname` parameter into the path. `pg` ignores the parameter, and would connect to another database.
+ */
 export function addressForPg({ href, searchParams }: URL): string {
   const database = searchParams.getAll('dbname').at(-1);
   if (!database) return href;
   if (/[#?]/.test(database))
-    throw new SettingsError('pg takes no # or ? in the database of an address: leave it out, and say it as PGDATABASE');
+    throw new SettingsError(
+      'pg does not accept # or ? in the database name of a URL: remove the name from the URL and set PGDATABASE',
+    );
   return href.replace(/^([a-z]+:\/\/[^/?#]*)[^?#]*/, (_all, server) => `${server}/${encodeURI(database)}`);
 }
 
@@ -54,7 +61,7 @@ export function withPg(pg: Module, access: Access): Opened {
     max: CONNECTIONS,
     connectionTimeoutMillis: access.timeoutMs,
   });
-  // The query that it breaks says so.
+  // A connection error also rejects the affected query, which reports it.
   pool.on('error', () => {});
   pool.query = afterLocks(pool.query.bind(pool), access);
   return { client: pool, close: () => pool.end() };
@@ -68,7 +75,7 @@ export function withPostgresJs(postgres: Module, access: Access): Opened {
     onnotice: () => {},
   });
   const { unsafe } = sql;
-  // It would send a query before the last is answered, and PgBouncer then loses answers.
+  // postgres.js pipelines queries, and PgBouncer then loses responses. Allow only one query per connection at a time.
   const lasts: Promise<unknown>[] = Array(CONNECTIONS).fill(Promise.resolve());
   const ask: Ask = (text, params) => {
     const answer = lasts.shift()!.then(() => unsafe(text, params ?? [], { simple: params === undefined }));

@@ -1,7 +1,7 @@
-/** A client of the Redis at an address; of the whole cluster, when that server is a node of one. */
+/** Connects to a Redis server, or to its whole cluster if the server is a cluster node. */
 import { ConnectionClosedError, type EngineTls } from './engine-tls.ts';
 
-/** As JavaScript has them: their types are not installed everywhere. */
+/** A client library loaded at run time. It is untyped because its type declarations may not be installed. */
 // biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
 export type Module = any;
 
@@ -10,7 +10,10 @@ interface Connected {
   close(): unknown;
 }
 
-/** Every user may say `HELLO`. Servers before 6.2 do not know it without arguments. */
+/**
+ * Detects cluster mode from the reply to `HELLO`, which every user may send. Servers before 6.2 reject it without
+ * arguments.
+ */
 const isNode = (hello: Promise<unknown>): Promise<boolean> =>
   hello.then(
     (said) => /"mode"[,:]"cluster"/.test(JSON.stringify(said)),
@@ -19,13 +22,13 @@ const isNode = (hello: Promise<unknown>): Promise<boolean> =>
 
 function databaseOf(url: URL): number {
   const text = url.pathname.slice(1) || (url.searchParams.get('db') ?? '');
-  if (!/^\d*\/?$/.test(text)) throw new Error('Redis: the database in the address must be a number');
+  if (!/^\d*\/?$/.test(text)) throw new Error('Redis: the database in the URL must be a number');
   return Number(text.replace('/', ''));
 }
 
 export async function withIoredis(library: Module, url: URL, timeoutMs: number, given?: EngineTls): Promise<Connected> {
   const db = databaseOf(url);
-  // Before 5.2.5 it has no name.
+  // ioredis before 5.2.5 has only a default export.
   const Redis = library.Redis ?? library.default;
   const settings = { connectTimeout: timeoutMs, retryStrategy: () => null, ...(given && { tls: given }) };
   const one = await ready(new Redis(url.href, settings), timeoutMs);
@@ -33,26 +36,26 @@ export async function withIoredis(library: Module, url: URL, timeoutMs: number, 
   one.close();
   const { host, port, username, password, tls, connectTimeout, keyPrefix } = one.client.options;
   const redisOptions = { username, password, db, connectTimeout, ...(tls && { tls: given ?? {} }) };
-  // Certificates are made out to names, which it would otherwise replace by their addresses.
+  // Skip ioredis's DNS lookup, because certificates are issued for host names rather than IP addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
-  // The ready check asks any node, also one that is down and has nothing of ours.
+  // The ready check queries a random node, which may be down even though it holds none of our keys.
   const options = { redisOptions, keyPrefix, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: () => null };
   return ready(new library.Cluster([{ host, port }], options), timeoutMs);
 }
 
 async function ready(client: Module, timeoutMs: number): Promise<Connected> {
   client.on('error', () => {});
-  // Later it only says that the connection is closed, and no more why.
+  // Capture the first error. Later commands only report that the connection is closed, without the reason.
   const isReady = new Promise<void>((resolve, reject) => {
     client.once('ready', resolve);
-    // A cluster has what its node has said within its own error.
+    // A cluster client wraps the node's error in its own.
     client.once('error', (error: Error & { lastNodeError?: Error }) =>
       reject(new Error(`Redis: ${(error.lastNodeError ?? error).message}`)),
     );
     client.once('end', () => reject(new ConnectionClosedError('Redis: the connection was closed')));
   });
   await inTime(isReady, timeoutMs).catch((error: unknown) => {
-    // After a refused SELECT it is still open, and would keep the process from ending.
+    // After a rejected SELECT the connection stays open, and would keep the process alive.
     client.disconnect();
     throw error;
   });
@@ -65,15 +68,15 @@ export async function withNodeRedis(
   timeoutMs: number,
   tls?: EngineTls,
 ): Promise<Connected> {
-  // It goes by the scheme.
+  // node-redis enables TLS according to the URL scheme.
   const url = tls === undefined ? address : new URL(address.href.replace(/^redis:/, 'rediss:'));
   const socket = { connectTimeout: timeoutMs, reconnectStrategy: false, ...tls };
   const keyPrefix = url.searchParams.get('keyPrefix') || undefined;
   const database = databaseOf(url);
   const client = library.createClient({ url: url.href, socket, database, keyPrefix });
-  // It would list the keys of another.
+  // A version that ignores `keyPrefix` would list another application's keys.
   if (keyPrefix !== undefined && client._keyPrefix === undefined)
-    throw new Error('this version of the package redis has no keyPrefix: install a later one, or ioredis');
+    throw new Error('this version of the redis package does not support keyPrefix: upgrade it, or install ioredis');
   const one = await connected(client, timeoutMs);
   if (!(await isNode(inTime(one.client.sendCommand(['HELLO']), timeoutMs)))) return one;
   await one.close();
@@ -87,7 +90,7 @@ export async function withNodeRedis(
 }
 
 async function connected(client: Module, timeoutMs: number): Promise<Connected> {
-  // A cluster only rejects with "unavailable", and tells here what its node has said.
+  // A cluster client rejects with a generic "unavailable" error, and emits the node's own error as an event.
   let said: unknown;
   client.on('error', (error: unknown) => {
     said ??= error;
@@ -101,7 +104,10 @@ async function connected(client: Module, timeoutMs: number): Promise<Connected> 
   return { client, close };
 }
 
-/** `connectTimeout` ends when the system has accepted, which it does for a server that stands still too. */
+/**
+ * Applies a timeout to a response. `connectTimeout` covers only the TCP handshake, which succeeds even if the server
+ * hangs.
+ */
 function inTime<T>(answer: Promise<T>, timeoutMs: number): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`Redis: no answer within ${timeoutMs} ms`)), timeoutMs);

@@ -1,4 +1,4 @@
-/** `put get del watch lock elect`: the core's key space from the command line. */
+/** `put`, `get`, `del`, `watch`, `lock` and `elect`: the commands for the cluster's key-value store. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { type Client, type Keys, type KeyValue, toText } from '@quorate/cluster/client';
@@ -17,7 +17,7 @@ const keysOf = (key: string, flags: RangeFlags): Keys =>
   flags.prefix ? { prefix: key } : flags.to === undefined ? key : { from: key, to: flags.to };
 
 const shown = ({ key, value, ...rest }: KeyValue): object => ({ key: toText(key), value: toText(value), ...rest });
-/** Keys and values as they are: what is no text is not made into one. */
+/** Prints tab-separated fields as raw bytes, so that binary keys and values are not altered. */
 const printBytes = (...fields: readonly (string | Uint8Array)[]): boolean => {
   const line = fields.flatMap((field, at) => [Buffer.from(at === 0 ? '' : '\t'), Buffer.from(field)]);
   return process.stdout.write(Buffer.concat([...line, Buffer.from('\n')]));
@@ -25,13 +25,13 @@ const printBytes = (...fields: readonly (string | Uint8Array)[]): boolean => {
 
 const ranged = (command: Command): Command =>
   command
-    .addOption(new Option('--prefix', 'all keys that start with the key').default(false).conflicts('to'))
-    .option('--to <key>', 'all keys from the key up to this one, which is not included');
+    .addOption(new Option('--prefix', 'all keys that start with <key>').default(false).conflicts('to'))
+    .option('--to <key>', 'all keys from <key> up to, but not including, this key');
 
 function putCommand(): Command {
-  return clientCommand('put', 'write a key')
+  return clientCommand('put', 'set the value of a key', ['quorate put greeting hello', 'quorate put logo - < logo.png'])
     .argument('<key>')
-    .argument('<value>', 'the value; - reads standard input')
+    .argument('<value>', 'the value, or - to read it from standard input')
     .option('--lease <id>', 'attach the key to a lease', leaseId(0))
     .action(async (key: string, value: string, flags: ClientFlags & { lease?: number }) => {
       const bytes = value === '-' ? await readStandardInput() : value;
@@ -47,13 +47,18 @@ function putCommand(): Command {
 }
 
 function getCommand(): Command {
-  return ranged(clientCommand('get', 'read keys; exit status 1 when there is none'))
+  return ranged(
+    clientCommand('get', 'read a key or a range of keys; exits with 1 if none is found', [
+      'quorate get greeting',
+      'quorate get config/ --prefix --json',
+    ]),
+  )
     .argument('<key>')
-    .option('--revision <number>', 'the state as of that revision', wholeNumber(0), 0)
-    .option('--limit <count>', 'at most so many keys', wholeNumber(0), 0)
-    .option('--serializable', 'ask one node only; may be stale', false)
-    .option('--keys-only', 'no values', false)
-    .option('--json', 'one JSON object per key', false)
+    .option('--revision <number>', 'read as of this revision; 0 means the latest', wholeNumber(0), 0)
+    .option('--limit <count>', 'maximum number of keys; 0 means no limit', wholeNumber(0), 0)
+    .option('--serializable', 'read from one node without confirming with the leader; the result may be stale', false)
+    .option('--keys-only', 'print only the keys', false)
+    .option('--json', 'print one JSON object per key', false)
     .action(
       async (
         key: string,
@@ -74,7 +79,7 @@ function getCommand(): Command {
 }
 
 function deleteCommand(): Command {
-  return ranged(clientCommand('del', 'delete keys'))
+  return ranged(clientCommand('del', 'delete a key or a range of keys'))
     .argument('<key>')
     .action(async (key: string, flags: ClientFlags & RangeFlags) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
@@ -86,10 +91,10 @@ function deleteCommand(): Command {
 }
 
 function watchCommand(): Command {
-  return ranged(clientCommand('watch', 'print changes until Ctrl-C'))
+  return ranged(clientCommand('watch', 'print changes to a key or a range of keys until Ctrl-C'))
     .argument('<key>')
-    .option('--from-revision <number>', 'history from that revision on', wholeNumber(0))
-    .option('--json', 'one JSON object per event', false)
+    .option('--from-revision <number>', 'replay changes starting at this revision', wholeNumber(0))
+    .option('--json', 'print one JSON object per event', false)
     .action(async (key: string, flags: ClientFlags & RangeFlags & { fromRevision?: number; json: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const from = flags.fromRevision === undefined ? {} : { fromRevision: flags.fromRevision };
@@ -104,7 +109,10 @@ function watchCommand(): Command {
     });
 }
 
-/** Runs a program while something is held; stops it when the holding is lost. Without a program, holds until Ctrl-C. */
+/**
+ * Runs a program while a lock or leadership is held, and terminates it if that is lost. Without a program, waits for
+ * Ctrl-C. Resolves with the exit status.
+ */
 async function whileHeld(
   held: { readonly token: number; readonly key: string; readonly signal: AbortSignal },
   program: readonly string[],
@@ -117,13 +125,13 @@ async function whileHeld(
       signal.addEventListener('abort', () => resolve(), { once: true });
     });
     if (!held.signal.aborted || signal.aborted) return 0;
-    process.stderr.write('quorate: no longer held\n');
+    process.stderr.write('quorate: the lock or leadership is no longer held\n');
     return 1;
   }
   const environment = { ...process.env, QUORATE_TOKEN: String(held.token), QUORATE_LOCK_KEY: held.key };
   const child = spawn(command, rest, { stdio: 'inherit', env: environment });
   const stop = (): void => {
-    process.stderr.write('quorate: no longer held; stopping the program\n');
+    process.stderr.write('quorate: the lock is no longer held; stopping the program\n');
     child.kill('SIGTERM');
   };
   held.signal.addEventListener('abort', stop, { once: true });
@@ -132,7 +140,7 @@ async function whileHeld(
   try {
     status = await new Promise<number>((resolve) => {
       child.once('error', ({ code, message }: NodeJS.ErrnoException) => {
-        const why = code === 'ENOENT' ? 'there is no such program' : message;
+        const why = code === 'ENOENT' ? 'command not found' : message;
         process.stderr.write(`quorate: cannot run ${command}: ${why}\n`);
         resolve(NOT_RUN_STATUS);
       });
@@ -144,11 +152,14 @@ async function whileHeld(
   return held.signal.aborted && !signal.aborted ? 1 : status;
 }
 
-/** As shells have it. */
+/** The exit status that shells use for a command that cannot be run. */
 const NOT_RUN_STATUS = 127;
 const PASSED_ON: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
-/** Ctrl-C in a terminal reaches the program by itself; what only this process is sent is passed on. The program decides what comes of it. */
+/**
+ * Forwards signals to the child, which decides how to react. SIGINT is not forwarded in a terminal, where Ctrl-C
+ * already reaches the child.
+ */
 function passSignalsOn(child: ChildProcess): Disposable {
   const inTerminal = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY === true);
   const passOn = (signal: NodeJS.Signals): void => {
@@ -163,29 +174,32 @@ function passSignalsOn(child: ChildProcess): Disposable {
 }
 
 function lockCommand(): Command {
-  return clientCommand('lock', 'hold a lock while a program runs (or until Ctrl-C); QUORATE_TOKEN is its fencing token')
+  return clientCommand('lock', 'hold a lock while a program runs, or until Ctrl-C', [
+    'quorate lock backup -- ./backup.sh',
+    'quorate lock backup --show',
+  ])
     .argument('<name>')
-    .argument('[program...]', 'program and its arguments, after --')
-    .option('--ttl <seconds>', 'how long others wait should this process vanish', wholeNumber(1), 10)
-    .option('--show', 'only say who holds it and who waits; exit status 1 when nobody does', false)
+    .argument('[program...]', 'program and arguments, after --; it receives the fencing token in QUORATE_TOKEN')
+    .option('--ttl <seconds>', 'how long the lock stays held if this process crashes', wholeNumber(1), 10)
+    .option('--show', 'list the holder and the waiters instead; exits with 1 if the lock is free', false)
     .action(async (name: string, program: string[], flags: ClientFlags & { ttl: number; show: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         if (flags.show) return await showHolders(client, name, signal);
-        const waiting = `waiting for the lock (quorate lock ${name} --show says who holds it)`;
+        const waiting = `waiting for the lock (quorate lock ${name} --show lists its holder)`;
         await using lock = await withSeconds(waiting, () => client.lock(name, { ttlSeconds: flags.ttl, signal }));
         if (program.length === 0) print(`${lock.key}\ntoken ${lock.token}`);
-        // Awaited here: the lock is given back when this function returns.
+        // The `await` is needed, because the lock is released when this function returns.
         return await whileHeld(lock, program, signal);
       });
     });
 }
 
 function electCommand(): Command {
-  return clientCommand('elect', 'stand for an election and lead until Ctrl-C, or observe who leads')
+  return clientCommand('elect', 'campaign in a leader election and lead until Ctrl-C, or observe the leader')
     .argument('<name>')
-    .argument('[value]', 'what the others see of this leader')
-    .option('--observe', 'print every leader instead of standing', false)
-    .option('--ttl <seconds>', 'how long the others wait should this process vanish', wholeNumber(1), 10)
+    .argument('[value]', 'value that observers see while this process is the leader')
+    .option('--observe', 'print each new leader instead of campaigning', false)
+    .option('--ttl <seconds>', 'how long leadership lasts if this process crashes', wholeNumber(1), 10)
     .action(async (name: string, value: string | undefined, flags: ClientFlags & { observe: boolean; ttl: number }) => {
       process.exitCode = await withClient(flags, (client, signal) =>
         flags.observe ? observe(client, name, signal) : lead(client, name, value ?? '', flags.ttl, signal),

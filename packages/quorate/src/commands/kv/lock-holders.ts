@@ -2,7 +2,10 @@ import { type Client, exactLeaseId, type KeyValue, toText } from '@quorate/clust
 import { isPlace } from '@quorate/cluster/core';
 import { print } from '../support/with-client.ts';
 
-/** Who holds a lock and who waits for it, in that order. Says how to take it from a holder that does not let go. Exit status 1 when nobody does. */
+/**
+ * Prints the holder of a lock, then its waiters in order, then the command that forces a release. Returns the exit
+ * status, which is 1 if the lock is free.
+ */
 export async function showHolders(client: Client, name: string, signal: AbortSignal): Promise<number> {
   const prefix = `${name}/`;
   const places: KeyValue[] = [];
@@ -19,9 +22,9 @@ export async function showHolders(client: Client, name: string, signal: AbortSig
   }
   const [holder] = places;
   if (holder === undefined) {
-    print('nobody holds it');
+    print('the lock is not held');
     return 1;
   }
-  print(`to take it from its holder: quorate lease revoke ${exactLeaseId(holder.lease)}`);
+  print(`to force its release: quorate lease revoke ${exactLeaseId(holder.lease)}`);
   return 0;
 }

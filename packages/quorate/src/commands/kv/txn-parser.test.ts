@@ -31,7 +31,7 @@ test.each([
   ['value("a) = 1', 'expected a comparison'],
   ['size("a") = 1', 'expected value, version, create, mod or lease, not size'],
   ['toString("a") = 1', 'not toString'],
-  ['version("a") = x', 'expected a whole number from 0 on, not x'],
+  ['version("a") = x', 'expected a non-negative integer, not x'],
   ['value("a") = "\\q"', 'after a backslash'],
 ])('%s is no comparison, and it is said why', (line, why) => {
   expect(() => parseComparison(line)).toThrow(why);
@@ -39,11 +39,11 @@ test.each([
 test.each([
   ['move a b', 'expected put KEY VALUE, get KEY or del KEY'],
   ['put a', 'expected a key and a value'],
-  ['put a b c', 'quote what has blanks'],
+  ['put a b c', 'quote text that contains spaces'],
   ['get', 'expected one key'],
-  ['put a "b', 'whole quotes'],
-  ['put a "b"c', 'whole quotes'],
-  ['put a --x', 'there is no option --x here'],
+  ['put a "b', 'misplaced quotes'],
+  ['put a "b"c', 'misplaced quotes'],
+  ['put a --x', 'unknown option --x'],
   ['put a b --lease', '--lease needs a value'],
   ['get a --prefix=1', '--prefix takes no value'],
   ['get a --prefix --to b', 'cannot be used together'],

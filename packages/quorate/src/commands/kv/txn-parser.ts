@@ -1,5 +1,5 @@
 /**
- * Transactions as people type them, in the words of etcdctl. One comparison or operation a line:
+ * Parses transactions in etcdctl's syntax, with one comparison or operation per line:
  *
  *     value("stock") = "1"        also version, create, mod and lease, which compare numbers; =, !=, < and >
  *     put stock 0 --lease 7
@@ -25,7 +25,7 @@ import { SettingsError } from '../../config/settings-error.ts';
 
 interface Word {
   readonly text: string;
-  /** Never an option. */
+  /** A quoted word is never treated as an option. */
   readonly quoted: boolean;
 }
 
@@ -64,7 +64,7 @@ export function parseOperation(line: string): TxnOperation {
   const [key, text] = given;
   const count = kind!.text === 'put' ? 2 : 1;
   if (key === undefined || given.length !== count) {
-    throw wrong(line, `expected ${count === 2 ? 'a key and a value' : 'one key'}; quote what has blanks`);
+    throw wrong(line, `expected ${count === 2 ? 'a key and a value' : 'one key'}; quote text that contains spaces`);
   }
   if (count === 2) {
     const lease = options.get('--lease');
@@ -74,14 +74,18 @@ export function parseOperation(line: string): TxnOperation {
   return kind!.text === 'get' ? get(keys) : remove(keys);
 }
 
-/** Comparisons, what to do when all hold, and what otherwise: each part ends with an empty line, or with the text. */
+/** Parses three sections separated by empty lines: comparisons, operations on success, and operations on failure. */
 export function parseTransaction(text: string): Transaction {
   const parts: string[][] = [[], [], []];
   let at = 0;
   for (const line of text.split(/\r?\n/)) {
     if (line.trim() === '') at++;
     else if (at < parts.length) parts[at]!.push(line);
-    else throw wrong(line, 'expected nothing after the third part: comparisons, operations, operations otherwise');
+    else
+      throw wrong(
+        line,
+        'expected nothing after the third part; the parts are comparisons, operations on success and operations on failure',
+      );
   }
   const [comparisons, then, otherwise] = parts as [string[], string[], string[]];
   return {
@@ -91,7 +95,7 @@ export function parseTransaction(text: string): Transaction {
   };
 }
 
-/** By operation: its options, and whether a value follows. */
+/** Maps each allowed option to whether it takes a value. */
 const RANGE_OPTIONS: ReadonlyMap<string, boolean> = new Map([
   ['--prefix', false],
   ['--to', true],
@@ -118,8 +122,7 @@ function sorted(
     const equals = text.indexOf('=');
     const name = equals < 0 ? text : text.slice(0, equals);
     const takesValue = allowed.get(name);
-    if (takesValue === undefined)
-      throw wrong(line, `there is no option ${name} here: quote it if it is a key or a value`);
+    if (takesValue === undefined) throw wrong(line, `unknown option ${name}: quote it if it is a key or a value`);
     const operand = equals >= 0 ? text.slice(equals + 1) : takesValue ? words[++at]?.text : '';
     if (operand === undefined || (!takesValue && equals >= 0)) {
       throw wrong(line, `${name} ${takesValue ? 'needs a value' : 'takes no value'}`);
@@ -142,13 +145,13 @@ function wordsOf(line: string): readonly Word[] {
   for (let at = 0; at < text.length; at = NEXT_WORD.lastIndex) {
     NEXT_WORD.lastIndex = at;
     const found = NEXT_WORD.exec(text);
-    if (found === null) throw wrong(line, 'expected words, or text in whole quotes');
+    if (found === null) throw wrong(line, 'unbalanced or misplaced quotes');
     words.push(unquoted(found[1]!));
   }
   return words;
 }
 
-/** In double quotes a backslash is as in JSON; in single quotes everything stands for itself. */
+/** Removes quotes. Double quotes allow JSON escapes, and single quotes are literal. */
 function unquoted(word: string): Word {
   if (word.startsWith("'")) return { text: word.slice(1, -1), quoted: true };
   if (!word.startsWith('"')) return { text: word, quoted: false };
@@ -162,10 +165,10 @@ function unquoted(word: string): Word {
 function numberOf(line: string, text: string): number {
   const number = Number(text);
   if (text.trim() !== '' && Number.isSafeInteger(number) && number >= 0) return number;
-  throw wrong(line, `expected a whole number from 0 on, not ${text}`);
+  throw wrong(line, `expected a non-negative integer, not ${text}`);
 }
 
-/** Ids of leases may be longer than other numbers. */
+/** Lease IDs have up to 63 bits, so they can exceed the range of safe integers. */
 function leaseOf(line: string, text: string): number {
   if (/^\d{1,19}$/.test(text) && BigInt(text) < 2n ** 63n) return leaseIdOf(BigInt(text));
   return numberOf(line, text);

@@ -1,4 +1,4 @@
-/** `txn`: several operations at once, under conditions. */
+/** `txn`: runs a conditional transaction. */
 import { createInterface } from 'node:readline/promises';
 import { type Compare, type Transaction, type TxnOperation, type TxnResponse, toText } from '@quorate/cluster/client';
 import type { Command } from 'commander';
@@ -14,9 +14,9 @@ interface TxnFlags extends ClientFlags {
 }
 
 const PARTS = [
-  'comparisons, all of which must hold (an empty line ends them):',
-  'operations then:',
-  'operations otherwise:',
+  'comparisons, all of which must succeed (end with an empty line):',
+  'operations on success:',
+  'operations on failure:',
 ];
 
 const each =
@@ -24,23 +24,30 @@ const each =
   (text: string, before: readonly T[]): readonly T[] => [...before, parse(text)];
 
 export function txnCommand(): Command {
-  return clientCommand('txn', 'compare and change keys in one step; exit status 1 when a comparison did not hold', [
+  return clientCommand('txn', 'compare and update keys atomically; exits with 1 if a comparison fails', [
     `quorate txn --if 'version("leader") = 0' --then 'put leader me' --else 'get leader'`,
-    'quorate txn < FILE    # comparisons, operations, operations otherwise: one a line, empty lines between the parts',
+    'quorate txn < FILE    # comparisons, success operations, failure operations; separate the parts with empty lines',
     '',
     'Comparisons: value(KEY) = TEXT; version, create, mod or lease(KEY) = NUMBER; also with !=, < and >',
-    'Operations:  put KEY VALUE [--lease ID]; get or del KEY [--prefix | --to KEY]; quote what has blanks',
+    'Operations:  put KEY VALUE [--lease ID]; get or del KEY [--prefix | --to KEY]; quote text that contains spaces',
   ])
-    .option('--if <comparison>', 'must hold; can be given several times, like the others', each(parseComparison), [])
-    .option('--then <operation>', 'carried out when all comparisons hold', each(parseOperation), [])
-    .option('--else <operation>', 'carried out otherwise', each(parseOperation), [])
-    .option('--json', 'machine-readable', false)
+    .option('--if <comparison>', 'a comparison that must succeed (repeatable)', each(parseComparison), [])
+    .option(
+      '--then <operation>',
+      'an operation to run if all comparisons succeed (repeatable)',
+      each(parseOperation),
+      [],
+    )
+    .option('--else <operation>', 'an operation to run if a comparison fails (repeatable)', each(parseOperation), [])
+    .option('--json', 'print the result as JSON', false)
     .action(async (flags: TxnFlags) => {
       const isTyped = flags.if.length + flags.then.length + flags.else.length > 0;
       const parts: Transaction = isTyped ? flags : parseTransaction(await readParts());
       const { if: compare = [], then = [], else: otherwise = [] } = parts;
       if (compare.length + then.length + otherwise.length === 0)
-        throw new SettingsError('txn: nothing was given to do');
+        throw new SettingsError(
+          'txn: the transaction is empty; pass --if, --then or --else, or write it to standard input',
+        );
       process.exitCode = await withClient(flags, async (client, signal) => {
         const answer = await client.txn({ if: compare, then, else: otherwise }, { signal });
         if (flags.json) print(JSON.stringify(shown(answer), null, 2));
@@ -50,7 +57,7 @@ export function txnCommand(): Command {
     });
 }
 
-/** From a terminal the three parts, each asked for; else all there is. */
+/** Reads a transaction from standard input. On a terminal, prompts for each of its three parts. */
 async function readParts(): Promise<string> {
   const isTerminal = process.stdin.isTTY === true;
   const lines: string[] = [];

@@ -26,19 +26,19 @@ async function certs(...words: readonly string[]): Promise<string> {
 
 test('who is named gets a directory, and clients one when there is none yet', async () => {
   expect(await certs('a=10.0.0.1:7410', 'b=[::1]:7410,b.example')).toMatch(
-    /a +node a at 10\.0\.0\.1, until .*\n.*b +node b at ::1, b\.example, until .*\n.*clients, by the name client/,
+    /a +node a at 10\.0\.0\.1, until .*\n.*b +node b at ::1, b\.example, until .*\n.*client certificate for client/,
   );
-  expect(await certs('c=10.0.0.3', '--days', '1')).not.toContain('clients');
+  expect(await certs('c=10.0.0.3', '--days', '1')).not.toContain('client');
   expect(await certs('--clients', 'billing')).toContain(`--tls ${join(directory, 'billing')}`);
   expect(readdirSync(directory).sort()).toEqual(['a', 'b', 'billing', 'c', 'ca.crt', 'ca.key', 'client', 'data.key']);
 });
 
 test.each([
-  [[], /for whom\? quorate certs a=10/],
+  [[], /name at least one node or client, as in quorate certs a=10/],
   [['a'], /expected name=host, like a=10\.0\.0\.1/],
   [['../a=10.0.0.1'], /expected name=host/],
   [['a='], /expected name=host/],
-  [['a=1.2.3.4', 'a=1.2.3.5'], /two are called a/],
+  [['a=1.2.3.4', 'a=1.2.3.5'], /duplicate name a/],
   [['--clients', 'a b'], /expected names of letters/],
 ])('%j is refused', async (words, message) => {
   expect(await certs(...words)).toMatch(message);

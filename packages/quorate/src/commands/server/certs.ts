@@ -1,4 +1,4 @@
-/** `certs`: an authority and certificates for a small cluster. */
+/** `certs`: creates a certificate authority (CA) and certificates for a small cluster. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { findAddress } from '@quorate/cluster/client';
@@ -16,30 +16,32 @@ interface CertsFlags {
   readonly days: number;
 }
 
-/** As the name of a directory and of a common name. */
+/** A name must be valid both as a directory name and as a certificate's common name. */
 const NAME = /^[\w][\w.-]*$/;
 
 export function certsCommand(): Command {
   return withExamples(new Command('certs'), [
-    'quorate certs a=10.0.0.1 b=10.0.0.2 c=10.0.0.3   # then copy certs/a to the machine of a, and so on',
-    'quorate certs d=10.0.0.4,d.example               # one more, of the same authority; or a new one in time',
-    'quorate certs --clients billing,reports          # for programs that are no nodes',
+    'quorate certs a=10.0.0.1 b=10.0.0.2 c=10.0.0.3   # then copy certs/a to node a, and so on',
+    'quorate certs d=10.0.0.4,d.example               # add or renew a certificate, using the same CA',
+    'quorate certs --clients billing,reports          # client certificates for applications',
   ])
-    .description('make certificates for the nodes and clients of a cluster, and an authority for them')
-    .argument('[nodes...]', 'each as name=host, or name=host,host; hosts as the others call it', collect)
-    .option('--clients <names>', 'for clients, by these common names (default: one called client)', clientNames)
-    .option('--directory <directory>', 'where they are kept', 'certs')
-    .option('--days <count>', 'how long they are valid', wholeNumber(1, 36_500), 730)
+    .description('create a certificate authority and TLS certificates for nodes and clients')
+    .argument('[nodes...]', 'nodes as name=host[,host…], with the hosts by which other nodes reach them', collect)
+    .option('--clients <names>', 'comma-separated common names for client certificates (default: client)', clientNames)
+    .option('--directory <directory>', 'output directory', 'certs')
+    .option('--days <count>', 'validity period in days', wholeNumber(1, 36_500), 730)
     .action(
       async (given: readonly Subject[] | undefined, { directory, clients, days }: CertsFlags, command: Command) => {
         const nodes = given ?? [];
         if (nodes.length === 0 && clients === undefined)
-          command.error('error: for whom? quorate certs a=10.0.0.1 b=10.0.0.2 c=10.0.0.3');
+          command.error(
+            'error: name at least one node or client, as in quorate certs a=10.0.0.1 b=10.0.0.2 c=10.0.0.3',
+          );
         const names = clients ?? (existsSync(join(directory, 'client')) ? [] : ['client']);
         const subjects = [...nodes, ...names.map((name) => ({ name, hosts: [], isServer: false }))];
         const twice = subjects.find(({ name }, at) => subjects.findIndex((other) => other.name === name) !== at);
         if (twice !== undefined)
-          command.error(`error: two are called ${twice.name}: each has a directory of that name`);
+          command.error(`error: duplicate name ${twice.name}: each node and client needs its own directory`);
         process.stdout.write(told(directory, await certify(directory, subjects, days)));
       },
     );
@@ -48,7 +50,7 @@ export function certsCommand(): Command {
 function collect(text: string, before: readonly Subject[] = []): readonly Subject[] {
   const equals = text.indexOf('=');
   const [name, given] = [text.slice(0, equals), text.slice(equals + 1)];
-  // With a port, as in --initial-cluster, it is the same host.
+  // Ignore a port, so that entries can be copied from --initial-cluster.
   const hosts = given.split(',').map((host) => findAddress(host)?.host ?? host);
   if (equals < 1 || !NAME.test(name) || hosts.some((host) => !/^[\w.:*-]+$/.test(host)))
     throw new InvalidArgumentError('expected name=host, like a=10.0.0.1 or a=a.example,10.0.0.1.');
@@ -63,21 +65,21 @@ function clientNames(text: string): readonly string[] {
 
 function told(directory: string, made: readonly Certified[]): string {
   const rows = made.map(({ name, hosts, isServer, directory: own, until }) => {
-    const whose = isServer ? `node ${name} at ${hosts.join(', ')}` : `clients, by the name ${name}`;
+    const whose = isServer ? `node ${name} at ${hosts.join(', ')}` : `client certificate for ${name}`;
     return [own, `${whose}, until ${until.toISOString().slice(0, 10)}`];
   });
   const node = made.find(({ isServer }) => isServer);
   const client = made.find(({ isServer }) => !isServer);
   return [
     columns(rows).trimEnd(),
-    `${join(directory, 'ca.key')} makes more of them: keep it where nobody else can read it, and not on the nodes`,
+    `${join(directory, 'ca.key')} can issue certificates: keep it secret, and do not copy it to the nodes`,
     ...(node === undefined
       ? []
       : [
-          `${join(directory, DATA_KEY_FILE)} is in each node’s directory too: with it they encrypt the data that they share without a leader`,
-          'copy each node’s directory to its machine, and name it there: quorate serve --tls DIRECTORY',
+          `${join(directory, DATA_KEY_FILE)} encrypts shared data in transit; each node's directory has a copy`,
+          "copy each node's directory to its machine, and start the node with: quorate serve --tls DIRECTORY",
         ]),
-    ...(client === undefined ? [] : [`clients name theirs: quorate get KEY --tls ${client.directory}`]),
+    ...(client === undefined ? [] : [`clients use their own directory: quorate get KEY --tls ${client.directory}`]),
     '',
   ].join('\n');
 }

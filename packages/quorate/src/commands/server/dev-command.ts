@@ -2,15 +2,16 @@ import { Command } from 'commander';
 import { settingTable } from '../../config/settings.ts';
 import { runDev } from '../../dev/run-dev.ts';
 import { wholeNumber } from '../support/arguments.ts';
+import { withExamples } from '../support/with-client.ts';
 
 export function devCommand(): Command {
-  return new Command('dev')
-    .description('start a cluster of separate processes on this machine, and supervise it')
-    .option('--nodes <count>', 'how many nodes', wholeNumber(1), 3)
-    .option('--data <directory>', 'where the cluster keeps its data', '.quorate/dev')
-    .option('--base-port <port>', 'node i listens from this + 10·i on', wholeNumber(1), 7400)
-    .option('--fresh', 'forget the data of an earlier run', false)
-    .option('--tls', 'with certificates, and TLS for all', false)
+  return withExamples(new Command('dev'), ['quorate dev', 'quorate dev --nodes 5 --fresh --verbose'])
+    .description('run a local development cluster, and restart nodes that exit')
+    .option('--nodes <count>', 'number of nodes', wholeNumber(1), 3)
+    .option('--data <directory>', 'directory for the data and logs of the cluster', '.quorate/dev')
+    .option('--base-port <port>', 'node i uses the five ports starting at this port + 10 × i', wholeNumber(1), 7400)
+    .option('--fresh', 'delete the data of an earlier run before starting', false)
+    .option('--tls', 'generate certificates and require TLS on all ports', false)
     .option('--verbose', 'print the node logs instead of writing them to files in the data directory', false)
     .option('--etcd-version <version>', settingTable.etcdVersion.help)
     .action(

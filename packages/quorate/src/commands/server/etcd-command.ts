@@ -20,12 +20,12 @@ export function etcdCommand(): Command {
       'quorate etcd --name a --data-dir /var/lib/quorate',
       'quorate etcd --listen-client-urls http://10.0.0.1:2379,http://127.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379',
     ])
-      .description("run one node as etcd is run: with etcd's own flags, ETCD_… variables and ports")
-      .argument('[flags...]', `those of etcd 3.4 to 3.6: ${taken().join(' ')}`)
+      .description('run one node as a replacement for etcd, with its flags, ETCD_* variables and ports')
+      .argument('[flags...]', `supported flags of etcd 3.4 to 3.6: ${taken().join(' ')}`)
       .allowUnknownOption()
-      // -h would be found in -heartbeat-interval.
+      // No -h alias, because commander would match it in -heartbeat-interval.
       .helpOption('--help', 'display help for command')
-      .option('--version', 'which etcd it behaves like')
+      .option('--version', 'print the emulated etcd version')
       .option('--etcd-version <version>', `${settingTable.etcdVersion.help}; also ${VERSION_VARIABLE}`)
       .action(async (words: string[], options: { version?: boolean; etcdVersion?: string }, command: Command) => {
         const etcdVersion = options.etcdVersion ?? process.env[VERSION_VARIABLE];
@@ -49,12 +49,14 @@ export function etcdCommand(): Command {
   );
 }
 
-/** A node would begin beside them with nothing, and look as if all were lost. */
+/**
+ * Refuses etcd's own data directory. The node would start empty next to etcd's files, and the data would appear lost.
+ */
 function expectNoEtcd({ dataDir: directory, clusterToken }: StartNodeSettings): void {
   const data = join(directory, 'member/snap/db');
   if (!existsSync(data)) return;
   throw new SettingsError(
-    `${directory} holds the data of an etcd: give a new directory, and fill it first with "quorate snapshot restore ${data} --skip-hash-check --cluster-token ${clusterToken}", and its --name, --data-dir and --initial-cluster`,
+    `${directory} contains etcd's data, which must be migrated to a new directory: run "quorate snapshot restore ${data} --skip-hash-check --cluster-token ${clusterToken}" with --name, --data-dir and --initial-cluster`,
   );
 }
 

@@ -4,8 +4,8 @@ import { endSoon, runServe } from './serve.ts';
 
 export function serveCommand(): Command {
   const command = new Command('serve')
-    .description('run one node; every setting is also a QUORATE_… variable and a key of the configuration file')
-    .option('--config <file>', 'JSON file of settings');
+    .description('run one node, configured by flags, QUORATE_* variables or a configuration file')
+    .option('--config <file>', 'JSON configuration file, whose keys are the flags in camel case');
   for (const key of settingKeys) {
     const { kind, help, fallback, isSecret } = settingTable[key];
     if (isSecret === true) continue;

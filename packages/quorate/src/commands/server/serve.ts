@@ -7,19 +7,19 @@ import { onStopSignal } from '../support/stop-signals.ts';
 import { tellSystemd } from './systemd-notify.ts';
 
 const REMOVED = 'removed';
-/** For what is still to be printed. */
+/** Time allowed for pending output to be flushed. */
 const LAST_WORDS_MS = 2000;
 
-/** All is closed: nothing that was forgotten may keep the process alive, for which a supervisor waits. */
+/** Forces the process to exit shortly after shutdown, so that a leaked handle cannot keep a process manager waiting. */
 export function endSoon(): void {
   setTimeout(() => process.exit(), LAST_WORDS_MS).unref();
 }
 
-/** As `runNode`, with settings of ours. */
+/** Runs a node with settings from flags, environment variables and a configuration file. See `runNode`. */
 export async function runServe(sources: SettingSources): Promise<number> {
   return runNode(() => {
     for (const name of misspeltVariables(sources.environment)) {
-      process.stderr.write(`quorate: no setting is called ${name}: it is not looked at\n`);
+      process.stderr.write(`quorate: ignoring unknown variable ${name}\n`);
     }
     const settings = loadSettings(sources);
     expectPortsApart(settings);
@@ -28,7 +28,10 @@ export async function runServe(sources: SettingSources): Promise<number> {
   });
 }
 
-/** `SIGHUP` is sent by those who rotate logs. The audit's file is opened for each writing, and the signal would end the process. */
+/**
+ * Ignores `SIGHUP` when an audit log is configured. Log rotation tools send it, and it would otherwise terminate the
+ * process. The file is reopened for every write anyway.
+ */
 export function outliveHangUp({ auditLog }: Partial<Pick<NodeSettings, 'auditLog'>>): void {
   if (auditLog !== undefined) process.on('SIGHUP', () => {});
 }
@@ -39,15 +42,16 @@ interface Runnable {
 }
 
 /**
- * Runs one node until it is told to stop, is removed from its cluster, or its disk fails. Resolves with the exit status; rejects with what `prepare` throws.
+ * Runs one node until it receives a stop signal, is removed from its cluster, or its disk fails. Resolves with the exit
+ * status. Rejects if `prepare` throws.
  */
 export async function runNode(prepare: () => Runnable): Promise<number> {
-  // A report of a crash would have the environment in it, where a password may be. Node.js from 22.13 on can leave it out.
+  // A diagnostic report includes the environment, which may contain a password. Node.js 22.13 and later can omit it.
   Object.assign(process.report ?? {}, { excludeEnv: true });
   try {
     return await serve(prepare());
   } finally {
-    // Listening to the channel keeps a process alive, also one that has nothing left to do.
+    // An open IPC channel would keep the process alive.
     if (process.connected) process.disconnect();
   }
 }
@@ -58,7 +62,8 @@ async function serve({ name, start }: Runnable): Promise<number> {
   let node: RunningNode;
   try {
     const started = await Promise.race([start(), stopped]);
-    // Nobody has been told anything yet: whatever is on disk by now, the next start finds it as after a crash.
+    // Stopped during start-up. Nothing was acknowledged yet, so the next start can treat the disk as it would after a
+    // crash.
     if (started === undefined) process.exit(0);
     node = started;
   } catch (error) {
@@ -69,12 +74,13 @@ async function serve({ name, start }: Runnable): Promise<number> {
   void tellSystemd(process.env, (text) => process.stderr.write(`quorate: ${text}\n`));
   const end = await Promise.race([stopped.then(() => undefined), node.fatal, node.removed.then(() => REMOVED)]);
   if (end === REMOVED) {
-    const why = 'it was removed from the cluster for good; to join again it needs an empty data directory';
-    process.stderr.write(`quorate: ${name} stops: ${why}\n`);
+    const why = 'it was permanently removed from the cluster; it can rejoin only with an empty data directory';
+    process.stderr.write(`quorate: ${name} is stopping: ${why}\n`);
     process.send?.({ kind: 'removed' } satisfies ServeMessage);
   } else if (end instanceof Error) {
-    // What this process believes to be on disk may not be: only a new process, which reads the disk, may go on.
-    process.stderr.write(`quorate: ${name} stops, because it can no longer keep its promises: ${withRemedy(end)}\n`);
+    // After a disk error, the state in memory may differ from the disk. Only a restart, which rereads the disk, is
+    // safe.
+    process.stderr.write(`quorate: ${name} is stopping after a fatal error: ${withRemedy(end)}\n`);
     process.exit(70);
   }
   await node.stop();
@@ -87,7 +93,7 @@ function expectPortsApart(settings: NodeSettings): void {
   if (twice.length === 0) return;
   const found = twice.map((key) => `${key} (${settings[key]})`);
   throw new SettingsError(
-    `${found.slice(0, -1).join(', ')} and ${found.at(-1)} must differ: give each face a port of its own`,
+    `${found.slice(0, -1).join(', ')} and ${found.at(-1)} must differ: each protocol needs its own port`,
   );
 }
 
@@ -100,7 +106,7 @@ function untilToldToStop(): Promise<void> {
       resolve();
     };
     onStopSignal(['SIGINT', 'SIGTERM'], stop);
-    // Started by `quorate dev`, whose process is gone.
+    // The parent process, `quorate dev`, has exited.
     process.once('disconnect', () => resolve());
   });
 }

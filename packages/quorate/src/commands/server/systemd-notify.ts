@@ -1,8 +1,10 @@
 import { execFile } from 'node:child_process';
 
 /**
- * A unit of `Type=notify`, as those for etcd are, is stopped again unless its process says that it has started. Node.js has no datagram sockets in the file
- * system, so systemd's own program says it; systemd listens to that with `NotifyAccess=all`, and shows nobody whether it does. Never rejects.
+ * Reports readiness to systemd, which otherwise stops a `Type=notify` unit such as etcd's. Never rejects.
+ *
+ * Node.js has no Unix datagram sockets, so this runs `systemd-notify`. systemd accepts that only with
+ * `NotifyAccess=all`, and does not reveal whether it did.
  */
 export function tellSystemd(environment: NodeJS.ProcessEnv, say: (text: string) => void): Promise<void> {
   if (!environment['NOTIFY_SOCKET']) return Promise.resolve();
@@ -10,8 +12,8 @@ export function tellSystemd(environment: NodeJS.ProcessEnv, say: (text: string) 
     execFile('systemd-notify', ['--ready'], { env: environment }, (error) => {
       say(
         error === null
-          ? 'systemd is told that the node has started: it hears that in a unit with NotifyAccess=all'
-          : `systemd cannot be told that the node has started: give the unit Type=simple (${error.message.trim()})`,
+          ? 'sent the readiness notification to systemd; the unit needs NotifyAccess=all to receive it'
+          : `cannot send the readiness notification to systemd: set Type=simple in the unit (${error.message.trim()})`,
       );
       resolve();
     });

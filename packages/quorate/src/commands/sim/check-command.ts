@@ -4,13 +4,20 @@ import { runCheck } from './check.ts';
 
 export function checkCommand(): Command {
   return new Command('check')
-    .description('decide whether recorded histories are linearizable: exit 0 yes, 1 no, 2 unknown or unreadable')
-    .argument('<file...>')
-    .addOption(
-      new Option('--model <model>', 'what the history is of').choices(['register', 'kv']).makeOptionMandatory(),
+    .description(
+      'check recorded histories for linearizability; exits with 0 (yes), 1 (no) or 2 (unknown or unreadable)',
     )
-    .option('--html <file>', 'draw the first history that is not linearizable, or else the first one')
-    .option('--timeout <seconds>', 'give up on a history after this long', seconds, 60)
+    .argument('<file...>', 'history files in the format of Jepsen')
+    .addOption(
+      new Option('--model <model>', 'data model that the histories were recorded against')
+        .choices(['register', 'kv'])
+        .makeOptionMandatory(),
+    )
+    .option(
+      '--html <file>',
+      'write a visualisation of the first non-linearizable history, or else of the first history',
+    )
+    .option('--timeout <seconds>', 'time limit for each history', seconds, 60)
     .action(async (files: string[], options: { model: string; html?: string; timeout: number }) => {
       const { model, html, timeout } = options;
       process.exitCode = await runCheck(

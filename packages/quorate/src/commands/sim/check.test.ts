@@ -76,12 +76,12 @@ describe('the picture', () => {
   test('shows the first history that is not linearizable', async () => {
     const { status, out } = await check([good, bad], { html: target });
     expect(status).toBe(1);
-    expect(out.at(-1)).toBe(`${target}: picture of ${bad}`);
+    expect(out.at(-1)).toBe(`${target}: visualisation of ${bad}`);
     expect(readFileSync(target, 'utf8')).toContain('id="first-error"');
   });
   test('that cannot be written is an error', async () => {
     const { status, err } = await check([good], { html: join(directory, 'absent', 'x.html') });
     expect(status).toBe(2);
-    expect(err[0]).toContain('the picture could not be written');
+    expect(err[0]).toContain('cannot write the visualisation');
   });
 });

@@ -1,4 +1,4 @@
-/** `quorate check`: decides whether recorded histories are linearizable. */
+/** `quorate check`: checks recorded histories for linearizability. */
 import { readFile, writeFile } from 'node:fs/promises';
 import {
   type CheckResult,
@@ -15,25 +15,28 @@ import {
   type Vocabulary,
 } from '@quorate/sim/check';
 
-/** Per file. */
+/** Default time limit per file. */
 const TIMEOUT_SECONDS = 60;
 
 export interface CheckCommandOptions {
   /** `register` or `kv`. */
   readonly model: string;
-  /** Where to write a picture: of the first history that is not linearizable, or else of the first one. */
+  /** File for a visualisation of the first non-linearizable history, or else of the first history. */
   readonly html?: string | undefined;
-  /** For each file. Default 60. */
+  /** Time limit per file. Default: 60. */
   readonly timeoutSeconds?: number | undefined;
 }
 
-/** Where lines go, without their newline. */
+/** Receives output lines, without a trailing newline. */
 interface CheckOutput {
   out(line: string): void;
   err(line: string): void;
 }
 
-/** The exit status: 0 all are linearizable, 1 one is not, 2 none is known not to be, but one is unknown or cannot be read. */
+/**
+ * Resolves with the exit status: 1 if any history is not linearizable, otherwise 2 if any is unknown or unreadable,
+ * otherwise 0.
+ */
 export async function runCheck(
   files: readonly string[],
   options: CheckCommandOptions,
@@ -72,7 +75,7 @@ interface Judged {
   readonly operations: number;
   readonly result: CheckResult;
   readonly milliseconds: number;
-  /** The operation that no order explains. */
+  /** The operation that no linearization can explain. */
   readonly refused: string | undefined;
   render(): string;
 }
@@ -96,7 +99,7 @@ async function checkFile(file: string, model: ModelName, timeoutSeconds: number)
       const place = error.line === 0 ? file : `${file}:${error.line}`;
       return { problem: `${place}: unreadable as a ${model} history: ${error.message}` };
     }
-    // Whatever it was: a history that was not judged is unknown, never refused.
+    // Whatever the error, a history that could not be checked is reported as unknown, never as non-linearizable.
     const { code, message } = error as NodeJS.ErrnoException;
     return {
       problem: `${file}: unreadable: ${code === 'ENOENT' ? 'no such file' : code === 'EISDIR' ? 'a directory' : message}`,
@@ -154,9 +157,9 @@ async function draw(target: string, checked: readonly Checked[], io: CheckOutput
   try {
     await writeFile(target, shown.render());
   } catch (error) {
-    io.err(`${target}: the picture could not be written: ${(error as Error).message}`);
+    io.err(`${target}: cannot write the visualisation: ${(error as Error).message}`);
     return false;
   }
-  io.out(`${target}: picture of ${shown.file}`);
+  io.out(`${target}: visualisation of ${shown.file}`);
   return true;
 }

@@ -5,17 +5,17 @@ import { startLabServer } from './lab-server.ts';
 
 export function labCommand(): Command {
   return new Command('lab')
-    .description('open a page with a simulated cluster: break it, wind it back, share it as a link')
-    .argument('[run]', 'the part of a link behind its #, as "quorate sim core" prints it', run)
-    .option('--port <port>', 'where this machine serves the page (default: any that is free)', wholeNumber(1, 65_535))
+    .description('serve the lab, a simulated cluster in the browser where you inject faults and replay them')
+    .argument('[run]', 'a run to open: a lab link or its part after #, as printed by quorate sim core', run)
+    .option('--port <port>', 'local port to listen on (default: any free port)', wholeNumber(1, 65_535))
     .action(async (hash: string | undefined, { port = 0 }: { port?: number }) => {
       await using server = await startLabServer(port);
-      process.stdout.write(`${server.url}${hash === undefined ? '' : `#${hash}`}\nCtrl-C stops it.\n`);
+      process.stdout.write(`${server.url}${hash === undefined ? '' : `#${hash}`}\nPress Ctrl-C to stop.\n`);
       await interrupted();
     });
 }
 
-/** A run as it stands in a link; a whole link will do. */
+/** Parses a run from a lab link, or from just its fragment. */
 function run(text: string): string {
   try {
     return formatLink(readLink(text.slice(text.indexOf('#') + 1)));

@@ -1,4 +1,4 @@
-/** Serves the page of the lab: a handful of files, on this machine only. */
+/** Serves the lab's static files on the loopback interface. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { siteFiles } from '../../node/site-files.ts';
@@ -6,15 +6,15 @@ import { siteFiles } from '../../node/site-files.ts';
 const HOST = '127.0.0.1';
 
 export interface LabServer extends AsyncDisposable {
-  /** Where the page is, with a `/` at its end. */
+  /** The URL of the lab, with a trailing slash. */
   readonly url: string;
 }
 
-/** `port` 0: any that is free. Rejects when the port is taken, or the page was not built. */
+/** Starts the server. Port 0 picks any free port. Rejects if the port is in use or the lab has not been built. */
 export async function startLabServer(port: number): Promise<LabServer> {
   const files = await siteFiles();
   const server = createServer(({ method, url = '/' }, response) => {
-    // Whatever somebody sends: `//` is no address, and still a request.
+    // Avoid `new URL()`, which throws on a request target such as `//`.
     const name = url.replace(/\?.*/s, '').slice(1) || 'index.html';
     const file = files.get(name);
     response.setHeader('x-content-type-options', 'nosniff');
@@ -23,7 +23,7 @@ export async function startLabServer(port: number): Promise<LabServer> {
       return;
     }
     if (file === undefined) {
-      response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8' }).end('There is no such file here.\n');
+      response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8' }).end('Not found.\n');
       return;
     }
     response.writeHead(200, { ...file.headers, 'content-length': file.body.length });
@@ -44,7 +44,7 @@ function listening(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const isTaken = error.code === 'EADDRINUSE';
-      reject(isTaken ? new Error(`port ${port} is taken: choose another with --port`, { cause: error }) : error);
+      reject(isTaken ? new Error(`port ${port} is in use: choose another with --port`, { cause: error }) : error);
     });
     server.listen(port, HOST, resolve);
   });

@@ -1,4 +1,4 @@
-/** What was measured of one setting, as a line for people and as one for programs. */
+/** The measurements of one quorum setting under one fault, which are printed as a table row or as JSON. */
 import {
   formatQuorumSetting,
   type Latencies,
@@ -27,7 +27,7 @@ export const HEADS: readonly string[] = [
   'PBS',
   'CONVERGED',
 ];
-/** Reads that begin so long after a write are in the table. */
+/** The table shows staleness for reads that start this many milliseconds after a write. */
 const SHOWN_AFTER_MS = [0, 10];
 const NONE = '–';
 
@@ -59,7 +59,7 @@ function duration(ms: number): string {
   return ms < 1000 ? `${Math.ceil(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-/** Neither all nor nothing unless it is. */
+/** Formats a fraction as a percentage. Only exactly 0 and 1 are shown as 0 % and 100 %. */
 export function percent(share: number): string {
   if (share === 0 || share === 1) return `${share * 100} %`;
   return `${Math.min(99.9, Math.max(0.1, share * 100)).toFixed(1)} %`;

@@ -15,8 +15,8 @@ test('an option that would change nothing is refused, and so is what cannot be m
   expect(await refusal('store --latency 40')).toBe('error: --latency needs --measure');
   expect(await refusal('store --svg a.svg --seeds 1')).toBe('error: --svg needs --measure');
   expect(await refusal('store --sloppy')).toBe('error: --sloppy needs --replicas');
-  expect(await refusal('store --measure --replicas 3')).toMatch(/--replicas does not go with --measure/);
+  expect(await refusal('store --measure --replicas 3')).toMatch(/--replicas cannot be used with --measure/);
   expect(await refusal('store --measure 3/4/1')).toMatch(/3\/4\/1/);
-  expect(await refusal('store --measure 5/1/1 --nodes 3')).toMatch(/say --nodes 5, or a smaller N/);
-  expect(await refusal('store --measure --faults rain')).toMatch(/"rain" is no fault that is measured/);
+  expect(await refusal('store --measure 5/1/1 --nodes 3')).toMatch(/pass --nodes 5, or a smaller N/);
+  expect(await refusal('store --measure --faults rain')).toMatch(/unknown fault "rain" for --measure/);
 });

@@ -1,21 +1,21 @@
-/** What may be asked of `quorate sim store --measure`. */
+/** The options of `quorate sim store --measure`. */
 import { MEASURED_FAULTS, type MeasuredFault, parseQuorumSetting, type QuorumSetting } from '@quorate/scenarios/store';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { MeasureAsked } from './measure-store.ts';
 
-/** From the fastest to the safest, and what only others can do for those that are cut off. */
+/** The default settings, from fastest to safest, followed by a sloppy quorum. */
 const SETTINGS = '3/1/1,3/1/2,3/2/1,3/2/2,3/1/3,5/3/3,3/2/2/sloppy';
 const NODES = 5;
 const SECONDS = 30;
 const LATENCY_MS_MAX = 1000;
-/** Those options of the command that choose other things. */
+/** Options that conflict with `--measure`. */
 const OTHERS = ['seeds', 'replicas', 'sloppy'];
 
-/** Those that mean nothing alone, each with the option that it belongs to. */
+/** Maps each dependent option to the option that it requires. */
 const PARTS = { latency: 'measure', svg: 'measure', sloppy: 'replicas' } as const;
 
 export interface MeasureTyped {
-  /** `true`: without a list. */
+  /** `true` if the flag was given without a list. */
   readonly measure?: true | readonly QuorumSetting[];
   readonly faults?: string;
   readonly latency: number;
@@ -29,14 +29,14 @@ export function withMeasureOptions(command: Command): Command {
   return command
     .option(
       '--measure [list]',
-      `instead, print what choices of N/R/W cost and give, beside the prediction: N processes keep a key, R answer a read, W have a write (default "${SETTINGS}", with ${NODES} processes, ${SECONDS} s each)`,
+      `measure latency, availability and staleness for quorum settings N/R/W (replicas, read quorum, write quorum) and compare them with predictions (default "${SETTINGS}", with ${NODES} processes, ${SECONDS} s each)`,
       settings,
     )
-    .option('--latency <ms>', 'with --measure: how long a message takes on average', latency, 1)
-    .option('--svg <file>', 'with --measure: draw it there, too');
+    .option('--latency <ms>', 'with --measure: mean network latency', latency, 1)
+    .option('--svg <file>', 'with --measure: also write a chart to this file');
 }
 
-/** Nobody is to take something for measured, drawn or tried that was not. */
+/** Rejects an option that would be silently ignored because the option it depends on is missing. */
 export function refuseParts(command: Command): void {
   const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
   for (const [name, whole] of Object.entries(PARTS))
@@ -47,14 +47,12 @@ export function readMeasure(typed: MeasureTyped, seed: string, command: Command)
   const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
   const other = OTHERS.find(isGiven);
   if (other !== undefined)
-    command.error(`error: --${other} does not go with --measure, which takes a list like 3/2/2,3/2/2/sloppy`);
+    command.error(`error: --${other} cannot be used with --measure, which takes a list such as 3/2/2,3/2/2/sloppy`);
   const asked = typed.measure === true || typed.measure === undefined ? settings(SETTINGS) : typed.measure;
   const most = Math.max(...asked.map(({ replicas }) => replicas));
   const nodes = isGiven('nodes') ? typed.nodes : Math.max(NODES, most);
   if (most > nodes)
-    command.error(
-      `error: ${most} processes cannot keep a key where there are ${nodes}: say --nodes ${most}, or a smaller N`,
-    );
+    command.error(`error: ${most} replicas do not fit on ${nodes} processes: pass --nodes ${most}, or a smaller N`);
   return {
     ...typed,
     seconds: isGiven('seconds') ? typed.seconds : SECONDS,
@@ -85,6 +83,6 @@ function faultsOf(text: string, command: Command): readonly MeasuredFault[] {
   const asked = text.split(',').map((name) => name.trim());
   const unknown = asked.find((name) => !MEASURED_FAULTS.includes(name as MeasuredFault));
   if (unknown !== undefined)
-    command.error(`error: "${unknown}" is no fault that is measured: there are all, ${MEASURED_FAULTS.join(', ')}`);
+    command.error(`error: unknown fault "${unknown}" for --measure: expected all, ${MEASURED_FAULTS.join(', ')}`);
   return MEASURED_FAULTS.filter((fault) => asked.includes(fault));
 }

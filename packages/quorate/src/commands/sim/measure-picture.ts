@@ -1,21 +1,21 @@
-/** The table of `quorate sim store --measure` as a picture: a row for each setting, whose bars show what it costs and what it gives. */
+/** Draws the results of `quorate sim store --measure` as a bar chart with one row per quorum setting. */
 import { describeFault, formatQuorumSetting, type Latencies } from '@quorate/scenarios/store';
 import { type MeasuredSetting, milliseconds, percent } from './measure-cells.ts';
 
 const LEFT = 12;
 const NAMES = 104;
 const COLUMN = 176;
-/** The longest bar; what is left of a column is for its figure. */
+/** Maximum bar width. The rest of the column holds the label. */
 const BAR = 80;
 const ROW = 22;
 const HEAD = 58;
 const TITLE = 44;
 
 interface Bar {
-  /** Their parts of the longest bar: the typical, and the worst where there is one. */
+  /** Bar lengths as fractions of the maximum, drawn in order. For latencies these are p99 and then p50. */
   readonly parts: readonly number[];
   readonly text: string;
-  /** What theory says, as a part of the longest bar. */
+  /** The predicted value, as a fraction of the maximum. */
   readonly expected?: number | undefined;
 }
 
@@ -25,7 +25,7 @@ interface Column {
   barOf(row: MeasuredSetting): Bar;
 }
 
-/** One SVG image that needs nothing else. */
+/** Returns a self-contained SVG image. */
 export function drawMeasured(rows: readonly MeasuredSetting[], nodes: number, heading: string): string {
   const columns = columnsFor(rows);
   const faults = [...new Set(rows.map(({ fault }) => fault))];
@@ -43,9 +43,9 @@ export function drawMeasured(rows: readonly MeasuredSetting[], nodes: number, he
   }
   const height = y + 34;
   const legend =
-    'N/R/W: N processes keep a key, R answer a read, W have a write. Dark: half of the calls, light: 99 of 100. Line: as predicted (PBS).';
+    'N/R/W: replicas, read quorum, write quorum. Dark bar: median. Light bar: 99th percentile. Line: prediction (PBS).';
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">
-<title>What choices of N, R and W cost and give</title>
+<title>Latency, availability and staleness by quorum setting</title>
 <style>text { font: 12px system-ui, sans-serif; fill: #1c2330 } .head, .fault { font-weight: 600 } .faint { fill: #5b6475 }</style>
 <rect width="100%" height="100%" fill="#fff"/>
 ${text(LEFT, 22, heading, 'faint')}
@@ -61,19 +61,19 @@ function columnsFor(rows: readonly MeasuredSetting[]): readonly Column[] {
     ...rows.flatMap(({ measured: { reads, writes } }) => [reads.latencies?.p99 ?? 0, writes.latencies?.p99 ?? 0]),
   );
   const latency = (latencies: Latencies | undefined): Bar => ({
-    // By orders of magnitude, with 0 at the left.
+    // Logarithmic scale, starting at 0.
     parts:
       latencies === undefined ? [] : [latencies.p99, latencies.p50].map((ms) => Math.log1p(ms) / Math.log1p(slowest)),
     text: latencies === undefined ? 'none succeeded' : `${milliseconds(latencies)} ms`,
   });
   const share = (part: number): Bar => ({ parts: [part], text: percent(part) });
   return [
-    { name: 'a read takes', colour: '#3b74c4', barOf: ({ measured }) => latency(measured.reads.latencies) },
-    { name: 'a write takes', colour: '#3b74c4', barOf: ({ measured }) => latency(measured.writes.latencies) },
-    { name: 'reads that fail', colour: '#c21807', barOf: ({ measured }) => share(1 - measured.reads.availability) },
-    { name: 'writes that fail', colour: '#c21807', barOf: ({ measured }) => share(1 - measured.writes.availability) },
+    { name: 'read latency', colour: '#3b74c4', barOf: ({ measured }) => latency(measured.reads.latencies) },
+    { name: 'write latency', colour: '#3b74c4', barOf: ({ measured }) => latency(measured.writes.latencies) },
+    { name: 'failed reads', colour: '#c21807', barOf: ({ measured }) => share(1 - measured.reads.availability) },
+    { name: 'failed writes', colour: '#c21807', barOf: ({ measured }) => share(1 - measured.writes.availability) },
     {
-      name: 'reads that miss a write',
+      name: 'stale reads',
       colour: '#c77d0a',
       barOf: ({ measured, predicted }) => {
         const { reads, stale } = measured.staleness[0]!;

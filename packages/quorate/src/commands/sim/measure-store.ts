@@ -1,4 +1,7 @@
-/** `quorate sim store --measure`: what each choice of N, R and W costs and gives, as a table and a picture, beside what theory predicts. */
+/**
+ * `quorate sim store --measure`: measures each quorum setting, and prints the results next to the theoretical
+ * predictions.
+ */
 import { writeFile } from 'node:fs/promises';
 import {
   describeFault,
@@ -20,38 +23,38 @@ export interface MeasureAsked {
   readonly seed: string;
   readonly nodes: number;
   readonly seconds: number;
-  /** How long a message takes on average. */
+  /** Mean network latency. */
   readonly latencyMs: number;
   readonly json: boolean;
-  /** A file for the picture. */
+  /** File to write the chart to. */
   readonly svg?: string | undefined;
 }
 
 interface Output {
   out(line: string): void;
-  /** Overwritten by the next: for terminals. */
+  /** Shows a status line on a terminal, replacing the previous one. */
   progress(line: string): void;
 }
 
 const INTERRUPTED = 130;
-const LEGEND = `N processes keep each key, R answer a read, W have a write before it is acknowledged.
-MS         half of the calls took no longer / 99 of 100 did not
-OK         calls that succeeded, whoever made them
-STALE      reads that did not see a write which had just been acknowledged, or 10 ms ago
-PBS        the same as theory has it, which knows no processes that are away
-CONVERGED  after the fault and the last write, until all copies were the same`;
+const LEGEND = `N is the number of replicas, R the read quorum and W the write quorum.
+MS         median / 99th percentile latency
+OK         requests that succeeded, across all processes
+STALE      reads that missed a write acknowledged just before, or 10 ms before
+PBS        staleness predicted by probabilistically bounded staleness, which ignores unreachable processes
+CONVERGED  time from the end of the fault and the last write until all replicas agreed`;
 
-/** The exit status: 130 when it was stopped. */
+/** Resolves with the exit status, which is 130 if the run was interrupted. */
 export async function measureStore(asked: MeasureAsked, output: Output, signal: AbortSignal): Promise<number> {
   const { settings, faults, nodes, seconds, latencyMs, json, seed, svg } = asked;
   const count = settings.length * faults.length;
-  const heading = `${pluralize(nodes, 'process', 'processes')}, ${latencyMs} ms a message, ${seconds} s a line, seed ${seed}`;
+  const heading = `${pluralize(nodes, 'process', 'processes')}, ${latencyMs} ms mean latency, ${seconds} s per line, seed ${seed}`;
   const out = json ? () => {} : output.out;
   const all: MeasuredSetting[] = [];
   const draw = async (): Promise<void> => {
     if (svg !== undefined) await write(svg, drawMeasured(all, nodes, heading));
   };
-  // Whether it can be written is told before the work, not after it.
+  // Write the file now, so that an unwritable path is reported before the slow part.
   await draw();
   out(heading);
   for (const fault of faults) {
@@ -60,7 +63,7 @@ export async function measureStore(asked: MeasureAsked, output: Output, signal: 
       const what = `${all.length + 1} of ${count}: ${formatQuorumSetting(setting)}, ${fault}`;
       const row = await measure(asked, setting, fault, async (second) => {
         output.progress(`${what}, ${second} of ${seconds} s`);
-        // Signals are only heard between two turns of the event loop.
+        // Yield to the event loop, so that signals are handled.
         await new Promise((resolve) => setImmediate(resolve));
         return !signal.aborted;
       });
@@ -79,7 +82,7 @@ export async function measureStore(asked: MeasureAsked, output: Output, signal: 
   return all.length < count ? INTERRUPTED : 0;
 }
 
-/** Undefined when `goOn` says no, which is asked after each second of simulated time. */
+/** Runs one measurement. Calls `goOn` after each simulated second, and returns undefined if it resolves with false. */
 async function measure(
   { seed, nodes, seconds, latencyMs }: MeasureAsked,
   setting: QuorumSetting,

@@ -2,8 +2,8 @@ import { DEFAULT_LINK, formatLink } from '@quorate/lab';
 import type { SeedOptions } from '@quorate/scenarios/core';
 
 /**
- * The command that opens a run in the lab, without the faults at these places. Undefined where something was laid down in a file: a link holds what a seed
- * draws.
+ * Returns the command that opens a run in the lab, omitting the faults at the indexes in `without`. Returns undefined
+ * for a run with a scenario or fault file, because a link can only encode what the seed generates.
  */
 export function commandToSee(
   { seed, nodes, seconds, families, faults, scenario }: SeedOptions,

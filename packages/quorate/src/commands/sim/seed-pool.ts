@@ -1,4 +1,4 @@
-/** Many seeds, in several processes: a run takes one processor and knows nothing of the others. */
+/** Runs many seeds in parallel worker processes. Each run is single-threaded and independent of the others. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { runSeed, type SeedOptions, type SeedResult } from '@quorate/scenarios/core';
@@ -6,32 +6,32 @@ import { runSeed, type SeedOptions, type SeedResult } from '@quorate/scenarios/c
 export interface Ran {
   readonly run: SeedOptions;
   readonly result: SeedResult;
-  /** Processor time. */
+  /** CPU time used by the run. */
   readonly cpuMs: number;
 }
 
-/** What a worker answers. */
+/** A worker's response. */
 export type Reply =
   | { readonly kind: 'done'; readonly result: SeedResult; readonly cpuMs: number }
   | { readonly kind: 'failed'; readonly why: string };
 
-/** Runs that may be under way or done beyond the one whose turn it is, per process. */
+/** Runs per worker that may be queued, running or finished ahead of the next result to be yielded. */
 const AHEAD = 4;
 /**
- * A run makes little that lasts: with room for it, the collector looks seldom and finds next to nothing alive. In mebibytes; a tenth to a
- * seventh less processor time than with the defaults, of which a run fills 16 at most.
+ * A larger young generation, in MiB. A run allocates mostly short-lived objects, so this saves 10% to 14% of CPU time
+ * compared with the default of at most 16 MiB.
  */
 const HEAP = ['--min-semi-space-size=32', '--max-semi-space-size=64'];
 const WORKER = fileURLToPath(new URL('./seed-worker.js', import.meta.url));
 
-/** The results in the order of the runs, whatever order they end in. Ends the processes when the reader is done. */
+/** Yields the results in the order of `runs`, regardless of completion order. Kills the workers when iteration ends. */
 export async function* runSeeds(runs: Iterable<SeedOptions>, jobs: number): AsyncGenerator<Ran, void> {
   const pool = new Pool(jobs);
   try {
     const inOrder: Promise<Ran>[] = [];
     for (const run of runs) {
       const ran = pool.run(run);
-      // It is awaited in its turn.
+      // Avoid an unhandled rejection. The promise is awaited later, in order.
       ran.catch(() => {});
       inOrder.push(ran);
       if (inOrder.length >= jobs * AHEAD) yield await inOrder.shift()!;
@@ -52,11 +52,11 @@ export async function runHere(run: SeedOptions): Promise<Ran> {
 class Pool {
   readonly #workers: readonly ChildProcess[];
   readonly #idle: ChildProcess[];
-  /** Runs that wait for a worker. */
+  /** Runs that are waiting for an idle worker. */
   readonly #waiting: ((worker: ChildProcess) => void)[] = [];
 
   constructor(jobs: number) {
-    // Results hold maps, which JSON would lose.
+    // Results contain `Map` objects, which JSON serialization would lose.
     this.#workers = Array.from({ length: jobs }, () =>
       fork(WORKER, [], { serialization: 'advanced', execArgv: [...process.execArgv, ...HEAP] }),
     );
@@ -91,7 +91,7 @@ function ask(worker: ChildProcess, run: SeedOptions): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const ended = (status: number | null, signal: string | null): void => {
       worker.off('message', answered);
-      reject(new Error(`seed ${run.seed}: its process has ended with ${signal ?? status}`));
+      reject(new Error(`seed ${run.seed}: the worker process exited with ${signal ?? status}`));
     };
     const answered = (reply: unknown): void => {
       worker.off('exit', ended);

@@ -1,8 +1,8 @@
-/** A process that runs seeds for `seed-pool.ts`: one at a time, as they come. */
+/** The worker process of `seed-pool.ts`. It runs one seed at a time. */
 import { runSeed, type SeedOptions } from '@quorate/scenarios/core';
 import type { Reply } from './seed-pool.ts';
 
-// Whoever started this process decides when it ends: an interrupt from the terminal reaches both.
+// Ctrl-C reaches both this process and its parent. Ignore it, and let the parent decide when to stop.
 process.on('SIGINT', () => {});
 process.on('disconnect', () => process.exit());
 process.on('message', (run: SeedOptions) => {

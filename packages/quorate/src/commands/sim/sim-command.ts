@@ -33,14 +33,14 @@ function seed(text: string): string {
   try {
     return readSeed(text);
   } catch (error) {
-    throw new InvalidArgumentError(`${(error as Error).message}, or the whole hash of a commit.`);
+    throw new InvalidArgumentError(`${(error as Error).message}, or a full commit hash.`);
   }
 }
 
 function families(text: string): string {
   for (const family of text.split(',')) {
     if (['all', 'none', ...FAULT_FAMILIES].includes(family)) continue;
-    throw new InvalidArgumentError(`there are: all, none, ${FAULT_FAMILIES.join(', ')}.`);
+    throw new InvalidArgumentError(`expected all, none, or some of ${FAULT_FAMILIES.join(', ')}.`);
   }
   return text;
 }
@@ -52,51 +52,55 @@ function familiesOf(text: string): readonly FaultFamily[] {
 
 export function simCommand(): Command {
   const core = new Command('core')
-    .description(
-      'run clusters of the core under faults, in simulated time, and check what they promise: exit 0 kept, 1 broken',
-    )
-    .option('--seeds <count>', 'how many runs, each from a seed of its own', wholeNumber(1, 1_000_000), 20)
-    .option('--seed <seed>', 'the first seed: a number, 0x…, or the whole hash of a commit (default random)', seed)
-    .option('--nodes <count>', 'how many nodes', wholeNumber(1, NODES_MAX), 3)
-    .option('--faults <list>', `all, none, or some of ${FAULT_FAMILIES.join(',')}`, families, 'all')
-    .option('--seconds <count>', 'simulated time with faults', wholeNumber(1, 3600), 10)
+    .description('simulate Raft clusters under faults and check their guarantees; exits with 1 on a violation')
+    .option('--seeds <count>', 'number of runs, each with its own seed', wholeNumber(1, 1_000_000), 20)
+    .option('--seed <seed>', 'first seed: a number, 0x…, or a full commit hash (default: random)', seed)
+    .option('--nodes <count>', 'number of nodes', wholeNumber(1, NODES_MAX), 3)
+    .option('--faults <list>', `faults to inject: all, none, or some of ${FAULT_FAMILIES.join(',')}`, families, 'all')
+    .option('--seconds <count>', 'simulated duration of the fault phase', wholeNumber(1, 3600), 10)
     .option(
       '--users <count>',
-      'clients say so many names, and what these may do changes all the time',
+      'enable authentication with this many users, whose permissions change during the run',
       wholeNumber(0, USERS_MAX),
       0,
     )
-    .option(
-      '--jobs <count>',
-      'how many runs at a time, each in a process',
-      wholeNumber(1, JOBS_MAX),
-      availableParallelism(),
-    )
-    .option('--scenario <file>', 'take from there what it lays down: nodes, time, faults, clients, timeouts, network')
-    .option('--json', 'machine-readable, with the digest of each run', false)
-    .option('--trace <file>', 'write every event, log line and call of the run there')
-    .option('--replay <file>', 'inject these faults instead of those that the seed draws')
-    .option('--minimise', 'look for a short list of faults that still fails', false)
-    .option('--bail', 'stop at the first run that breaks a promise', false)
+    .option('--jobs <count>', 'number of parallel worker processes', wholeNumber(1, JOBS_MAX), availableParallelism())
+    .option('--scenario <file>', 'read the nodes, duration, faults, clients, timeouts and network from a scenario file')
+    .option('--json', 'print the results as JSON, with the digest of each run', false)
+    .option('--trace <file>', 'write every event, log line and request of the run to this file')
+    .option('--replay <file>', 'inject the faults in this file instead of those generated from the seed')
+    .option('--minimise', 'shrink a failing run to a short list of faults', false)
+    .option('--bail', 'stop at the first violation', false)
     .action(run);
   const store = new Command('store')
     .description(
-      'run processes that share data under faults, in simulated time, and check what they promise: exit 0 kept, 1 broken',
+      'simulate processes that share data under faults and check their guarantees; exits with 1 on a violation',
     )
-    .option('--seeds <count>', 'how many runs, each from a seed of its own', wholeNumber(1, 1_000_000), 20)
-    .option('--seed <seed>', 'the first seed: a number, 0x…, or the whole hash of a commit (default random)', seed)
-    .option('--nodes <count>', 'how many processes', wholeNumber(2, NODES_MAX), 3)
+    .option('--seeds <count>', 'number of runs, each with its own seed', wholeNumber(1, 1_000_000), 20)
+    .option('--seed <seed>', 'first seed: a number, 0x…, or a full commit hash (default: random)', seed)
+    .option('--nodes <count>', 'number of processes', wholeNumber(2, NODES_MAX), 3)
     .option(
       '--faults <list>',
-      `all, none, or some of ${STORE_FAULTS.join(',')}; with --measure, of ${MEASURED_FAULTS.join(',')} (default "all")`,
+      `faults to inject: all, none, or some of ${STORE_FAULTS.join(',')}; with --measure, some of ${MEASURED_FAULTS.join(',')} (default "all")`,
     )
-    .option('--seconds <count>', 'simulated time with faults', wholeNumber(1, 3600), 60)
-    .option('--replicas <count>', 'keep each key in so many processes instead of in all', wholeNumber(1, NODES_MAX))
-    .option('--sloppy', 'with --replicas: others stand in for processes that cannot be reached', false)
-    .option('--core', 'with --replicas: a consistent core, under faults too, commits who keeps what', false)
-    .option('--json', 'a line of JSON for each run, with its digest', false)
+    .option('--seconds <count>', 'simulated duration of the fault phase', wholeNumber(1, 3600), 60)
+    .option('--replicas <count>', 'store each key on this many processes instead of on all', wholeNumber(1, NODES_MAX))
+    .option(
+      '--sloppy',
+      'with --replicas: use sloppy quorums, in which other processes stand in for unreachable ones',
+      false,
+    )
+    .option(
+      '--core',
+      'with --replicas: commit partition ownership through a Raft cluster, which also suffers faults',
+      false,
+    )
+    .option('--json', 'print one line of JSON per run, with its digest', false)
     .action(runStore);
-  return new Command('sim').description('simulate clusters').addCommand(core).addCommand(withMeasureOptions(store));
+  return new Command('sim')
+    .description('run deterministic simulations with fault injection')
+    .addCommand(core)
+    .addCommand(withMeasureOptions(store));
 }
 
 async function runStore(
@@ -108,7 +112,7 @@ async function runStore(
   command: Command,
 ): Promise<void> {
   if (typed.core && (typed.measure !== undefined || (typed.replicas ?? 0) < 2))
-    command.error('error: --core needs --replicas 2 or more, and does not go with --measure');
+    command.error('error: --core needs --replicas 2 or more, and cannot be used with --measure');
   if (typed.measure !== undefined) {
     const asked = readMeasure(typed, firstSeed(typed), command);
     return untilInterrupted(typed.json, (output, signal) => measureStore(asked, output, signal));

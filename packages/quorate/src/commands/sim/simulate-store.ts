@@ -1,4 +1,7 @@
-/** `quorate sim store`: processes that share data, under faults; what was found, and how to see it again. */
+/**
+ * `quorate sim store`: simulates processes that share data under faults, and reports violations with a command to
+ * reproduce them.
+ */
 import { STORE_FAULTS, type StoreFault, StoreRun, type StoreSeedOptions } from '@quorate/scenarios/store';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
 import type { Command } from 'commander';
@@ -12,24 +15,22 @@ interface Asked extends StoreSeedOptions {
 
 interface Output {
   out(line: string): void;
-  /** Overwritten by the next: for terminals. */
+  /** Shows a status line on a terminal, replacing the previous one. */
   progress(line: string): void;
 }
 
-/** What is typed after `--faults`. */
+/** Parses the value of `--faults`. */
 export function readStoreFaults(text: string = 'all', command: Command): readonly StoreFault[] {
   if (text === 'all') return STORE_FAULTS;
   if (text === 'none') return [];
   const asked = text.split(',').map((name) => name.trim());
   const unknown = asked.find((name) => !STORE_FAULTS.includes(name as StoreFault));
   if (unknown !== undefined)
-    command.error(
-      `error: "${unknown}" is no fault of processes that share data: there are all, none, ${STORE_FAULTS.join(', ')}`,
-    );
+    command.error(`error: unknown fault "${unknown}": expected all, none, ${STORE_FAULTS.join(', ')}`);
   return STORE_FAULTS.filter((fault) => asked.includes(fault));
 }
 
-/** The exit status: 1 when a promise was broken. */
+/** Resolves with the exit status, which is 1 if a guarantee was violated. */
 export async function simulateStore(asked: Asked, { out, progress }: Output, signal: AbortSignal): Promise<number> {
   const { seeds, nodes, seconds, json, replicas, sloppy = false, core = false } = asked;
   const { faults: drawn } = asked;
@@ -52,10 +53,10 @@ export async function simulateStore(asked: Asked, { out, progress }: Output, sig
       out(`seed ${seed}`);
       for (const { timeMs, check, what } of result.violations)
         out(`  ${(timeMs / 1000).toFixed(3)} s  ${check}: ${what}`);
-      out(`  again: quorate sim store --seeds 1 --seed ${seed} --nodes ${nodes} --seconds ${seconds} ${also}`);
+      out(`  to reproduce: quorate sim store --seeds 1 --seed ${seed} --nodes ${nodes} --seconds ${seconds} ${also}`);
     }
     progress(`${sums.seeds} of ${pluralize(seeds, 'seed')}, ${pluralize(sums.violations, 'violation')}`);
-    // Signals are only heard between two turns of the event loop.
+    // Yield to the event loop, so that signals are handled.
     await new Promise((resolve) => setImmediate(resolve));
   }
   progress('');

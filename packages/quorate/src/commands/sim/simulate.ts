@@ -1,4 +1,4 @@
-/** `quorate sim core`: many seeds; what was found, and how to see it again. */
+/** `quorate sim core`: runs many seeds, and reports violations with a command to reproduce them. */
 import { readFile, writeFile } from 'node:fs/promises';
 import {
   aimedShape,
@@ -31,49 +31,52 @@ interface SimulateOptions {
   readonly seed: string;
   readonly nodes: number;
   readonly families: readonly FaultFamily[];
-  /** As it was typed, for the command that replays. */
+  /** The original value of `--faults`, used in the command that reproduces a run. */
   readonly faults: string;
   readonly seconds: number;
-  /** Names that clients say; 0: none, and everybody may do everything. */
+  /** Number of users. 0 disables authentication. */
   readonly users: number;
-  /** Processes. */
+  /** Number of worker processes. */
   readonly jobs: number;
   readonly json: boolean;
-  /** Every event, message, log line and call of the last seed goes there. */
+  /** File that receives every event, message, log line and request of the last seed. */
   readonly trace?: string | undefined;
-  /** A file that lays down what is not to be drawn, nor taken from the options above. */
+  /** Scenario file. Its settings override both the options above and the values generated from the seed. */
   readonly scenario?: string | undefined;
-  /** A file of faults, one JSON object per line, to be injected instead of those that the seed draws. */
+  /** File of faults, one JSON object per line, to inject instead of those generated from the seed. */
   readonly replay?: string | undefined;
-  /** Look for a short list of faults that still fails. */
+  /** Whether to shrink a failing run to a short list of faults. */
   readonly minimise: boolean;
-  /** Stop at the first run that breaks a promise. */
+  /** Whether to stop at the first violation. */
   readonly bail: boolean;
 }
 
 interface SimulateOutput {
   out(line: string): void;
-  /** Overwritten by the next: for terminals. */
+  /** Shows a status line on a terminal, replacing the previous one. */
   progress(line: string): void;
 }
 
 const SEEDS_LIMIT = 1n << 64n;
 const MINIMISE_BUDGET = 200;
 
-/** The nth seed from `first` on: neighbours, so that each can be named by itself. */
+/** Returns the nth seed after `first`. Seeds are consecutive, so each run can be reproduced on its own. */
 function seedAt(first: string, nth: number): string {
   const { high, low } = parseSeed(first);
   const value = ((BigInt(high) << 32n) | BigInt(low)) + BigInt(nth);
   return formatSeed(parseSeed(value % SEEDS_LIMIT));
 }
 
-/** A seed, or the hash of a commit, of which the first 64 bits count. */
+/** Parses a seed, or takes the first 64 bits of a commit hash. */
 export function readSeed(text: string): string {
   const hash = /^[0-9a-f]{40}$/i.test(text) ? `0x${text.slice(0, 16)}` : text;
   return formatSeed(parseSeed(hash));
 }
 
-/** Resolves with the exit status: 0 no violation, 1 violations. Stops after the present seed when `signal` aborts. */
+/**
+ * Resolves with the exit status, which is 1 if there were violations. Stops after the current seed when `signal`
+ * aborts.
+ */
 export async function simulate(options: SimulateOptions, output: SimulateOutput, signal: AbortSignal): Promise<number> {
   const tally = new Tally();
   const results: SeedResult[] = [];
@@ -84,7 +87,7 @@ export async function simulate(options: SimulateOptions, output: SimulateOutput,
     if (result.violations.length > 0) await tell(result, run, options, output);
     output.progress(`${tally.seeds} of ${options.seeds} seeds, ${tally.violations} violations`);
     if (signal.aborted || (options.bail && tally.violations > 0)) break;
-    // Signals are only heard between two turns of the event loop.
+    // Yield to the event loop, so that signals are handled.
     await new Promise((resolve) => setImmediate(resolve));
   }
   output.progress('');
@@ -97,13 +100,13 @@ export async function simulate(options: SimulateOptions, output: SimulateOutput,
   return tally.violations > 0 ? 1 : 0;
 }
 
-/** What the files that were named lay down. Throws `SettingsError`. */
+/** Reads the scenario and replay files. Throws `SettingsError` if one is unreadable or invalid. */
 async function readFiles({ scenario, replay, users }: SimulateOptions): Promise<LaidOut> {
   const laidOut = withUsers(scenario === undefined ? {} : await understand(scenario, parseScenario), users);
   return replay === undefined ? laidOut : { ...laidOut, faults: await understand(replay, parseFaults) };
 }
 
-/** The file counts where it says something of them. */
+/** Applies `--users`, unless the scenario file sets the number of users. */
 function withUsers(laidOut: LaidOut, users: number): LaidOut {
   if (users === 0) return laidOut;
   const { scenario } = laidOut;
@@ -118,7 +121,7 @@ async function understand<T>(file: string, parse: (text: string) => T): Promise<
   }
 }
 
-/** In the order of the seeds. */
+/** Yields the results in seed order. */
 function allRuns(options: SimulateOptions, laidOut: LaidOut): AsyncIterable<Ran> {
   const { nodes, families, seconds, seeds, seed, trace } = options;
   const runs = function* (): Generator<SeedOptions> {
@@ -152,9 +155,9 @@ async function tell(
   for (const line of describeProfile(profileOf(run)).split('\n')) output.out(`  ${line}`);
   const shape = aimedShape(drawShape(run.seed, run.nodes), run.scenario ?? {});
   for (const line of describeShape(shape).split('\n')) output.out(`  ${line}`);
-  output.out(`  again: ${replayCommand(result.seed, options)}`);
+  output.out(`  to reproduce: ${replayCommand(result.seed, options)}`);
   const see = commandToSee(run);
-  if (see !== undefined) output.out(`  to see it: ${see}`);
+  if (see !== undefined) output.out(`  to view: ${see}`);
   if (options.minimise) await shorten(result, run, options, output);
 }
 
@@ -166,7 +169,7 @@ function replayCommand(seed: string, options: SimulateOptions): string {
   return `quorate sim core --seeds 1 --seed ${seed} ${asked}${named}${replay === undefined ? '' : ` --replay ${replay}`}`;
 }
 
-/** Fewer faults that still break the same promise. */
+/** Finds a shorter list of faults that violates the same check, and saves it for `--replay`. */
 async function shorten(
   result: SeedResult,
   run: SeedOptions,
@@ -183,7 +186,7 @@ async function shorten(
   output.out(`  with ${short.length} of ${result.faults.length} faults: ${again}`);
   const without = result.faults.flatMap((fault, place) => (short.includes(fault) ? [] : [place]));
   const see = commandToSee(run, without);
-  if (see !== undefined) output.out(`  to see it: ${see}`);
+  if (see !== undefined) output.out(`  to view: ${see}`);
 }
 
 function jsonOf(tally: Tally, results: readonly SeedResult[], wallMs: number): unknown {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { address, addresses, seconds, wholeNumber } from './arguments.ts';
 
 test.each(['abc', '', ' ', '-1', '1.5', 'NaN', 'Infinity', '9007199254740992'])('"%s" is no whole number', (text) => {
-  expect(() => wholeNumber(0)(text)).toThrow('expected a whole number from 0 on.');
+  expect(() => wholeNumber(0)(text)).toThrow('expected a whole number of at least 0.');
 });
 test('a whole number lies within its bounds', () => {
   expect(wholeNumber(1, 9)('9')).toBe(9);

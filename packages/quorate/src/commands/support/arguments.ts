@@ -1,4 +1,4 @@
-/** What may stand behind an option: each of these returns the value, or says what was expected. */
+/** Parsers for option values. Each returns the parsed value, or throws an error that says what was expected. */
 import { leaseIdOf } from '@quorate/cluster/client';
 import { InvalidArgumentError } from 'commander';
 import { isAddress } from '../../config/settings.ts';
@@ -9,17 +9,17 @@ export function wholeNumber(least: number, most: number = Number.MAX_SAFE_INTEGE
   return (text) => {
     const value = Number(text);
     if (text.trim() !== '' && Number.isSafeInteger(value) && value >= least && value <= most) return value;
-    const upTo = most === Number.MAX_SAFE_INTEGER ? 'on' : `to ${most}`;
-    throw new InvalidArgumentError(`expected a whole number from ${least} ${upTo}.`);
+    const range = most === Number.MAX_SAFE_INTEGER ? `of at least ${least}` : `from ${least} to ${most}`;
+    throw new InvalidArgumentError(`expected a whole number ${range}.`);
   };
 }
 
-/** Up to 63 bits, as etcd's clients may have chosen them. */
+/** Parses a lease ID. etcd clients may choose IDs of up to 63 bits. */
 export function leaseId(least: 0 | 1): (text: string) => number {
   return (text) => {
     const id = /^\d{1,19}$/.test(text.trim()) ? BigInt(text) : -1n;
     if (id >= least && id < 2n ** 63n) return leaseIdOf(id);
-    throw new InvalidArgumentError(`expected a whole number from ${least} on, as "quorate lease list" shows it.`);
+    throw new InvalidArgumentError(`expected a lease ID of at least ${least}, as printed by "quorate lease list".`);
   };
 }
 

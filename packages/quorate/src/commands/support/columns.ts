@@ -1,18 +1,21 @@
-/** What others have chosen must not move the cursor, or look like another row. */
+/** Characters that are escaped, so that untrusted text cannot move the cursor or forge a row. */
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 export function withoutControls(text: string): string {
   return text.replace(CONTROLS, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** The usual ones of those that take two places in a terminal. A flag is two signs of one. */
+/** Common double-width characters. Regional indicators are excluded, because a flag is two of them at one cell each. */
 const WIDE = /(?!\p{RI})[\p{sc=Han}\p{Emoji_Presentation}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]/gu;
-/** Drawn into the sign before. `Intl.Segmenter` knows better, but is slow on long text, and ends a Node.js with small ICU. */
+/**
+ * Zero-width characters that combine with the previous one. `Intl.Segmenter` is more accurate, but is slow on long text
+ * and crashes Node.js builds with small ICU.
+ */
 const JOINED = /\p{Mn}|\p{Emoji_Modifier}|\u200d\p{Extended_Pictographic}?/gu;
 
 const widthOf = (text: string): number => [...text.replace(JOINED, '').replace(WIDE, '  ')].length;
 
-/** Rows of text for people, each column as wide as it has to be. */
+/** Formats rows as a table with aligned columns. */
 export function columns(rows: readonly (readonly string[])[]): string {
   const clean = rows.map((row) => row.map(withoutControls));
   const widths = (clean[0] ?? []).map((_, at) =>

@@ -1,4 +1,7 @@
-/** Scripts that complete command lines. A command line is followed along its words to the command it has come to, whose words are then offered. */
+/**
+ * Generates shell completion scripts. A script walks the typed words to find the current subcommand, then offers its
+ * subcommands and options.
+ */
 import type { Command } from 'commander';
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
@@ -9,7 +12,7 @@ interface Offered {
   readonly help: string;
 }
 
-/** One command: `path` is `quorate/member/list`. */
+/** The completions of one command, identified by a path such as `quorate/member/list`. */
 interface Place {
   readonly path: string;
   readonly commands: readonly Offered[];
@@ -40,7 +43,7 @@ const pathsBelow = (places: readonly Place[], separator: string): string =>
     .map(({ path }) => path)
     .join(separator);
 
-/** zsh runs it as it is, by its own emulation of bash's completion. File names are offered where nothing else fits. */
+/** Generates the bash script, which zsh also runs through `bashcompinit`. It falls back to completing file names. */
 function bashScript(places: readonly Place[], shell: 'bash' | 'zsh'): string {
   const offers = places.map(({ path, commands, options }) => {
     const words = [...commands, ...options].map(({ word }) => word);
@@ -56,7 +59,7 @@ function bashScript(places: readonly Place[], shell: 'bash' | 'zsh'): string {
     '_quorate() {',
     '  local place=quorate offered= at=1',
     '  while [ "$at" -lt "$COMP_CWORD" ]; do',
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: the shell's
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: shell syntax
     '    case "$place/${COMP_WORDS[$at]}" in',
     `      ${pathsBelow(places, '|')}) place="$place/\${COMP_WORDS[$at]}" ;;`,
     '    esac',
@@ -65,7 +68,7 @@ function bashScript(places: readonly Place[], shell: 'bash' | 'zsh'): string {
     '  case "$place" in',
     ...offers,
     '  esac',
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: the shell's
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: shell syntax
     '  COMPREPLY=($(compgen -W "$offered" -- "${COMP_WORDS[$COMP_CWORD]}"))',
     '}',
     'complete -o default -F _quorate quorate',

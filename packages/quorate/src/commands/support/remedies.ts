@@ -1,53 +1,57 @@
-/** What a person at a command line can do about an error: each names the command that mends it, or that shows what is the matter. */
+/** Advice that the CLI prints below an error. Each entry names a command that fixes or diagnoses the problem. */
 
 import { withoutPasswords } from '@quorate/patterns/base';
 
-/** By the error's class, because some share a code: a quota that is used up is not a disk that is full. */
+/**
+ * Keyed by error class and then by code, because classes share codes: `no-space` can mean an exceeded quota or a full
+ * disk.
+ */
 const REMEDIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   CoreError: {
-    'no-space': 'make room, then serve writes again: quorate del KEY --prefix; quorate compact; quorate alarm disarm',
+    'no-space': 'free space, then re-enable writes: quorate del KEY --prefix; quorate compact; quorate alarm disarm',
     'no-leader':
-      'quorate status shows which members are missing: start them; when most of them are gone for good: quorate recover --help',
-    'timed-out': 'quorate status shows who answers; --endpoints or QUORATE_ENDPOINTS says where to ask',
-    'too-many-requests': 'quorate status shows whether a member is behind; try again with a longer --timeout',
-    'member-exists': 'quorate member list shows it; to replace it, first: quorate member remove NAME',
+      'quorate status shows which members are down: start them; if a majority is permanently lost, see quorate recover --help',
+    'timed-out': 'quorate status shows which nodes respond; set their addresses with --endpoints or QUORATE_ENDPOINTS',
+    'too-many-requests': 'quorate status shows whether a member is lagging; retry with a longer --timeout',
+    'member-exists':
+      'quorate member list shows the existing member; to replace it, first run quorate member remove NAME',
     'unhealthy-cluster':
-      'quorate health --cluster shows who is missing: start it, or first: quorate member remove NAME',
-    'learner-not-ready': 'quorate status shows its lag: try again when that is small',
-    'bad-leader-transferee': 'quorate status shows who votes and keeps up',
+      'quorate health --cluster shows which member is down: start it, or first run quorate member remove NAME',
+    'learner-not-ready': "quorate status shows the learner's lag: retry when it has caught up",
+    'bad-leader-transferee': 'quorate status shows the members: choose a voter that is up to date',
     'user-empty':
-      'say who you are by QUORATE_USER and QUORATE_PASSWORD, or by --user and --password-file where a command has them',
+      'log in with QUORATE_USER and QUORATE_PASSWORD, or with --user and --password-file if the command supports them',
     'permission-denied':
-      'without a user you are whom your certificate names; root can see what is permitted, and change it: quorate user list; quorate role list',
+      'without --user, the common name of your certificate is the user; root can review permissions with quorate user list and quorate role list',
     'no-root-user': 'quorate user add root; quorate user grant root root',
     'no-root-role': 'quorate user grant root root',
-    'lease-not-found': 'quorate lease list shows those that there are',
+    'lease-not-found': 'quorate lease list shows the existing leases',
   },
   EngineError: {
     'not-prepared':
-      'no application has its tables there: check the database in the address, and --prefix for another schema',
+      "Quorate's tables were not found: check the database in the URL, and pass --prefix for another schema",
   },
   StorageError: {
-    'in-use': 'stop that process first, or give this node a directory of its own: --data-dir',
+    'in-use': 'stop that process first, or choose another directory with --data-dir',
   },
   NetError: {
     'address-in-use':
-      'ss -ltnp shows who listens there: stop it, or choose other ports: --port, --http-port, --etcd-port',
+      'ss -ltnp shows which process uses the port: stop it, or choose other ports with --port, --http-port and --etcd-port',
     'address-not-available': 'ip address shows the addresses of this machine: choose one of them with --host',
   },
   DiskError: {
-    'no-space': 'df -h shows which disk is full: make room there, and try again',
-    'permission-denied': 'ls -ld shows whose it is: run this as that user, or chown it',
+    'no-space': 'df -h shows which disk is full: free some space and retry',
+    'permission-denied': 'ls -ld shows the owner: run the command as that user, or chown the path',
   },
 };
 
-/** By the system's name for what has failed, where one code stands for causes that are mended in different ways. */
+/** Keyed by system error code, for causes that share one of our codes but need different advice. */
 const SYSTEM_REMEDIES: Readonly<Record<string, string>> = {
   EROFS:
-    'findmnt shows what is mounted read-only: if the kernel did that after an error (dmesg), check the disk, or replace it; else mount it for writing',
+    'findmnt shows read-only mounts: if the kernel remounted the disk after an error (see dmesg), check or replace it; otherwise mount it read-write',
 };
 
-/** Of the error, or else of what has caused it; undefined when its message has to say all. */
+/** Returns the advice for an error or one of its causes, or undefined if there is none. */
 export function remedyOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   const code = codeOf(error);
@@ -56,7 +60,7 @@ export function remedyOf(error: unknown): string | undefined {
 
 const codeOf = (error: unknown): string => String((error as { readonly code?: unknown } | undefined)?.code);
 
-/** The message, without passwords that stood in an address, and below it what to do. */
+/** Formats an error for the terminal: its message with URL passwords redacted, followed by any advice. */
 export function withRemedy(error: Error): string {
   const remedy = remedyOf(error);
   const message = withoutPasswords(error.message);

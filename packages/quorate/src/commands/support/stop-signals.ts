@@ -1,7 +1,7 @@
-/** A signal to a whole group, as of Ctrl-C or systemd, comes twice where npm hands it on. */
+/** Signals within this window count as one. A signal to the process group arrives twice when npm also forwards it. */
 const ECHO_MS = 500;
 
-/** Tells of each time that somebody has asked this process to stop. */
+/** Calls `told` each time the process is asked to stop. */
 export function onStopSignal(signals: readonly NodeJS.Signals[], told: () => void): void {
   let toldAt = Number.NEGATIVE_INFINITY;
   const hear = (): void => {

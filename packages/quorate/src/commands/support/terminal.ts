@@ -1,6 +1,6 @@
-/** What a terminal gets and a pipe does not: colours, and how far long work is. */
+/** Colours and progress indicators, which are shown on a terminal but not in a pipe. */
 
-/** How often a person can read another figure. */
+/** Minimum interval between progress updates. */
 const SHOW_EVERY_MS = 100;
 const CLEAR_LINE = '\r\u001b[K';
 
@@ -14,7 +14,7 @@ export function isColoured(stream: Pick<Output, 'isTTY'>, environment: NodeJS.Pr
   return stream.isTTY === true && !environment['NO_COLOR'];
 }
 
-/** One line that changes, on standard error, and is gone at the end. */
+/** A progress line on standard error that is updated in place and cleared on disposal. */
 export class Progress implements Disposable {
   readonly #stream: Output;
   readonly #now: () => number;
@@ -25,7 +25,7 @@ export class Progress implements Disposable {
     this.#now = now;
   }
 
-  /** `line` is only called when it will be seen. */
+  /** Updates the line. `line` is called only if its result will be displayed. */
   show(line: () => string): void {
     if (this.#stream.isTTY !== true) return;
     const now = this.#now();
@@ -39,7 +39,7 @@ export class Progress implements Disposable {
   }
 }
 
-/** Passes chunks on, and shows how many bytes there were; `total` when that is known. */
+/** Passes chunks through while showing the number of bytes so far, out of `total` if that is known. */
 export async function* withProgress(
   what: string,
   chunks: AsyncIterable<Uint8Array>,
@@ -55,7 +55,7 @@ export async function* withProgress(
   }
 }
 
-/** For work that does not tell how far it is: shows that it goes on, and for how long. */
+/** Shows the elapsed time while `work` runs, for work that cannot report its progress. */
 export async function withSeconds<T>(what: string, work: () => Promise<T>): Promise<T> {
   using progress = new Progress();
   const began = performance.now();
@@ -69,7 +69,10 @@ export async function withSeconds<T>(what: string, work: () => Promise<T>): Prom
   }
 }
 
-/** For work on a disk that may be stopped anywhere: Ctrl-C ends the process at once, and says how to go on. */
+/**
+ * Makes Ctrl-C exit immediately and print `next`, which tells the user how to continue. Use it for disk work that is
+ * safe to interrupt.
+ */
 export function explainedInterrupt(next: string): Disposable {
   const end = (): void => {
     process.stderr.write(`\nquorate: interrupted: ${next}\n`);

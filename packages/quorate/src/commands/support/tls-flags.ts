@@ -2,19 +2,19 @@ import type { TlsOptions } from '@quorate/env/node';
 import { type Command, Option } from 'commander';
 import { type ClientTlsFlags, clientTlsFrom, clientTlsOf } from '../../config/tls-settings.ts';
 
-/** What a command needs to speak to a cluster with certificates. `scope`: for what the variable counts, if not for all. */
+/** Adds the TLS flags. `scope` qualifies the help text if the environment variable applies only in some cases. */
 export function withTlsOptions(command: Command, scope: string = ''): Command {
   return command
     .option(
       '--tls <directory>',
-      `speak TLS, with ca.crt, tls.crt and tls.key of that directory (${scope}env: QUORATE_CLIENT_TLS)`,
+      `use TLS with ca.crt, tls.crt and tls.key from this directory (${scope}env: QUORATE_CLIENT_TLS)`,
     )
-    .addOption(new Option('--tls-ca <file>', 'the authorities to trust').hideHelp())
-    .addOption(new Option('--tls-cert <file>', 'the certificate to show').hideHelp())
-    .addOption(new Option('--tls-key <file>', 'its key').hideHelp())
-    .addOption(new Option('--tls-names <list>', 'names that the servers have').hideHelp());
+    .addOption(new Option('--tls-ca <file>', 'trusted CA certificates').hideHelp())
+    .addOption(new Option('--tls-cert <file>', 'client certificate').hideHelp())
+    .addOption(new Option('--tls-key <file>', 'private key of the client certificate').hideHelp())
+    .addOption(new Option('--tls-names <list>', 'names to accept in server certificates').hideHelp());
 }
 
-/** What is typed wins over the variables. */
+/** Returns the client's TLS options. Flags take precedence over environment variables. */
 export const tlsOf = (flags: ClientTlsFlags): TlsOptions | undefined =>
   clientTlsOf(flags) ?? clientTlsFrom(process.env);

@@ -9,24 +9,24 @@ import { addresses, seconds } from './arguments.ts';
 import { withLoginOptions } from './login-flags.ts';
 import { tlsOf, withTlsOptions } from './tls-flags.ts';
 
-/** What all commands that speak to a cluster accept. */
+/** The flags of every command that connects to a cluster. */
 export interface ClientFlags extends ClientTlsFlags, LoginFlags {
   readonly endpoints: string;
   readonly timeout: number;
-  /** Any node will do: no leader is waited for. */
+  /** Do not wait for a leader, because any node can serve the command. */
   readonly serializable?: boolean;
 }
 
 export const endpointsOption: () => Option = () =>
-  new Option('--endpoints <list>', 'native addresses of the cluster, host:port,…')
+  new Option('--endpoints <list>', 'native protocol addresses of cluster nodes: host:port,…')
     .env('QUORATE_ENDPOINTS')
     .argParser(addresses)
     .default(LOCAL_ENDPOINTS);
 
 export const timeoutOption: () => Option = () =>
-  new Option('--timeout <seconds>', 'how long one call may take').argParser(seconds).default(5);
+  new Option('--timeout <seconds>', 'timeout for each request').argParser(seconds).default(5);
 
-/** A command that speaks to a cluster. `examples` are shown below its help. */
+/** Creates a command with the connection, login and TLS flags. `examples` are shown below its help. */
 export function clientCommand(name: string, description: string, examples: readonly string[] = []): Command {
   const command = withExamples(new Command(name), examples)
     .description(description)
@@ -44,7 +44,10 @@ export function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** Connects, runs, and closes whatever happened. `work` gets a signal that aborts on Ctrl-C. Resolves with the exit status. */
+/**
+ * Connects, runs `work`, and always closes the client. The signal aborts on SIGINT or SIGTERM. Resolves with the exit
+ * status.
+ */
 export function withClient(
   flags: ClientFlags,
   work: (client: Client, signal: AbortSignal) => Promise<number | undefined>,
@@ -52,7 +55,7 @@ export function withClient(
   return withClients(flags, 1, ([client], signal) => work(client!, signal));
 }
 
-/** The same with several clients, each with a connection of its own. */
+/** Like `withClient`, but with `count` clients that each have their own connection. */
 export async function withClients(
   flags: ClientFlags,
   count: number,
@@ -66,13 +69,13 @@ export async function withClients(
   const interrupted = new AbortController();
   const interrupt = (): void => interrupted.abort();
   process.once('SIGINT', interrupt);
-  // One to a whole group comes twice where npm hands it on.
+  // Not `once`: a signal to the process group arrives twice when npm also forwards it.
   process.on('SIGTERM', interrupt);
   const clients: Client[] = [];
   try {
     for (let i = 0; i < count; i++) {
       const endpoints = flags.endpoints.split(',').filter((endpoint) => endpoint !== '');
-      // The keys of locks and elections tell who holds them.
+      // The client name appears in lock and election keys, where it identifies the holder.
       const name = `${hostname()}-${process.pid}`;
       const client = new Client({ env, endpoints, timeoutMs: flags.timeout * 1000, name, ...login });
       clients.push(client);
