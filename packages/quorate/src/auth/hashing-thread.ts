@@ -30,7 +30,7 @@ const IDLE_MS = 30_000;
 const WAITING_MAX = 1000;
 
 type Job = { readonly password: string; readonly cost: number } | { readonly password: string; readonly hash: string };
-interface Answer {
+interface WorkerResponse {
   readonly id: number;
   readonly value?: string | boolean;
   readonly reason?: string;
@@ -77,13 +77,13 @@ export class HashingThread {
   #start(): Worker {
     const workerData = createRequire(import.meta.url).resolve('bcryptjs');
     const worker = new Worker(CODE, { eval: true, workerData, name: 'passwords' });
-    worker.on('message', (answer: Answer) => this.#answered(worker, answer));
+    worker.on('message', (response: WorkerResponse) => this.#onResponse(worker, response));
     worker.on('error', (error) => this.#ended(worker, error as Error));
     worker.on('exit', () => this.#ended(worker, new Error('the password hashing thread has exited')));
     return worker;
   }
 
-  #answered(worker: Worker, { id, value, reason }: Answer): void {
+  #onResponse(worker: Worker, { id, value, reason }: WorkerResponse): void {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     if (value === undefined) waiting?.reject(new Error(reason));

@@ -3,7 +3,7 @@ import { findAddress, isLoopback } from '@quorate/cluster/client';
 import type { Env } from '@quorate/env';
 import type { NodeSettings } from './settings.ts';
 
-type Place = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
+type HostSettings = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 
 /** Whether a host is the wildcard address in any spelling, such as `0.0.0.0`, `::` or `::0`. */
 export const isWildcard = (host: string | undefined): boolean => /^[0.:]*$/.test(host ?? '');
@@ -14,8 +14,8 @@ export const isWildcard = (host: string | undefined): boolean => /^[0.:]*$/.test
  * The candidates are, in order: `advertise`, `host`, the node's entry in `initialCluster`, and this machine's network
  * addresses. Wildcard addresses are skipped.
  */
-export function reachableHost(place: Place, addresses: () => readonly string[] = outerAddresses): string {
-  const { name, host, advertise, initialCluster, join } = place;
+export function reachableHost(settings: HostSettings, addresses: () => readonly string[] = outerAddresses): string {
+  const { name, host, advertise, initialCluster, join } = settings;
   const founder = join.length === 0 ? initialCluster[name] : undefined;
   const given = [findAddress(advertise ?? '')?.host, host, findAddress(founder ?? '')?.host];
   const isKnown = (one: string | undefined): one is string => !isWildcard(one);

@@ -1,6 +1,6 @@
 import type { TlsOptions } from '@quorate/env/node';
 
-interface Place {
+interface Listener {
   readonly host: string;
   readonly port: number;
   readonly isSecure: boolean;
@@ -10,8 +10,8 @@ interface Place {
  * Explicit etcd and HTTP listeners, which replace those derived from the node's settings. `quorate etcd` needs them
  * because etcd allows several addresses and separate client certificates.
  */
-export interface Faces {
-  readonly etcd: readonly Place[];
+export interface Listeners {
+  readonly etcd: readonly Listener[];
   /** TLS options for the listeners that have `isSecure` set. */
   readonly tls: TlsOptions | undefined;
   /** The URLs advertised to clients. */
@@ -19,5 +19,5 @@ export interface Faces {
   /** Interval between progress notifications on an idle watch that requested them. Default: ten minutes. */
   readonly progressIntervalMs?: number | undefined;
   /** The listener for health checks and metrics. It does not serve the dashboard, which would expose stored data. */
-  readonly http: Place | undefined;
+  readonly http: Listener | undefined;
 }

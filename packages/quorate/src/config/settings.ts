@@ -8,9 +8,9 @@ import { findAddress, isLoopback } from '@quorate/cluster/client';
 import { isSite } from '@quorate/gateways/http';
 import { hintFor, objectionToNames } from '@quorate/patterns/base';
 import { COMPACTION_MODES, type CompactionMode, historyLimits } from './auto-compaction.ts';
+import { type LenientJson, LenientJsonError, parseLenientJson, textOf } from './lenient-json.ts';
 import { SettingsError } from './settings-error.ts';
 import { type TlsSettings, tlsOptionsOf } from './tls-settings.ts';
-import { parseTypedJson, type TypedJson, TypedJsonError, textOf } from './typed-json.ts';
 
 /** Default prefixes of the Redis keys that are stored in the Raft cluster. */
 export const CONSISTENT_PREFIXES: readonly string[] = ['consistent:'];
@@ -348,18 +348,18 @@ function fallbackOf(key: keyof NodeSettings): unknown {
   return settingTable[key].fallback;
 }
 
-interface SettingsFile extends Pick<TypedJson, 'places'> {
+interface SettingsFile extends Pick<LenientJson, 'places'> {
   readonly values: Readonly<Record<string, unknown>>;
 }
 
 const NO_FILE: SettingsFile = { values: {}, places: new Map() };
 
 function readSettingsFile(path: string): SettingsFile {
-  let file: TypedJson;
+  let file: LenientJson;
   try {
-    file = parseTypedJson(textOf(readFileSync(path)));
+    file = parseLenientJson(textOf(readFileSync(path)));
   } catch (cause) {
-    const where = cause instanceof TypedJsonError ? `${path}, ${cause.place}` : path;
+    const where = cause instanceof LenientJsonError ? `${path}, ${cause.place}` : path;
     throw new SettingsError(`cannot read the configuration file ${where}: ${(cause as Error).message}`, { cause });
   }
   const { value: parsed, places } = file;

@@ -6,21 +6,30 @@ import { StorageError } from '@quorate/cluster/storage';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
 import { DiskError, type Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import { type Holders, holderOf, MERGED, noteHolder, placesThere, those, VISIT_MS, visit } from './slot-holders.ts';
+import {
+  existingSlots,
+  filterAsync,
+  type Holders,
+  holderOf,
+  INSPECT_MS,
+  inspectSlot,
+  MERGED,
+  recordHolder,
+} from './slot-holders.ts';
 
 /**
  * The polling interval starts here and doubles up to the maximum, because each attempt to lock a slot writes to disk.
  */
-const LOOK_MS = 1000;
-const LOOK_MAX_MS = 10_000;
+const POLL_MS = 1000;
+const POLL_MAX_MS = 10_000;
 
-type Meetings = Pick<DataNode, 'hasDataOf' | 'hasHeard'>;
+type PeerState = Pick<DataNode, 'hasDataOf' | 'hasHeard'>;
 
-export class LeftPlaces implements AsyncDisposable {
+export class AbandonedSlots implements AsyncDisposable {
   readonly #env: Env;
   readonly #cluster: string;
   readonly #own: StoreDisk;
-  readonly #node: Meetings;
+  readonly #node: PeerState;
   /** The other slots, excluding those that turned out to be unreadable. */
   readonly #others: Set<string>;
   readonly #warnedOf = new Set<string>();
@@ -28,12 +37,12 @@ export class LeftPlaces implements AsyncDisposable {
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(env: Env, cluster: string, own: StoreDisk, node: Meetings, places: readonly string[]) {
+  constructor(env: Env, cluster: string, own: StoreDisk, node: PeerState, slots: readonly string[]) {
     this.#env = env;
     this.#cluster = cluster;
     this.#own = own;
     this.#node = node;
-    this.#others = new Set(places.filter((place) => place !== own.path));
+    this.#others = new Set(slots.filter((slot) => slot !== own.path));
   }
 
   /**
@@ -46,9 +55,9 @@ export class LeftPlaces implements AsyncDisposable {
     const { forgotten, isNew, path } = this.#own;
     // Distrust the `merged` marks if the slot that received that data may be the one that was lost.
     const isInDoubt = !this.#node.hasHeard && (forgotten !== undefined || isNew || before.get(path) === MERGED);
-    for (const place of await this.#there())
-      if (isInDoubt || before.get(place) !== MERGED) await this.#merge(place, VISIT_MS);
-    this.#lookIn(LOOK_MS, await this.#unmet());
+    for (const slot of await this.#there())
+      if (isInDoubt || before.get(slot) !== MERGED) await this.#merge(slot, INSPECT_MS);
+    this.#pollAfter(POLL_MS, await this.#unmet());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -58,13 +67,12 @@ export class LeftPlaces implements AsyncDisposable {
   }
 
   /** Merges a slot only on the second poll that finds it, because most freed slots are taken again immediately. */
-  #lookIn(ms: number, before: readonly string[]): void {
+  #pollAfter(ms: number, before: readonly string[]): void {
     const { clock, timers } = this.#env;
     const look = async (): Promise<void> => {
       const unmet = await this.#unmet();
-      for (const place of unmet)
-        if (before.includes(place) && !(await this.#isMerged(place))) await this.#merge(place, 0);
-      if (!this.#isClosed) this.#lookIn(Math.min(2 * ms, LOOK_MAX_MS), unmet);
+      for (const slot of unmet) if (before.includes(slot) && !(await this.#isMerged(slot))) await this.#merge(slot, 0);
+      if (!this.#isClosed) this.#pollAfter(Math.min(2 * ms, POLL_MAX_MS), unmet);
     };
     this.#timer = timers.at(Instant.add(clock.monotonic(), ms), () => {
       this.#looking = look();
@@ -72,35 +80,35 @@ export class LeftPlaces implements AsyncDisposable {
   }
 
   #there(): Promise<string[]> {
-    return placesThere(this.#env.disk, [...this.#others]);
+    return existingSlots(this.#env.disk, [...this.#others]);
   }
 
   async #unmet(): Promise<string[]> {
-    return those(await this.#there(), async (place) => !(await hasMet(this.#env, this.#node, place)));
+    return filterAsync(await this.#there(), async (slot) => !(await hasHolderData(this.#env, this.#node, slot)));
   }
 
-  async #isMerged(place: string): Promise<boolean> {
-    return (await holderOf(this.#env.disk, place)) === MERGED;
+  async #isMerged(slot: string): Promise<boolean> {
+    return (await holderOf(this.#env.disk, slot)) === MERGED;
   }
 
   /** Merges one slot, unless another process holds it. */
-  async #merge(place: string, waitMs: number): Promise<void> {
+  async #merge(slot: string, waitMs: number): Promise<void> {
     const env = this.#env;
     try {
-      if (this.#isClosed || !(await StoreDisk.mayHaveDataOf(env, place, this.#cluster))) return;
-      await visit(env, place, waitMs, () =>
-        this.#own.adopt(this.#cluster, place, () => noteHolder(env.disk, place, MERGED)),
+      if (this.#isClosed || !(await StoreDisk.mayHaveDataOf(env, slot, this.#cluster))) return;
+      await inspectSlot(env, slot, waitMs, () =>
+        this.#own.adopt(this.#cluster, slot, () => recordHolder(env.disk, slot, MERGED)),
       );
     } catch (error) {
       const isHeld =
         (error instanceof StorageError && error.code === 'in-use') ||
         (error instanceof DiskError && error.code === 'locked');
-      if (!isHeld) this.#others.delete(place);
-      else if (!mayBeStale(error) || this.#warnedOf.has(place) || (await hasMet(env, this.#node, place))) return;
+      if (!isHeld) this.#others.delete(slot);
+      else if (!mayBeStale(error) || this.#warnedOf.has(slot) || (await hasHolderData(env, this.#node, slot))) return;
       if (this.#isClosed) return;
-      this.#warnedOf.add(place);
+      this.#warnedOf.add(slot);
       env.log.warn('cannot read the data that another process left in this directory; keys may be missing', {
-        at: place,
+        at: slot,
         reason: reasonOf(error),
       });
     }
@@ -111,8 +119,8 @@ export class LeftPlaces implements AsyncDisposable {
  * Whether `node` has received the data of the slot's holder. Older releases do not record the holder, so any peer
  * counts.
  */
-export async function hasMet({ disk }: Env, node: Meetings, place: string): Promise<boolean> {
-  const holder = await holderOf(disk, place);
+export async function hasHolderData({ disk }: Env, node: PeerState, slot: string): Promise<boolean> {
+  const holder = await holderOf(disk, slot);
   return holder === undefined ? node.hasHeard : node.hasDataOf(holder);
 }
 

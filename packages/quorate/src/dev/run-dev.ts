@@ -6,7 +6,7 @@ import { onStopSignal } from '../commands/support/stop-signals.ts';
 import { type DevNode, type DevOptions, expectStopped, prepareDevCluster } from './layout.ts';
 import { NodeOutput } from './node-output.ts';
 import { summary } from './summary.ts';
-import { HOPELESS_STATUS } from './supervised-process.ts';
+import { FATAL_STATUS } from './supervised-process.ts';
 import { Supervisor } from './supervisor.ts';
 
 const script = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
@@ -25,12 +25,12 @@ export async function runDev(options: DevOptions): Promise<number> {
       line: (node, text) => output.log(node, text),
       exited: (node, text, lastLines) => output.report(node, text, lastLines),
       ready: () => process.stdout.write(summary(nodes, options)),
-      hopeless: (node, lastLines) => {
+      failedToStart: (node, lastLines) => {
         output.report(node, 'failed to start; stopping the cluster', lastLines);
         process.stderr.write(
           'If a port is in use, choose other ports with --base-port and another --data directory.\n',
         );
-        finish(HOPELESS_STATUS);
+        finish(FATAL_STATUS);
       },
     });
     let stopping = false;

@@ -17,7 +17,7 @@ export interface ProcessOptions {
   /** Reports that a node has exited unexpectedly. `lastLines` is the end of its output, if that may explain why. */
   readonly exited: (node: string, text: string, lastLines: readonly string[]) => void;
   /** Reports that a node exited before it was ever ready, with a status that a restart cannot fix. */
-  readonly hopeless: (node: string, lastLines: readonly string[]) => void;
+  readonly failedToStart: (node: string, lastLines: readonly string[]) => void;
 }
 
 /** An IPC message from `quorate serve` to its parent process. */
@@ -27,12 +27,12 @@ export interface ServeMessage {
 }
 
 /** The exit status for errors that a restart cannot fix: bad usage, invalid configuration or a port in use. */
-export const HOPELESS_STATUS = 2;
+export const FATAL_STATUS = 2;
 
 const BACK_OFF = { baseMs: 200, capMs: 5_000, jitter: { kind: 'none' } } as const;
 /** A process that lived this long is restarted without back-off. */
 const HEALTHY_AFTER_MS = 10_000;
-const STOP_PATIENCE_MS = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 /** Enough for an error message with a stack trace. */
 const LAST_LINES = 20;
 
@@ -53,7 +53,7 @@ export class SupervisedProcess {
     this.#ready = ready;
     this.#supervision = new Supervision({
       strategy: 'one-for-one',
-      children: [{ id: node.name, restart: 'transient', stop: { kind: 'ask', timeoutMs: STOP_PATIENCE_MS } }],
+      children: [{ id: node.name, restart: 'transient', stop: { kind: 'ask', timeoutMs: STOP_TIMEOUT_MS } }],
       // Restart indefinitely. The developer at the terminal decides when to give up.
       intensity: { restartsMax: Number.POSITIVE_INFINITY },
       backoff: BACK_OFF,
@@ -122,13 +122,13 @@ export class SupervisedProcess {
     });
     // Unlike `exit`, `close` is emitted after all output has been read.
     child.once('close', (status, signal) => {
-      const isHopeless = !this.wasReady && status === HOPELESS_STATUS;
-      const how = wasRemoved || isHopeless ? 'normal' : 'error';
+      const isFatal = !this.wasReady && status === FATAL_STATUS;
+      const how = wasRemoved || isFatal ? 'normal' : 'error';
       const at = now();
       this.#step({ kind: 'exited', child: name, generation, how });
       if (this.#isStopping) return;
       if (wasRemoved) return this.#options.exited(name, 'was removed from the cluster and will not be restarted', []);
-      if (isHopeless) return this.#options.hopeless(name, lastLines);
+      if (isFatal) return this.#options.failedToStart(name, lastLines);
       const pauseMs = Math.round(this.#supervision.deadline! - at);
       const what = signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
       // SIGKILL comes from outside the process, so the node's output does not explain it.

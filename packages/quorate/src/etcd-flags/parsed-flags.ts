@@ -10,7 +10,7 @@ const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s:
 /**
  * The etcd flags given on the command line or in `ETCD_*` variables. Each value records its origin for error messages.
  */
-export class Given {
+export class ParsedFlags {
   readonly #values: ReadonlyMap<string, { readonly value: string; readonly origin: string }>;
   /** One notice for each ignored flag, which explains why it is not needed. */
   readonly notes: readonly string[];
@@ -27,8 +27,8 @@ export class Given {
       }
       const { kind, why, unless } = ETCD_FLAGS[name]!;
       if (unless.includes(ETCD_SWITCHES.has(name) && OFF.test(value) ? 'false' : value)) continue;
-      if (kind === 'refused') throw new SettingsError(`${origin}=${value} is not supported: ${why}`);
-      if (kind === 'left out') notes.push(`${origin} is ignored: ${why}`);
+      if (kind === 'rejected') throw new SettingsError(`${origin}=${value} is not supported: ${why}`);
+      if (kind === 'ignored') notes.push(`${origin} is ignored: ${why}`);
     }
     this.#values = values;
     this.notes = notes;
@@ -43,13 +43,13 @@ export class Given {
     const value = this.text(name) ?? 'false';
     if (ON.test(value)) return true;
     if (OFF.test(value)) return false;
-    throw this.objection(name, 'true or false');
+    throw this.invalid(name, 'true or false');
   }
 
   number(name: string): number | undefined {
     const value = this.text(name);
     if (value === undefined) return undefined;
-    if (!/^-?\d{1,15}$/.test(value)) throw this.objection(name, 'a whole number');
+    if (!/^-?\d{1,15}$/.test(value)) throw this.invalid(name, 'a whole number');
     return Number(value);
   }
 
@@ -57,12 +57,12 @@ export class Given {
   durationMs(name: string): number | undefined {
     const value = this.text(name);
     if (value === undefined) return undefined;
-    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.objection(name, 'a duration like 5s or 1m30s');
+    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.invalid(name, 'a duration like 5s or 1m30s');
     const parts = [...value.matchAll(/([\d.]+)(h|ms|m|s)/g)];
     return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS_MS[unit!]!, 0);
   }
 
-  objection(name: string, expected: string): SettingsError {
+  invalid(name: string, expected: string): SettingsError {
     const { value, origin } = this.#values.get(name) ?? { value: '', origin: `--${name}` };
     return new SettingsError(`${origin}: expected ${expected}, got ${JSON.stringify(value)}`);
   }

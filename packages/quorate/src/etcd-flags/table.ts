@@ -1,136 +1,136 @@
 /** How `quorate etcd` handles each flag of etcd 3.4 to 3.6. The explanations are shown to the user. */
 
 /** How one flag is handled. `unless` lists values that request nothing, and are accepted silently. */
-interface Fate {
-  readonly kind: 'taken' | 'left out' | 'refused';
+interface FlagHandling {
+  readonly kind: 'supported' | 'ignored' | 'rejected';
   readonly why: string;
   readonly unless: readonly string[];
 }
 
-const taken: Fate = { kind: 'taken', why: '', unless: [] };
+const supported: FlagHandling = { kind: 'supported', why: '', unless: [] };
 /** A flag that can be ignored without affecting safety or data. */
-const leftOut = (why: string, ...unless: string[]): Fate => ({ kind: 'left out', why, unless });
+const ignored = (why: string, ...unless: string[]): FlagHandling => ({ kind: 'ignored', why, unless });
 /** A flag that must be rejected, because the deployment may rely on a feature that Quorate lacks. */
-const refused = (why: string, ...unless: string[]): Fate => ({ kind: 'refused', why, unless });
+const rejected = (why: string, ...unless: string[]): FlagHandling => ({ kind: 'rejected', why, unless });
 
-const DISCOVERY = refused('list the members in --initial-cluster instead', '');
-const PROXY = refused('there is no proxy mode; give clients the addresses of several members', 'off', '');
+const DISCOVERY = rejected('list the members in --initial-cluster instead', '');
+const PROXY = rejected('there is no proxy mode; give clients the addresses of several members', 'off', '');
 /** Configuration files often list these flags with their defaults. They have no effect without their main flag. */
-const OF_DISCOVERY = leftOut('discovery is not supported');
-const OF_PROXY = leftOut('there is no proxy mode');
-const WARNINGS = leftOut('slow requests are reported in the metrics');
-const LOG_FILES = leftOut('logs go to standard output; rotate them externally', 'false');
-const SOCKETS = leftOut('sockets use the default options of Node.js', 'false');
-const TRACING = leftOut('distributed tracing is not supported', 'false');
-const CHECKS = leftOut('files have checksums, and "etcdctl endpoint hashkv" compares members');
-const COMPACTION = leftOut('compaction is batched automatically');
-const ONE_CERTIFICATE = refused('a member uses one certificate as both server and client', '');
-const KEPT = leftOut('storage files are managed automatically');
-const OWN_CERTIFICATES = refused('create certificates with "quorate certs", and pass their files', 'false');
-const REVOKED = refused('revocation lists are not checked; use a dedicated CA for this cluster', '');
-const KEEPALIVE = leftOut('connections are always monitored with keep-alive probes');
-const BATCHES = leftOut('writes are batched automatically');
+const OF_DISCOVERY = ignored('discovery is not supported');
+const OF_PROXY = ignored('there is no proxy mode');
+const WARNINGS = ignored('slow requests are reported in the metrics');
+const LOG_FILES = ignored('logs go to standard output; rotate them externally', 'false');
+const SOCKETS = ignored('sockets use the default options of Node.js', 'false');
+const TRACING = ignored('distributed tracing is not supported', 'false');
+const CHECKS = ignored('files have checksums, and "etcdctl endpoint hashkv" compares members');
+const COMPACTION = ignored('compaction is batched automatically');
+const ONE_CERTIFICATE = rejected('a member uses one certificate as both server and client', '');
+const KEPT = ignored('storage files are managed automatically');
+const OWN_CERTIFICATES = rejected('create certificates with "quorate certs", and pass their files', 'false');
+const REVOKED = rejected('revocation lists are not checked; use a dedicated CA for this cluster', '');
+const KEEPALIVE = ignored('connections are always monitored with keep-alive probes');
+const BATCHES = ignored('writes are batched automatically');
 
-export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
-  name: taken,
-  'data-dir': taken,
-  'wal-dir': leftOut('the write-ahead log is stored in the data directory', ''),
-  'snapshot-count': taken,
-  'heartbeat-interval': taken,
-  'election-timeout': taken,
-  'initial-election-tick-advance': leftOut('a starting member always waits for a full election timeout'),
-  'listen-peer-urls': taken,
-  'listen-client-urls': taken,
+export const ETCD_FLAGS: Readonly<Record<string, FlagHandling>> = {
+  name: supported,
+  'data-dir': supported,
+  'wal-dir': ignored('the write-ahead log is stored in the data directory', ''),
+  'snapshot-count': supported,
+  'heartbeat-interval': supported,
+  'election-timeout': supported,
+  'initial-election-tick-advance': ignored('a starting member always waits for a full election timeout'),
+  'listen-peer-urls': supported,
+  'listen-client-urls': supported,
   'max-snapshots': KEPT,
   'max-wals': KEPT,
-  cors: taken,
-  'quota-backend-bytes': taken,
+  cors: supported,
+  'quota-backend-bytes': supported,
   'backend-bbolt-freelist-type': KEPT,
   'backend-batch-interval': BATCHES,
   'backend-batch-limit': BATCHES,
-  'max-txn-ops': taken,
-  'max-request-bytes': taken,
+  'max-txn-ops': supported,
+  'max-request-bytes': supported,
   'grpc-keepalive-min-time': KEEPALIVE,
   'grpc-keepalive-interval': KEEPALIVE,
   'grpc-keepalive-timeout': KEEPALIVE,
-  'initial-advertise-peer-urls': taken,
-  'initial-cluster': taken,
-  'initial-cluster-state': taken,
-  'initial-cluster-token': taken,
-  'advertise-client-urls': taken,
+  'initial-advertise-peer-urls': supported,
+  'initial-cluster': supported,
+  'initial-cluster-state': supported,
+  'initial-cluster-token': supported,
+  'advertise-client-urls': supported,
   discovery: DISCOVERY,
   'discovery-fallback': OF_DISCOVERY,
   'discovery-proxy': OF_DISCOVERY,
   'discovery-srv': DISCOVERY,
   'discovery-srv-name': OF_DISCOVERY,
-  'strict-reconfig-check': leftOut('changes that could lose quorum are always rejected', 'true'),
-  'pre-vote': leftOut('pre-vote is always enabled', 'true'),
-  'auto-compaction-retention': taken,
-  'auto-compaction-mode': taken,
-  'enable-v2': refused('the etcd v2 API is not served; remove the flag if no client uses it', 'false'),
-  'experimental-enable-v2v3': refused('the etcd v2 API is not served', ''),
+  'strict-reconfig-check': ignored('changes that could lose quorum are always rejected', 'true'),
+  'pre-vote': ignored('pre-vote is always enabled', 'true'),
+  'auto-compaction-retention': supported,
+  'auto-compaction-mode': supported,
+  'enable-v2': rejected('the etcd v2 API is not served; remove the flag if no client uses it', 'false'),
+  'experimental-enable-v2v3': rejected('the etcd v2 API is not served', ''),
   proxy: PROXY,
   'proxy-failure-wait': OF_PROXY,
   'proxy-refresh-interval': OF_PROXY,
   'proxy-dial-timeout': OF_PROXY,
   'proxy-write-timeout': OF_PROXY,
   'proxy-read-timeout': OF_PROXY,
-  'cert-file': taken,
-  'key-file': taken,
-  'client-cert-auth': taken,
+  'cert-file': supported,
+  'key-file': supported,
+  'client-cert-auth': supported,
   'client-crl-file': REVOKED,
-  'client-cert-allowed-hostname': refused(
+  'client-cert-allowed-hostname': rejected(
     "a certificate's common name is treated as a user; grant roles to that user instead",
     '',
   ),
-  'trusted-ca-file': taken,
+  'trusted-ca-file': supported,
   'auto-tls': OWN_CERTIFICATES,
-  'peer-cert-file': taken,
-  'peer-key-file': taken,
-  'peer-client-cert-auth': taken,
-  'peer-trusted-ca-file': taken,
+  'peer-cert-file': supported,
+  'peer-key-file': supported,
+  'peer-client-cert-auth': supported,
+  'peer-trusted-ca-file': supported,
   'peer-auto-tls': OWN_CERTIFICATES,
-  'peer-cert-allowed-cn': taken,
-  'peer-cert-allowed-hostname': taken,
+  'peer-cert-allowed-cn': supported,
+  'peer-cert-allowed-hostname': supported,
   'peer-crl-file': REVOKED,
-  'cipher-suites': refused('cipher suites are configured in Node.js (node --tls-cipher-list=…)', ''),
-  'host-whitelist': leftOut('requests from other sites are rejected; list exceptions in --cors', '*', ''),
-  'auth-token': refused('members sign tokens themselves, so only "simple" is accepted', 'simple', ''),
-  'auth-token-ttl': leftOut('tokens are valid for five minutes', '300'),
-  'bcrypt-cost': leftOut('the cost is always 10', '10'),
-  logger: taken,
-  'log-level': taken,
-  'log-outputs': leftOut('logs go to standard output; redirect them from there', 'default', 'stdout', 'stderr'),
-  'log-package-levels': leftOut('--log-level applies to all components'),
-  debug: taken,
-  'enable-pprof': leftOut('use the profiler of Node.js (node --cpu-prof)', 'false'),
-  metrics: leftOut('there is only one set of metrics'),
-  'listen-metrics-urls': taken,
-  'enable-grpc-gateway': leftOut('the gateway is always enabled', 'true'),
-  'force-new-cluster': refused('use "quorate recover" to create a new cluster from one member', 'false'),
-  'unsafe-no-fsync': leftOut('every write is synced to disk before it is acknowledged', 'false'),
-  'config-file': refused('pass its settings as flags or ETCD_* variables', ''),
-  'experimental-watch-progress-notify-interval': taken,
+  'cipher-suites': rejected('cipher suites are configured in Node.js (node --tls-cipher-list=…)', ''),
+  'host-whitelist': ignored('requests from other sites are rejected; list exceptions in --cors', '*', ''),
+  'auth-token': rejected('members sign tokens themselves, so only "simple" is accepted', 'simple', ''),
+  'auth-token-ttl': ignored('tokens are valid for five minutes', '300'),
+  'bcrypt-cost': ignored('the cost is always 10', '10'),
+  logger: supported,
+  'log-level': supported,
+  'log-outputs': ignored('logs go to standard output; redirect them from there', 'default', 'stdout', 'stderr'),
+  'log-package-levels': ignored('--log-level applies to all components'),
+  debug: supported,
+  'enable-pprof': ignored('use the profiler of Node.js (node --cpu-prof)', 'false'),
+  metrics: ignored('there is only one set of metrics'),
+  'listen-metrics-urls': supported,
+  'enable-grpc-gateway': ignored('the gateway is always enabled', 'true'),
+  'force-new-cluster': rejected('use "quorate recover" to create a new cluster from one member', 'false'),
+  'unsafe-no-fsync': ignored('every write is synced to disk before it is acknowledged', 'false'),
+  'config-file': rejected('pass its settings as flags or ETCD_* variables', ''),
+  'experimental-watch-progress-notify-interval': supported,
   // Added in etcd 3.5 and later.
-  'watch-progress-notify-interval': taken,
-  'listen-client-http-urls': taken,
-  'tls-min-version': taken,
-  'tls-max-version': refused('TLS 1.3 is always offered', 'TLS1.3', ''),
+  'watch-progress-notify-interval': supported,
+  'listen-client-http-urls': supported,
+  'tls-min-version': supported,
+  'tls-max-version': rejected('TLS 1.3 is always offered', 'TLS1.3', ''),
   'client-cert-file': ONE_CERTIFICATE,
   'client-key-file': ONE_CERTIFICATE,
   'peer-client-cert-file': ONE_CERTIFICATE,
   'peer-client-key-file': ONE_CERTIFICATE,
-  'self-signed-cert-validity': leftOut('certificates are read from files'),
-  'log-format': taken,
+  'self-signed-cert-validity': ignored('certificates are read from files'),
+  'log-format': supported,
   'enable-log-rotation': LOG_FILES,
   'log-rotation-config-json': LOG_FILES,
-  'max-concurrent-streams': leftOut('the limit is always 10,000 streams per connection'),
+  'max-concurrent-streams': ignored('the limit is always 10,000 streams per connection'),
   'socket-reuse-address': SOCKETS,
   'socket-reuse-port': SOCKETS,
   'raft-read-timeout': KEEPALIVE,
   'raft-write-timeout': KEEPALIVE,
-  'v2-deprecation': leftOut('there is no etcd v2 data'),
-  'feature-gates': leftOut('feature gates are specific to etcd', ''),
+  'v2-deprecation': ignored('there is no etcd v2 data'),
+  'feature-gates': ignored('feature gates are specific to etcd', ''),
   'warning-apply-duration': WARNINGS,
   'warning-unary-request-duration': WARNINGS,
   'corrupt-check-time': CHECKS,
@@ -139,9 +139,9 @@ export const ETCD_FLAGS: Readonly<Record<string, Fate>> = {
   'compaction-sleep-interval': COMPACTION,
   'snapshot-catchup-entries': KEPT,
   'bootstrap-defrag-threshold-megabytes': KEPT,
-  'downgrade-check-time': leftOut('members negotiate their formats automatically'),
-  'max-learners': leftOut('several learners are always allowed'),
-  'memory-mlock': leftOut('memory is not locked', 'false'),
+  'downgrade-check-time': ignored('members negotiate their formats automatically'),
+  'max-learners': ignored('several learners are always allowed'),
+  'memory-mlock': ignored('memory is not locked', 'false'),
   'enable-distributed-tracing': TRACING,
   'distributed-tracing-address': TRACING,
   'distributed-tracing-service-name': TRACING,

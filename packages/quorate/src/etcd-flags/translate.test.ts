@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { settingsOf } from '../config/settings.ts';
 import { ownSettings } from './own-settings.ts';
-import { Given } from './parsed-flags.ts';
+import { ParsedFlags } from './parsed-flags.ts';
 import { ETCD_FLAGS } from './table.ts';
 import { type Translated, translate } from './translate.ts';
 
 const of = (line: string, environment: Record<string, string> = {}): Translated =>
   translate(
-    new Given(
+    new ParsedFlags(
       line.split(' ').filter((word) => word !== ''),
       environment,
     ),
@@ -15,12 +15,12 @@ const of = (line: string, environment: Record<string, string> = {}): Translated 
 
 describe('etcd’s flags', () => {
   test('without any, it is etcd’s own node: its name, directory and ports, on this machine', () => {
-    const { settings, faces } = of('');
+    const { settings, listeners } = of('');
     expect(settings).toMatchObject({ name: 'default', dataDir: 'default.etcd', host: '127.0.0.1', port: 2380 });
     expect(settings.initialCluster).toEqual({ default: '127.0.0.1:2380' });
     expect(settings.autoCompactionRetention).toBe('0');
-    expect(faces.etcd).toEqual([{ host: '127.0.0.1', port: 2379, isSecure: false }]);
-    expect(faces.clientUrls).toEqual(['http://127.0.0.1:2379']);
+    expect(listeners.etcd).toEqual([{ host: '127.0.0.1', port: 2379, isSecure: false }]);
+    expect(listeners.clientUrls).toEqual(['http://127.0.0.1:2379']);
   });
 
   test('may have one dash or two, a space or "=", and stand in variables, which they go before', () => {
@@ -48,14 +48,14 @@ describe('etcd’s flags', () => {
   });
 
   test('with several addresses for clients, each with or without TLS', () => {
-    const { faces } = of(
+    const { listeners } = of(
       '--listen-client-urls https://10.0.0.1:2379,http://localhost:2379 --cert-file c --key-file k --client-cert-auth=false',
     );
-    expect(faces.etcd.map(({ host, isSecure }) => [host, isSecure])).toEqual([
+    expect(listeners.etcd.map(({ host, isSecure }) => [host, isSecure])).toEqual([
       ['10.0.0.1', true],
       ['127.0.0.1', false],
     ]);
-    expect(faces.tls).toMatchObject({ cert: 'c', key: 'k', anyClient: true });
+    expect(listeners.tls).toMatchObject({ cert: 'c', key: 'k', anyClient: true });
   });
 
   test('give settings that a node takes', () => {
@@ -66,7 +66,7 @@ describe('etcd’s flags', () => {
   });
 
   test('that change nothing that matters are named, and left out', () => {
-    const { notes } = new Given(
+    const { notes } = new ParsedFlags(
       '--max-wals 5 --experimental-corrupt-check-time=1s --pre-vote --wal-dir='.split(' '),
       {},
     );
@@ -75,19 +75,19 @@ describe('etcd’s flags', () => {
 
   test('as kubeadm gives them to etcd 3.5 and 3.6', () => {
     const earlier = '--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s';
-    expect(of(earlier).faces.progressIntervalMs).toBe(5000);
+    expect(of(earlier).listeners.progressIntervalMs).toBe(5000);
     const later = '--feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=1m0.5s';
-    expect(of(later).faces.progressIntervalMs).toBe(60_500);
+    expect(of(later).listeners.progressIntervalMs).toBe(60_500);
   });
 
   test('of 3.5 about TLS, HTTP and the log', () => {
     const peers = '--listen-peer-urls https://10.0.0.1:2380 --peer-cert-file c --peer-key-file k';
     const clients = '--listen-client-http-urls https://10.0.0.1:2382 --cert-file c --key-file k';
     const more = '--tls-min-version TLS1.3 --peer-cert-allowed-cn a,b --log-format json';
-    const { settings, faces } = of(`${peers} ${clients} ${more}`);
+    const { settings, listeners } = of(`${peers} ${clients} ${more}`);
     expect(settings).toMatchObject({ tlsMinVersion: '1.3', tlsNames: ['a', 'b'], logFormat: 'json' });
-    expect(faces).toMatchObject({ etcd: [{ port: 2379 }, { port: 2382 }], tls: { minVersion: '1.3' } });
-    expect(faces.clientUrls).toEqual(['http://127.0.0.1:2379']);
+    expect(listeners).toMatchObject({ etcd: [{ port: 2379 }, { port: 2382 }], tls: { minVersion: '1.3' } });
+    expect(listeners.clientUrls).toEqual(['http://127.0.0.1:2379']);
   });
 
   test('that only repeat etcd’s defaults keep no node from starting', () => {

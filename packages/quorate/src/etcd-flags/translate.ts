@@ -1,15 +1,15 @@
 /** The node settings and listeners that correspond to a set of etcd flags. */
 import { formatAddress, isLoopback } from '@quorate/cluster/client';
 import type { TlsOptions } from '@quorate/env/node';
-import type { Faces } from '../config/listeners.ts';
+import type { Listeners } from '../config/listeners.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import type { StartNodeSettings } from '../node/start-node.ts';
-import type { Given } from './parsed-flags.ts';
+import type { ParsedFlags } from './parsed-flags.ts';
 import { type ListenUrl, textOf, urlOf, urlsOf } from './urls.ts';
 
 export interface Translated {
   readonly settings: StartNodeSettings;
-  readonly faces: Faces;
+  readonly listeners: Listeners;
 }
 
 const PEERS: ListenUrl = { host: '127.0.0.1', port: 2380, isSecure: false };
@@ -29,17 +29,16 @@ const LOG_LEVELS: Readonly<Record<string, StartNodeSettings['logLevel']>> = {
 };
 
 /** Translates etcd flags. Throws a `SettingsError` that names any invalid flag. */
-export function translate(given: Given): Translated {
+export function translate(given: ParsedFlags): Translated {
   for (const [name, most] of Object.entries(BOUNDS)) {
-    if ((given.number(name) ?? 0) > most) throw given.objection(name, `at most ${most}`);
+    if ((given.number(name) ?? 0) > most) throw given.invalid(name, `at most ${most}`);
   }
   const name = given.text('name') ?? 'default';
   const peers = urlsOf(given, 'listen-peer-urls') ?? [PEERS];
   const [peer] = peers as [ListenUrl];
-  if (peers.length > 1)
-    throw given.objection('listen-peer-urls', 'one URL, because a member has a single peer address');
+  if (peers.length > 1) throw given.invalid('listen-peer-urls', 'one URL, because a member has a single peer address');
   const logLevel = given.isOn('debug') ? 'debug' : LOG_LEVELS[given.text('log-level') ?? 'info'];
-  if (logLevel === undefined) throw given.objection('log-level', `one of ${Object.keys(LOG_LEVELS).join(', ')}`);
+  if (logLevel === undefined) throw given.invalid('log-level', `one of ${Object.keys(LOG_LEVELS).join(', ')}`);
   const numbers = {
     snapshotEntries: given.number('snapshot-count') || undefined,
     heartbeatIntervalMs: given.number('heartbeat-interval'),
@@ -61,18 +60,18 @@ export function translate(given: Given): Translated {
       logLevel,
       logFormat: isLogJson(given) ? 'json' : 'pretty',
     },
-    faces: facesOf(given),
+    listeners: listenersOf(given),
   };
 }
 
-function isLogJson(given: Given): boolean {
+function isLogJson(given: ParsedFlags): boolean {
   const format = given.text('log-format');
   return format === undefined ? given.text('logger') === 'zap' : format === 'json';
 }
 
-function minVersionOf(given: Given): '1.2' | '1.3' {
+function minVersionOf(given: ParsedFlags): '1.2' | '1.3' {
   const version = given.text('tls-min-version') ?? 'TLS1.2';
-  if (version !== 'TLS1.2' && version !== 'TLS1.3') throw given.objection('tls-min-version', 'TLS1.2 or TLS1.3');
+  if (version !== 'TLS1.2' && version !== 'TLS1.3') throw given.invalid('tls-min-version', 'TLS1.2 or TLS1.3');
   return version === 'TLS1.2' ? '1.2' : '1.3';
 }
 
@@ -80,41 +79,41 @@ function minVersionOf(given: Given): '1.2' | '1.3' {
  * Kubernetes sets this flag, so that watches on rarely changing keys do not fall behind compaction. 0 means the
  * default.
  */
-function progressIntervalMsOf(given: Given): number | undefined {
+function progressIntervalMsOf(given: ParsedFlags): number | undefined {
   const name = 'watch-progress-notify-interval';
   const intervalMs = given.durationMs(name) ?? given.durationMs(`experimental-${name}`);
   return intervalMs ? Math.max(intervalMs, PROGRESS_MIN_MS) : undefined;
 }
 
 /** As in etcd, 0 means the default quota and a negative value means no limit. */
-function quotaOf(given: Given): number | undefined {
+function quotaOf(given: ParsedFlags): number | undefined {
   const quota = given.number('quota-backend-bytes') ?? 0;
   return quota === 0 ? undefined : quota < 0 ? Number.MAX_SAFE_INTEGER : quota;
 }
 
-function clusterOf(given: Given, name: string, peer: ListenUrl): Partial<StartNodeSettings> {
+function clusterOf(given: ParsedFlags, name: string, peer: ListenUrl): Partial<StartNodeSettings> {
   const [advertised = peer] = urlsOf(given, 'initial-advertise-peer-urls') ?? [];
   const members = new Map([[name, formatAddress(advertised)]]);
   const listed = given.text('initial-cluster')?.split(',') ?? [];
   const listedNames = listed.map((entry) => {
     const equals = entry.indexOf('=');
     const member = entry.slice(0, equals).trim();
-    if (equals < 1) throw given.objection('initial-cluster', 'name=http://host:2380,…');
+    if (equals < 1) throw given.invalid('initial-cluster', 'name=http://host:2380,…');
     const url = urlOf(given, 'initial-cluster', entry.slice(equals + 1).trim());
     members.set(member, formatAddress(url));
     return member;
   });
   if (listed.length > 0 && !listedNames.includes(name))
-    throw given.objection('initial-cluster', `an entry for this node, ${name}`);
+    throw given.invalid('initial-cluster', `an entry for this node, ${name}`);
   const state = given.text('initial-cluster-state') ?? 'new';
-  if (state !== 'new' && state !== 'existing') throw given.objection('initial-cluster-state', 'new or existing');
+  if (state !== 'new' && state !== 'existing') throw given.invalid('initial-cluster-state', 'new or existing');
   const others = [...members].filter(([member]) => member !== name).map(([, address]) => address);
   if (state === 'existing' && others.length > 0) return { join: others, advertise: members.get(name)! };
   return { initialCluster: Object.fromEntries(members) };
 }
 
 /** An explicit http:// URL is taken as consent to unencrypted traffic. */
-function peerTlsOf(given: Given, { host, isSecure }: ListenUrl): Partial<StartNodeSettings> {
+function peerTlsOf(given: ParsedFlags, { host, isSecure }: ListenUrl): Partial<StartNodeSettings> {
   if (!isSecure) return { insecure: !isLoopback(host) };
   const tls = {
     tlsCert: given.text('peer-cert-file'),
@@ -131,29 +130,29 @@ function peerTlsOf(given: Given, { host, isSecure }: ListenUrl): Partial<StartNo
 }
 
 /** etcd keeps all history by default, and reads a bare number as hours. */
-function historyOf(given: Given): Partial<StartNodeSettings> {
+function historyOf(given: ParsedFlags): Partial<StartNodeSettings> {
   const mode = given.text('auto-compaction-mode') ?? 'periodic';
-  if (mode !== 'periodic' && mode !== 'revision') throw given.objection('auto-compaction-mode', 'periodic or revision');
+  if (mode !== 'periodic' && mode !== 'revision') throw given.invalid('auto-compaction-mode', 'periodic or revision');
   const retention = given.text('auto-compaction-retention') ?? '0';
   const isHours = mode === 'periodic' && /^[1-9]\d*$/.test(retention);
   return { autoCompactionMode: mode, autoCompactionRetention: isHours ? `${retention}h` : retention };
 }
 
-function facesOf(given: Given): Faces {
+function listenersOf(given: ParsedFlags): Listeners {
   const forGrpc = urlsOf(given, 'listen-client-urls') ?? [CLIENTS];
   const clients = [...forGrpc, ...(urlsOf(given, 'listen-client-http-urls') ?? [])];
   const advertised = urlsOf(given, 'advertise-client-urls') ?? forGrpc;
   const metrics = urlsOf(given, 'listen-metrics-urls')?.[0];
   return {
     etcd: clients.map(({ host, port, isSecure }) => ({ host, port, isSecure })),
-    tls: [...clients, metrics].some((place) => place?.isSecure === true) ? clientTlsOf(given) : undefined,
+    tls: [...clients, metrics].some((listener) => listener?.isSecure === true) ? clientTlsOf(given) : undefined,
     clientUrls: advertised.map(textOf),
     progressIntervalMs: progressIntervalMsOf(given),
     http: metrics,
   };
 }
 
-function clientTlsOf(given: Given): TlsOptions {
+function clientTlsOf(given: ParsedFlags): TlsOptions {
   const [cert, key, ca] = ['cert-file', 'key-file', 'trusted-ca-file'].map((name) => given.text(name));
   if (cert === undefined || key === undefined)
     throw new SettingsError('a client or metrics URL uses https: also pass --cert-file and --key-file');

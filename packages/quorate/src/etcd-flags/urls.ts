@@ -1,5 +1,5 @@
 import { formatAddress } from '@quorate/cluster/client';
-import type { Given } from './parsed-flags.ts';
+import type { ParsedFlags } from './parsed-flags.ts';
 
 export interface ListenUrl {
   readonly host: string;
@@ -10,14 +10,14 @@ export interface ListenUrl {
 /**
  * Parses a flag with comma-separated URLs, such as `http://10.0.0.1:2379`. Throws `SettingsError` if one is invalid.
  */
-export function urlsOf(given: Given, name: string): readonly ListenUrl[] | undefined {
+export function urlsOf(given: ParsedFlags, name: string): readonly ListenUrl[] | undefined {
   const text = given.text(name);
   return text?.split(',').map((each) => urlOf(given, name, each.trim()));
 }
 
-export function urlOf(given: Given, name: string, text: string): ListenUrl {
+export function urlOf(given: ParsedFlags, name: string, text: string): ListenUrl {
   const [, scheme, host, port] = /^(https?):\/\/(\[[\da-f:.%]+\]|[^/:[\]]*):(\d{1,5})\/?$/i.exec(text) ?? [];
-  if (scheme === undefined || Number(port) > 65_535) throw given.objection(name, 'URLs like http://10.0.0.1:2379');
+  if (scheme === undefined || Number(port) > 65_535) throw given.invalid(name, 'URLs like http://10.0.0.1:2379');
   return { host: ownName(host!), port: Number(port), isSecure: scheme.toLowerCase() === 'https' };
 }
 

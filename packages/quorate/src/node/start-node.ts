@@ -12,7 +12,7 @@ import { passwords } from '../auth/passwords.ts';
 import { loginFrom } from '../client/login.ts';
 import { reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
 import { historyLimits } from '../config/auto-compaction.ts';
-import type { Faces } from '../config/listeners.ts';
+import type { Listeners } from '../config/listeners.ts';
 import { type NodeSettings, settingsOf } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { tlsOptionsOf } from '../config/tls-settings.ts';
@@ -102,7 +102,7 @@ export function startNode(given: StartNodeSettings): Promise<RunningNode> {
 }
 
 /** Like `startNode`, but explicit listeners can replace those given by `host`, `httpPort` and `etcdPort`. */
-export async function startWith(given: StartNodeSettings, faces: Faces | undefined): Promise<RunningNode> {
+export async function startWith(given: StartNodeSettings, listeners: Listeners | undefined): Promise<RunningNode> {
   const { signal, ...others } = given ?? {};
   const asked = { ...others, httpPort: portOf(given?.httpPort), etcdPort: portOf(given?.etcdPort) };
   const settings = settingsOf(asked);
@@ -121,16 +121,17 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
   // An initial member is reached at its address in `initialCluster`, so only a joining node needs to advertise one.
   const advertise = settings.advertise ?? (join.length > 0 ? formatAddress({ host: found, port }) : undefined);
   const isSecure = credentials !== undefined;
-  const placeOf = (port: number | undefined) => (port === undefined ? undefined : { host, port, isSecure });
-  const etcdPlace = placeOf(etcdPort);
-  const httpPlace = faces === undefined ? placeOf(httpPort) : faces.http;
-  const urlOf = (place: typeof httpPlace): string[] =>
-    place === undefined || place.port === 0
+  const listenerOn = (port: number | undefined) => (port === undefined ? undefined : { host, port, isSecure });
+  const etcdListener = listenerOn(etcdPort);
+  const httpListener = listeners === undefined ? listenerOn(httpPort) : listeners.http;
+  const urlOf = (listener: typeof httpListener): string[] =>
+    listener === undefined || listener.port === 0
       ? []
-      : [`${place.isSecure ? 'https' : 'http'}://${formatAddress({ host: found, port: place.port })}`];
+      : [`${listener.isSecure ? 'https' : 'http'}://${formatAddress({ host: found, port: listener.port })}`];
   const clientUrls =
-    faces?.clientUrls.map((url) => url.replace(/\/\/(0\.0\.0\.0|\[::\])(?=:)/, `//${found}`)) ?? urlOf(etcdPlace);
-  const [pages] = urlOf(httpPlace);
+    listeners?.clientUrls.map((url) => url.replace(/\/\/(0\.0\.0\.0|\[::\])(?=:)/, `//${found}`)) ??
+    urlOf(etcdListener);
+  const [pages] = urlOf(httpListener);
   const started: { close(): Promise<void> }[] = [];
   let node: CoreNode | undefined;
   let auditFile: AuditFile | undefined;
@@ -143,8 +144,8 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     auditFile = settings.auditLog === undefined ? undefined : await AuditFile.open(settings.auditLog, env);
     const audit = auditFile?.audit;
     const login = loginFrom(process.env);
-    const facesTls = faces?.tls && (await Credentials.open(faces.tls, { log: env.log, isServer: true }));
-    if (facesTls !== undefined) started.push({ close: async () => facesTls[Symbol.dispose]() });
+    const listenerTls = listeners?.tls && (await Credentials.open(listeners.tls, { log: env.log, isServer: true }));
+    if (listenerTls !== undefined) started.push({ close: async () => listenerTls[Symbol.dispose]() });
     node = await startCoreNode(env, {
       name: settings.name,
       version,
@@ -175,20 +176,20 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
     // Accept the advertised host as this node's own name, even if the node listens only on loopback.
     const sites = [...allowedSites, formatAddress({ host: found, port })].filter(isSite);
     const { connectionsMax, etcdVersion } = settings;
-    const face = {
+    const gateway = {
       ...{ log: env.log, allowedSites: sites, clientUrl: clientUrls[0], connectionsMax, audit },
       hasSecurePeers: isSecure,
     };
-    const ownOf = (isSecure: boolean) => (isSecure ? (facesTls ?? credentials) : undefined);
-    if (httpPlace !== undefined) {
-      const own = ownOf(httpPlace.isSecure);
+    const ownOf = (isSecure: boolean) => (isSecure ? (listenerTls ?? credentials) : undefined);
+    if (httpListener !== undefined) {
+      const own = ownOf(httpListener.isSecure);
       // Do not serve the dashboard on a dedicated metrics listener, which may be open to people who must not see the
       // keys.
-      const live = faces === undefined ? livePages(env, () => sharing) : undefined;
+      const live = listeners === undefined ? livePages(env, () => sharing) : undefined;
       const metrics = () => (sharing === undefined ? [] : dataMetrics(sharing.node.figures));
       const http = await startHttpGateway(node.core, {
-        ...face,
-        ...httpPlace,
+        ...gateway,
+        ...httpListener,
         credentials: own,
         live,
         metrics,
@@ -202,13 +203,13 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       started.push(http);
       addresses.http = formatAddress(http.address);
     }
-    for (const { host, port, isSecure } of faces?.etcd ?? (etcdPlace === undefined ? [] : [etcdPlace])) {
+    for (const { host, port, isSecure } of listeners?.etcd ?? (etcdListener === undefined ? [] : [etcdListener])) {
       const etcd = await startEtcdGateway(node.core, {
-        ...face,
+        ...gateway,
         host,
         port,
         etcdVersion,
-        ...(faces?.progressIntervalMs !== undefined && { progressIntervalMs: faces.progressIntervalMs }),
+        ...(listeners?.progressIntervalMs !== undefined && { progressIntervalMs: listeners.progressIntervalMs }),
         credentials: ownOf(isSecure),
       });
       started.push(etcd);
@@ -230,9 +231,9 @@ export async function startWith(given: StartNodeSettings, faces: Faces | undefin
       addresses.redis = formatAddress(redis.address);
     }
     hasStarted = true;
-    return running({ node, faces: started, addresses, env, data, auditFile });
+    return running({ node, listeners: started, addresses, env, data, auditFile });
   } catch (error) {
-    for (const face of started) await face.close();
+    for (const gateway of started) await gateway.close();
     await node?.stop();
     await auditFile?.[Symbol.asyncDispose]();
     env[Symbol.dispose]();
@@ -289,18 +290,18 @@ function portOf(port: number | false | null | undefined): number | undefined {
 
 interface Parts {
   readonly node: CoreNode;
-  readonly faces: readonly { close(): Promise<void> }[];
+  readonly listeners: readonly { close(): Promise<void> }[];
   readonly addresses: RunningNode['addresses'];
   readonly env: Disposable;
   readonly data: DataNode | undefined;
   readonly auditFile: AuditFile | undefined;
 }
 
-function running({ node, faces, addresses, env, data, auditFile }: Parts): RunningNode {
+function running({ node, listeners, addresses, env, data, auditFile }: Parts): RunningNode {
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     // Close the gateways first, so that they accept no request that the node can no longer serve.
-    await Promise.all(faces.map((face) => face.close()));
+    await Promise.all(listeners.map((gateway) => gateway.close()));
     await node.stop();
     await auditFile?.[Symbol.asyncDispose]();
     env[Symbol.dispose]();

@@ -9,10 +9,10 @@ import { objectionToNames } from '@quorate/patterns/base';
 import { isWildcard, reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
-import { LeftPlaces } from '../data-dir/abandoned-slots.ts';
+import { AbandonedSlots } from '../data-dir/abandoned-slots.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
-import { enter, holdersOf, noteHolder, STARTING } from '../data-dir/slot-holders.ts';
-import { awaitFellows, hasMissedPlace, noteUse, placesIn } from '../data-dir/slots.ts';
+import { enter, holdersOf, recordHolder, STARTING } from '../data-dir/slot-holders.ts';
+import { awaitStartingPeers, hasMissedSlot, maintainUseCounter, slotsIn } from '../data-dir/slots.ts';
 import { type GivenKeys, openKeys } from './data-keys.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 
@@ -84,7 +84,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const objection = objectionToNames(Object.keys(given), KNOWN);
   if (objection !== undefined) throw new SettingsError(objection);
   const { cluster = 'quorate', host = '127.0.0.1' } = given;
-  checkPlace(given);
+  checkAddress(given);
   const ports =
     given.port === undefined ? Array.from({ length: PORTS }, (_, at) => FIRST_PORT + at) : [Number(given.port)];
   const near = isLoopback(host) || (ports.length > 1 && !isWildcard(host)) ? host : '127.0.0.1';
@@ -94,7 +94,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const { replaceMs } = given;
   if (replaceMs !== undefined && !(Number.isSafeInteger(replaceMs) && replaceMs > 0))
     throw new SettingsError(`replaceMs: expected a whole number above 0, got ${inspect(replaceMs)}`);
-  const { env, seal } = await surroundings(given, host);
+  const { env, seal } = await createEnvironment(given, host);
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
     env.log.warn(`this process listens only on ${host}, so ${far} cannot reach it from another machine: set host`);
@@ -105,14 +105,14 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
   try {
-    const directories = await placesOf(env, given.dataDir, cluster);
+    const directories = await slotsOf(env, given.dataDir, cluster);
     const holders = await holdersOf(env.disk, directories);
     if (directories.length > 0)
       disk = await StoreDisk.open(env, {
         cluster,
         directories,
-        enter: (place) => enter(env, place),
-        onTaken: (place) => noteHolder(env.disk, place, STARTING),
+        enter: (slot) => enter(env, slot),
+        onTaken: (slot) => recordHolder(env.disk, slot, STARTING),
       });
     const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
@@ -120,17 +120,17 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     );
     if (disk === undefined) return sharing(node, env);
     const later = directories.slice(0, directories.indexOf(disk.path));
-    const company = { cluster, isExpected: given.seeds === undefined ? ports.length > 1 : seeds.length > 0 };
-    if (await hasMissedPlace(env, node, later, company)) {
+    const peers = { cluster, isExpected: given.seeds === undefined ? ports.length > 1 : seeds.length > 0 };
+    if (await hasMissedSlot(env, node, later, peers)) {
       await sharing(node, env).stop();
       return startWithoutCore(given);
     }
-    const left = new LeftPlaces(env, cluster, disk, node, directories);
+    const left = new AbandonedSlots(env, cluster, disk, node, directories);
     await left.adopt(holders);
     // A disk failure is logged by the store itself.
-    await noteHolder(env.disk, disk.path, node.address).catch(() => {});
-    await awaitFellows(env, node, holders, company);
-    return sharing(node, env, left, await noteUse(env, disk.path, node));
+    await recordHolder(env.disk, disk.path, node.address).catch(() => {});
+    await awaitStartingPeers(env, node, holders, peers);
+    return sharing(node, env, left, await maintainUseCounter(env, disk.path, node));
   } catch (error) {
     await disk?.close();
     env[Symbol.dispose]();
@@ -146,7 +146,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
 /**
  * Validates `port` and `advertise`, which often come from unset environment variables. A port may be a numeric string.
  */
-function checkPlace({ port, advertise }: SharingNodeSettings): void {
+function checkAddress({ port, advertise }: SharingNodeSettings): void {
   if (port !== undefined && findAddress(`host:${port}`) === undefined)
     throw new SettingsError(`port: expected a whole number from 0 to 65535, got ${inspect(port)}`);
   if (advertise === undefined) return;
@@ -157,13 +157,13 @@ function checkPlace({ port, advertise }: SharingNodeSettings): void {
 
 const isTaken = (error: unknown): error is NetError => error instanceof NetError && error.code === 'address-in-use';
 
-async function placesOf(env: Env, dataDir: string | undefined, cluster: string): Promise<string[]> {
+async function slotsOf(env: Env, dataDir: string | undefined, cluster: string): Promise<string[]> {
   if (dataDir === undefined) return [];
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new SettingsError(
       `dataDir: expected a directory path, got ${(dataDir as unknown) instanceof URL ? 'a URL: convert it with fileURLToPath()' : JSON.stringify(dataDir)}`,
     );
-  return placesIn(env.disk, realDirectory(dataDir), cluster);
+  return slotsIn(env.disk, realDirectory(dataDir), cluster);
 }
 
 /** Tries the previously used port first. A process that keeps its address gets its partitions back immediately. */
@@ -172,7 +172,7 @@ function lastFirst(ports: readonly number[], lastName: string | undefined): read
   return [...ports].sort((a, b) => Number(b === last) - Number(a === last));
 }
 
-async function surroundings(
+async function createEnvironment(
   given: SharingNodeSettings,
   host: string,
 ): Promise<{ readonly env: NodeEnv; readonly seal: SharedKeys | undefined }> {

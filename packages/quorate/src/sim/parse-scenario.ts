@@ -1,5 +1,5 @@
 import { type LaidOut, readScenario } from '@quorate/scenarios/core';
-import { parseTypedJson, TypedJsonError } from '../config/typed-json.ts';
+import { LenientJsonError, parseLenientJson } from '../config/lenient-json.ts';
 
 /**
  * Parses a scenario file, which is JSON with optional comments and trailing commas. Throws `SyntaxError` if it is
@@ -11,9 +11,9 @@ export function parseScenario(text: string): LaidOut {
 
 function parsed(text: string): unknown {
   try {
-    return parseTypedJson(text).value;
+    return parseLenientJson(text).value;
   } catch (cause) {
-    if (!(cause instanceof TypedJsonError)) throw cause;
+    if (!(cause instanceof LenientJsonError)) throw cause;
     throw new SyntaxError(`${cause.place}: ${cause.message}`, { cause });
   }
 }

@@ -1,5 +1,5 @@
 import type { DataChange } from '@quorate/engines/etcd';
-import { isUnanswered, patiently } from './retry.ts';
+import { isRetryableEngineError, withRetries } from './retry.ts';
 import type { Side } from './side.ts';
 import { TransferError } from './transfer-error.ts';
 
@@ -19,15 +19,15 @@ export interface BatchParts {
 /** Writes changes to distinct keys in concurrent batches, in no particular order. Each batch becomes one revision. */
 export class Batches {
   readonly #parts: BatchParts;
-  readonly #isPassing: (error: unknown) => boolean;
+  readonly #isTransient: (error: unknown) => boolean;
   readonly #open = new Set<Promise<void>>();
   #changes: DataChange[] = [];
   #bytes = 0;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(parts: BatchParts, isPassing: (error: unknown) => boolean = isUnanswered) {
+  constructor(parts: BatchParts, isTransient: (error: unknown) => boolean = isRetryableEngineError) {
     this.#parts = parts;
-    this.#isPassing = isPassing;
+    this.#isTransient = isTransient;
   }
 
   async add(change: DataChange): Promise<void> {
@@ -57,7 +57,7 @@ export class Batches {
         if (Object(error).outcome === 'unknown') onUnknown();
         throw error;
       });
-    const request: Promise<void> = patiently(signal, write, this.#isPassing)
+    const request: Promise<void> = withRetries(signal, write, this.#isTransient)
       .catch((error: unknown) => {
         this.#failure ??= { error: explained(error, changes) };
       })

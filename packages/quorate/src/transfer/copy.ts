@@ -25,7 +25,7 @@ export interface CopyParts extends BatchParts {
 
 /**
  * Makes the target equal to the source at `revision`. With `isEmpty`, the target is known to have no keys and is not
- * scanned. Rejects with `CompactedMeanwhile` if the revision is compacted during the copy.
+ * scanned. Rejects with `ScanCompactedError` if the revision is compacted during the copy.
  */
 export async function copyState(
   { source, target, range, leases, signal, onUnknown }: CopyParts,

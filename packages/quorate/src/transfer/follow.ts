@@ -4,7 +4,7 @@ import type { DataChange, DataRevision } from '@quorate/engines/etcd';
 import { Batches } from './batches.ts';
 import type { CopyParts } from './copy.ts';
 import type { LeaseCopies } from './lease-copies.ts';
-import { isUnanswered } from './retry.ts';
+import { isRetryableEngineError } from './retry.ts';
 
 const RETRY_MS = 500;
 
@@ -33,7 +33,7 @@ export async function follow(
         // source too.
         const batches = new Batches(
           { target, signal: whole, onUnknown },
-          (error) => isUnanswered(error) && !lacksLease(error),
+          (error) => isRetryableEngineError(error) && !lacksLease(error),
         );
         const changes = await translated(next, leases);
         for (const change of changes) await batches.add(change);

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { patiently } from './retry.ts';
+import { withRetries } from './retry.ts';
 import type { Side } from './side.ts';
 
 /** Interval at which leases are checked for renewal. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** Renew after this fraction of the TTL, so that two renewals can fail before a lease expires. */
 const RENEW_AFTER = 1 / 3;
 /**
@@ -42,7 +42,7 @@ export class LeaseCopies implements Disposable {
     this.#target = target;
     this.#ownId = ownId;
     this.#signal = signal;
-    this.#timer = setInterval(() => this.#look(), LOOK_MS);
+    this.#timer = setInterval(() => this.#look(), POLL_MS);
   }
 
   /**
@@ -61,13 +61,13 @@ export class LeaseCopies implements Disposable {
   }
 
   async #make(source: bigint): Promise<LeaseCopy | undefined> {
-    const seconds = await patiently(this.#signal, () => this.#source.leaseSeconds(source));
+    const seconds = await withRetries(this.#signal, () => this.#source.leaseSeconds(source));
     if (seconds === 0) {
       this.#copies.delete(source);
       return undefined;
     }
     const copy: LeaseCopy = { source, own: this.#ownId(source), seconds, renewAt: 0 };
-    await patiently(this.#signal, () => this.#target.grant(copy.own, seconds));
+    await withRetries(this.#signal, () => this.#target.grant(copy.own, seconds));
     this.#live.add(copy);
     return copy;
   }
@@ -102,7 +102,7 @@ export class LeaseCopies implements Disposable {
 
   async #renew(copy: LeaseCopy): Promise<boolean> {
     // If the source does not respond quickly, assume that the lease still exists.
-    await Promise.race([this.#forgetIfEnded(copy).catch(() => {}), pause(LOOK_MS, undefined, { ref: false })]);
+    await Promise.race([this.#forgetIfEnded(copy).catch(() => {}), pause(POLL_MS, undefined, { ref: false })]);
     try {
       if (this.#live.has(copy) && (await this.#target.keepAlive(copy.own)) === 0)
         await this.#target.grant(copy.own, copy.seconds).finally(() => this.#loss.abort());

@@ -4,7 +4,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { CONSISTENT_PREFIXES } from '../config/settings.ts';
 import { type Argument, hasCode, type RedisConnection } from './redis-connection.ts';
 import type { RedisReply } from './redis-replies.ts';
-import { patiently } from './retry.ts';
+import { withRetries } from './retry.ts';
 
 const KEYS_AT_ONCE = 100;
 const TYPE_CHANGES_MAX = 10;
@@ -141,7 +141,7 @@ async function copyKey(key: Buffer, { source, target, signal, copied, consistent
   const bytes = bytesOf(elements) + (elements.length + commands.length * 2) * ARGUMENT_BYTES;
   const fits = bytes <= PART_BYTES && elements.length <= TRANSACTION_ELEMENTS;
   const replace = (): Promise<void> => (fits ? writeAtOnce : writeInParts)(target, [['DEL', key], ...commands], expiry);
-  await patiently(signal, replace, isPassing).catch((error: unknown) => {
+  await withRetries(signal, replace, isTransient).catch((error: unknown) => {
     throw new Error(`key "${key}" cannot be written: ${reasonOf(error)}`);
   });
 }
@@ -166,7 +166,7 @@ async function hasExpiringField(source: RedisConnection, key: Buffer, elements: 
  * Whether a write may succeed on retry: a replica was slow, the node is starting, or the leader changed. The node's
  * Redis gateway sends most of these as plain `ERR` replies, so only the text on the wire identifies them.
  */
-const isPassing = (error: unknown): boolean =>
+const isTransient = (error: unknown): boolean =>
   hasCode(error, 'LOADING') || /processes have it|outcome unknown|try again|no leader/.test(reasonOf(error));
 
 type Commands = readonly (readonly Argument[])[];

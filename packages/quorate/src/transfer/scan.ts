@@ -1,5 +1,5 @@
 import type { DataItem, DataPage, DataRange } from '@quorate/engines/etcd';
-import { patiently } from './retry.ts';
+import { withRetries } from './retry.ts';
 import type { Side } from './side.ts';
 
 /** Target page size: large enough to amortise a round trip, and small enough for any gateway. */
@@ -8,8 +8,8 @@ const PAGE_ITEMS = 100;
 const PAGE_ITEMS_MAX = 5000;
 
 /** The revision was compacted before the scan finished. */
-export class CompactedMeanwhile extends Error {
-  override readonly name = 'CompactedMeanwhile';
+export class ScanCompactedError extends Error {
+  override readonly name = 'ScanCompactedError';
 }
 
 /** Yields all keys of a range in order, as of `revision`. With revision 0, each page reflects the latest state. */
@@ -24,14 +24,14 @@ export async function* scan(
   let next: Promise<DataPage | undefined> | undefined;
   const ask = (): Promise<DataPage | undefined> => {
     const asked = { key, end: range.end };
-    const page = patiently(signal, () => data.page(asked, revision, limit));
+    const page = withRetries(signal, () => data.page(asked, revision, limit));
     // Avoid an unhandled rejection if the consumer stops before this page is awaited.
     page.catch(() => {});
     return page;
   };
   for (;;) {
     const page = await (next ?? ask());
-    if (page === undefined) throw new CompactedMeanwhile(`revision ${revision} was compacted`);
+    if (page === undefined) throw new ScanCompactedError(`revision ${revision} was compacted`);
     const last = page.items.at(-1);
     if (last !== undefined && page.more) {
       const bytes = page.items.reduce((sum, item) => sum + item.key.length + item.value.length + 50, 0);

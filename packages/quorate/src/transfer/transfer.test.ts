@@ -121,8 +121,8 @@ function pair() {
         range: ALL,
         ownLeaseId: (id) => id + 100n,
       },
-      ...{ goOn: false, dryRun: false, follow: false, signal: new AbortController().signal },
-      ...{ progress() {}, inStep() {}, notice: (text) => notices.push(text) },
+      ...{ resume: false, dryRun: false, follow: false, signal: new AbortController().signal },
+      ...{ progress() {}, onCaughtUp() {}, notice: (text) => notices.push(text) },
       ...more,
     });
   return { source, target, notices, run };
@@ -171,11 +171,11 @@ test('going on writes what differs, and deletes what only the target has', async
   const { source, target, run } = pair();
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']) source.put(key, '1');
   for (const key of ['0', 'a', 'b', 'bb', 'e', 'z1', 'z2', 'z3', 'z4']) target.put(key, key === 'b' ? 'old' : '1');
-  expect(await run({ goOn: true, dryRun: true })).toMatchObject({ written: 6, deleted: 6 });
+  expect(await run({ resume: true, dryRun: true })).toMatchObject({ written: 6, deleted: 6 });
   expect(target.content).toHaveLength(9);
-  expect(await run({ goOn: true })).toMatchObject({ keys: 8, written: 6, deleted: 6 });
+  expect(await run({ resume: true })).toMatchObject({ keys: 8, written: 6, deleted: 6 });
   expect(target.content).toEqual(source.content);
-  expect(await run({ goOn: true })).toMatchObject({ written: 0, deleted: 0 });
+  expect(await run({ resume: true })).toMatchObject({ written: 0, deleted: 0 });
 });
 
 test('history that is compacted meanwhile is made good by comparing; again and again, by advice', async () => {
@@ -196,7 +196,9 @@ test('history that is compacted meanwhile is made good by comparing; again and a
     source.put('k0', '3');
     source.compacted = source.revision;
   };
-  await expect(run({ goOn: true })).rejects.toThrow(/^etcd compacted revision \d+ before it had been copied, 5 times/);
+  await expect(run({ resume: true })).rejects.toThrow(
+    /^etcd compacted revision \d+ before it had been copied, 5 times/,
+  );
 });
 
 test('follows every change as one revision, past a compaction, until it is stopped', async () => {
@@ -206,7 +208,7 @@ test('follows every change as one revision, past a compaction, until it is stopp
   const reached = new Map<bigint, () => void>();
   const upTo = (revision: bigint) => new Promise<void>((resolve) => reached.set(revision, resolve));
   const begun = upTo(2n);
-  const running = run({ follow: true, signal: end.signal, inStep: (revision) => reached.get(revision)?.() });
+  const running = run({ follow: true, signal: end.signal, onCaughtUp: (revision) => reached.get(revision)?.() });
   await begun;
   const put = (key: string): DataChange => ({ kind: 'put', key: Buffer.from(key), value: Buffer.from('2'), lease: 0n });
   const followed = upTo(4n);
@@ -235,7 +237,7 @@ test.each([
 ])('who stops following a source that %s hears what may be missing', async (how, isBehind, said) => {
   const { source, notices, run } = pair();
   const end = new AbortController();
-  const inStep = (revision: bigint): void => {
+  const onCaughtUp = (revision: bigint): void => {
     if (revision === 1n) return source.put('a', '1');
     end.abort();
     if (how === 'has more') source.put('a', '2');
@@ -244,7 +246,7 @@ test.each([
     else if (how === 'is away') source.page = () => Promise.reject(new EngineError('unavailable', 'away'));
     else source.page = async () => ({ items: [], more: false, count: 1, revision: 9n });
   };
-  const outcome = await run({ follow: true, signal: end.signal, inStep });
+  const outcome = await run({ follow: true, signal: end.signal, onCaughtUp });
   expect([outcome.written, outcome.isBehind]).toEqual([1, isBehind]);
   expect(notices.join()).toMatch(said);
 });
@@ -255,12 +257,12 @@ test('keys whose lease has ended only in the target are copied again, and it is 
   source.put('a', '1', 7n);
   const end = new AbortController();
   const keepAlive = vi.spyOn(target, 'keepAlive');
-  const inStep = (): void => {
+  const onCaughtUp = (): void => {
     keepAlive.mockClear();
     if (notices.length > 0) end.abort();
     else if (target.leases.delete(107n)) target.remove('a');
   };
-  expect((await run({ follow: true, signal: end.signal, inStep })).isBehind).toBeUndefined();
+  expect((await run({ follow: true, signal: end.signal, onCaughtUp })).isBehind).toBeUndefined();
   expect([target.content, notices]).toEqual([['a=1@107'], [expect.stringMatching(/lost the keys of a lease/)]]);
   expect(keepAlive).toHaveBeenCalled();
 });
@@ -274,7 +276,7 @@ test('a watch that broke is begun again after a question, and of two changes of 
     page.mockImplementationOnce(async () => void source.commit({ kind: 'delete', key: put.key }, put));
     throw new EngineError('unavailable', 'away');
   });
-  await run({ follow: true, signal: end.signal, inStep: (revision) => revision === 2n && end.abort() });
+  await run({ follow: true, signal: end.signal, onCaughtUp: (revision) => revision === 2n && end.abort() });
   expect(target.history.map(({ changes }) => changes)).toEqual([[put]]);
 });
 
@@ -289,9 +291,11 @@ test.each([
   if (call === 'write') vi.spyOn(target, call).mockRejectedValueOnce(away);
   else vi.spyOn(target, call).mockRejectedValue(away);
   const end = new AbortController();
-  expect(await run({ follow: true, signal: end.signal, inStep: () => end.abort() })).toMatchObject({ isBehind: true });
+  expect(await run({ follow: true, signal: end.signal, onCaughtUp: () => end.abort() })).toMatchObject({
+    isBehind: true,
+  });
   expect(notices.join()).toMatch(said);
-  if (call === 'keepAlive') await expect(run({ goOn: true })).rejects.toThrow(said);
+  if (call === 'keepAlive') await expect(run({ resume: true })).rejects.toThrow(said);
 });
 
 test('at the end the shortest lease is renewed last, and none that has ended', async () => {
@@ -301,12 +305,12 @@ test('at the end the shortest lease is renewed last, and none that has ended', a
     source.put(`k${id}`, '1', id);
   }
   const [keepAlive, end] = [vi.spyOn(target, 'keepAlive'), new AbortController()];
-  const inStep = (): void => {
+  const onCaughtUp = (): void => {
     keepAlive.mockClear();
     source.leases.delete(2n);
     end.abort();
   };
-  await run({ follow: true, signal: end.signal, inStep });
+  await run({ follow: true, signal: end.signal, onCaughtUp });
   expect(keepAlive.mock.calls).toEqual([[103n], [101n]]);
 });
 
@@ -319,10 +323,10 @@ test('a change whose lease has ended on both sides holds up no later one', async
     if (source.leases.delete(7n)) source.put('a', '2');
     throw new EngineError('unavailable', 'etcd: etcdserver: requested lease not found', { outcome: 'not-applied' });
   };
-  const inStep = (revision: bigint): void => {
+  const onCaughtUp = (revision: bigint): void => {
     if (revision === 1n) source.put('a', '1', 7n);
     if (revision === 3n) end.abort();
   };
-  await run({ follow: true, signal: end.signal, inStep });
+  await run({ follow: true, signal: end.signal, onCaughtUp });
   expect(target.content).toEqual(['a=2']);
 });

@@ -2,7 +2,7 @@ import type { DataRange } from '@quorate/engines/etcd';
 import { type CopyCounts, type CopyParts, copyState } from './copy.ts';
 import { follow, lacksChanges } from './follow.ts';
 import { LeaseCopies } from './lease-copies.ts';
-import { CompactedMeanwhile } from './scan.ts';
+import { ScanCompactedError } from './scan.ts';
 import type { Side } from './side.ts';
 import { TransferError } from './transfer-error.ts';
 
@@ -15,7 +15,7 @@ export interface TransferOptions {
   /** Maps a source lease ID to a target lease ID. Called once per lease. */
   readonly ownLeaseId: (id: bigint) => bigint;
   /** Resume an interrupted transfer: the target may already have keys, and is made equal to the source. */
-  readonly goOn: boolean;
+  readonly resume: boolean;
   readonly dryRun: boolean;
   readonly follow: boolean;
   readonly signal: AbortSignal;
@@ -24,7 +24,7 @@ export interface TransferOptions {
   /** Reports progress. `total` is the number of keys in the source at the start. */
   readonly progress: (counts: Readonly<CopyCounts>, total: number) => void;
   /** Called when the target has caught up to a revision of the source, and again for each revision while following. */
-  readonly inStep: (revision: bigint) => void;
+  readonly onCaughtUp: (revision: bigint) => void;
   readonly notice: (text: string) => void;
 }
 
@@ -51,12 +51,12 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
   await options.begin?.();
   const counts: CopyCounts = { keys: 0, bytes: 0, written: 0, deleted: 0, leases: new Set() };
   using leases = options.dryRun ? undefined : new LeaseCopies(source, target, options.ownLeaseId, signal);
-  let hasDoubt = false;
+  let hasUnknownWrite = false;
   const onUnknown = (): void => {
-    hasDoubt = true;
+    hasUnknownWrite = true;
   };
   const parts: CopyParts = { source, target, range, leases, signal, onUnknown };
-  let isEmpty = !options.goOn;
+  let isEmpty = !options.resume;
   for (let copies = 1; ; copies++) {
     const revision = (await source.page(range, 0n, 0))!.revision;
     counts.keys = 0;
@@ -67,15 +67,15 @@ export async function transfer(options: TransferOptions): Promise<TransferOutcom
     if ((await leases?.renewAll()) === false && !options.follow)
       throw new TransferError(`${notRenewed(options)}: resume with --continue`);
     if (isCopied && !loss?.aborted) {
-      if (leases !== undefined) options.inStep(revision);
+      if (leases !== undefined) options.onCaughtUp(revision);
       if (leases === undefined || !options.follow) return { ...counts, revision };
       const until = AbortSignal.any([signal, loss!]);
       const reached = await follow({ ...parts, signal: until }, leases, revision, (last, changes) => {
         for (const { kind } of changes) counts[kind === 'put' ? 'written' : 'deleted'] += 1;
-        options.inStep(last);
+        options.onCaughtUp(last);
       });
       if (signal.aborted)
-        return await stopped(options, parts, { ...counts, revision: reached }, { loss: loss!, hasDoubt });
+        return await stopped(options, parts, { ...counts, revision: reached }, { loss: loss!, hasUnknownWrite });
       copies = 0;
     }
     const why = loss?.aborted
@@ -99,7 +99,7 @@ async function stopped(
   options: TransferOptions,
   parts: CopyParts,
   outcome: TransferOutcome,
-  { loss, hasDoubt }: { readonly loss: AbortSignal; readonly hasDoubt: boolean },
+  { loss, hasUnknownWrite }: { readonly loss: AbortSignal; readonly hasUnknownWrite: boolean },
 ): Promise<TransferOutcome> {
   const { names, notice } = options;
   const later = `changes after revision ${outcome.revision}`;
@@ -109,7 +109,7 @@ async function stopped(
   );
   const why =
     lack ||
-    (hasDoubt && `a write that ${names.target} did not answer may have been applied after later ones`) ||
+    (hasUnknownWrite && `a write that ${names.target} did not answer may have been applied after later ones`) ||
     (!(await parts.leases!.renewAll()) && notRenewed(options)) ||
     (loss.aborted && lostKeys(options));
   if (why === false) return outcome;
@@ -122,19 +122,19 @@ async function copiedAt(...copy: Parameters<typeof copyState>): Promise<boolean>
     await copyState(...copy);
     return true;
   } catch (error) {
-    if (error instanceof CompactedMeanwhile) return false;
+    if (error instanceof ScanCompactedError) return false;
     throw error;
   }
 }
 
 /** Checks that the transfer cannot destroy data in the target, and returns the number of keys to copy. */
-async function checkedCount({ source, target, names, range, goOn }: TransferOptions): Promise<number> {
+async function checkedCount({ source, target, names, range, resume }: TransferOptions): Promise<number> {
   const { count } = (await source.page(range, 0n, 0))!;
   const { count: there } = (await target.page(range, 0n, 0))!;
   if ((await source.clusterId()) === (await target.clusterId())) {
     throw new TransferError(`${names.source} and ${names.target} are the same cluster`);
   }
-  if (there === 0 || goOn) return count;
+  if (there === 0 || resume) return count;
   throw new TransferError(
     `${names.target} is not empty: it has ${there} keys in that range. If they are from an interrupted copy, resume with --continue, which deletes keys that ${names.source} does not have`,
   );

@@ -8,7 +8,7 @@ export interface UsersOptions {
   /** Whether to copy the users. Otherwise their existence is only reported. */
   readonly wanted: boolean;
   /** Resume an interrupted transfer: the target may already have some of the users. */
-  readonly goOn: boolean;
+  readonly resume: boolean;
   readonly dryRun: boolean;
   readonly notice: (text: string) => void;
 }
@@ -37,7 +37,7 @@ export async function copyUsers(source: Users, target: Users, options: UsersOpti
   }
   const state = await source.read();
   const there = await target.count();
-  if (there > 0 && !options.goOn)
+  if (there > 0 && !options.resume)
     throw new TransferError(
       `${names.target} already has ${there} users: omit --users, or add --continue to copy only what is missing`,
     );

@@ -120,15 +120,15 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
       ...{ source: new EtcdData(source.at), target: new EtcdData(target.at), names, notice },
       range: rangeOf(flags.prefix),
       ownLeaseId: (id) => id,
-      ...{ goOn: flags.continue, dryRun: flags.dryRun, follow: flags.follow, signal },
+      ...{ resume: flags.continue, dryRun: flags.dryRun, follow: flags.follow, signal },
       async begin() {
         users = await copyUsers(new EtcdUsers(source.at), new EtcdUsers(target.at), {
           ...{ names, notice, commands: COMMANDS[name] },
-          ...{ wanted: flags.users, goOn: flags.continue, dryRun: flags.dryRun },
+          ...{ wanted: flags.users, resume: flags.continue, dryRun: flags.dryRun },
         });
       },
       progress: ({ keys, bytes }, total) => progress.show(() => `${keys} of ${total} keys, ${formatBytes(bytes)}`),
-      inStep(revision) {
+      onCaughtUp(revision) {
         if (flags.follow && reached === undefined && !flags.json)
           print(`in sync at revision ${revision}; replicating changes until Ctrl-C`);
         reached = revision;

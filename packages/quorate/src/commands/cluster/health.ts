@@ -6,9 +6,9 @@ import { seconds } from '../support/arguments.ts';
 import { Progress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 import { byName } from './members.ts';
-import { whyNoAnswer } from './status.ts';
+import { describeFailure } from './status.ts';
 
-const LOOK_AGAIN_MS = 250;
+const POLL_MS = 250;
 const INTERRUPTED = 'interrupted';
 
 interface Health {
@@ -61,19 +61,19 @@ async function untilHealthy(flags: HealthFlags): Promise<readonly Health[]> {
     const isInterrupted = ill.some(({ problems }) => problems.includes(INTERRUPTED));
     if ((all.length > 0 && ill.length === 0) || isInterrupted || performance.now() >= until) return all;
     progress.show(() => `waiting for ${ill.map(({ endpoint, name }) => name ?? endpoint).join(', ') || 'any member'}`);
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_MS);
   }
 }
 
 /**
- * With `isPatient`, a failure to list the members yields an empty result instead of an error, so the caller retries.
+ * With `willRetry`, a failure to list the members yields an empty result instead of an error, so the caller retries.
  */
-async function checkAll(flags: HealthFlags, isPatient: boolean): Promise<readonly Health[]> {
+async function checkAll(flags: HealthFlags, willRetry: boolean): Promise<readonly Health[]> {
   let endpoints: readonly string[] = flags.endpoints.split(',');
   try {
     if (flags.cluster) endpoints = await membersOf(flags);
   } catch (error) {
-    if (!isPatient) throw error;
+    if (!willRetry) throw error;
     return [];
   }
   return await Promise.all(endpoints.filter((endpoint) => endpoint !== '').map((one) => check(flags, one)));
@@ -102,7 +102,7 @@ async function check(flags: ClientFlags, endpoint: string): Promise<Health> {
     });
     if (ended !== 0) problems.push(INTERRUPTED);
   } catch (error) {
-    problems.push(whyNoAnswer((error as Error).message));
+    problems.push(describeFailure((error as Error).message));
   }
   return { endpoint, name: status?.name ?? null, healthy: problems.length === 0 && readMs !== null, readMs, problems };
 }

@@ -8,17 +8,17 @@ import { formatBytes } from './status.ts';
 type Alarm = CoreStatus['alarms'][number];
 
 /** Returns the current revision, using a linearizable read. */
-async function presentRevision(client: Client, signal: AbortSignal): Promise<number> {
+async function currentRevision(client: Client, signal: AbortSignal): Promise<number> {
   return (await client.range('\0', { countOnly: true, signal })).revision;
 }
 
 /** Returns a member's status after it has caught up with the current revision. */
-async function presentStatus(client: Client, signal: AbortSignal): Promise<CoreStatus> {
-  await presentRevision(client, signal);
+async function currentStatus(client: Client, signal: AbortSignal): Promise<CoreStatus> {
+  await currentRevision(client, signal);
   return await client.cluster.status({ signal });
 }
 
-const room = ({ sizeBytes, quotaBytes }: CoreStatus): string =>
+const formatUsage = ({ sizeBytes, quotaBytes }: CoreStatus): string =>
   `${formatBytes(sizeBytes)} of ${formatBytes(quotaBytes)} in use`;
 
 function compactCommand(): Command {
@@ -34,8 +34,8 @@ function compactCommand(): Command {
         command.error("error: a revision and '--keep <count>' cannot be used together");
       }
       process.exitCode = await withClient(flags, async (client, signal) => {
-        const { compactRevision } = await presentStatus(client, signal);
-        const upTo = revision ?? (await presentRevision(client, signal)) - (flags.keep ?? 0);
+        const { compactRevision } = await currentStatus(client, signal);
+        const upTo = revision ?? (await currentRevision(client, signal)) - (flags.keep ?? 0);
         // An explicit revision that is already compacted is reported as an error by the server. Otherwise this is a
         // no-op.
         if (revision === undefined && upTo <= Math.max(0, compactRevision)) {
@@ -43,7 +43,7 @@ function compactCommand(): Command {
           return 0;
         }
         await client.compact(upTo, { signal });
-        print(`compacted up to revision ${upTo}; ${room(await presentStatus(client, signal))}`);
+        print(`compacted up to revision ${upTo}; ${formatUsage(await currentStatus(client, signal))}`);
         return 0;
       });
     });
@@ -56,7 +56,7 @@ function defragCommand(): Command {
   ).action(async (flags: ClientFlags) => {
     process.exitCode = await withClient(flags, async (client, signal) => {
       print('nothing to defragment: nodes reclaim free memory and disk space automatically');
-      print(`${room(await presentStatus(client, signal))}; to free space, delete keys and run quorate compact`);
+      print(`${formatUsage(await currentStatus(client, signal))}; to free space, delete keys and run quorate compact`);
       return 0;
     });
   });
@@ -76,7 +76,7 @@ function alarmListCommand(): Command {
     .option('--json', 'print the result as JSON', false)
     .action(async (flags: ClientFlags & { json: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
-        const { alarms } = await presentStatus(client, signal);
+        const { alarms } = await currentStatus(client, signal);
         if (flags.json) print(JSON.stringify(alarms, null, 2));
         else if (alarms.length === 0) print('no alarm');
         else for (const line of await described(client, alarms, signal)) print(line);
@@ -93,14 +93,14 @@ function alarmDisarmCommand(): Command {
     .action(async (flags: ClientFlags & { json: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const disarmed: Alarm[] = [];
-        for (const { alarm, memberId } of (await presentStatus(client, signal)).alarms) {
+        for (const { alarm, memberId } of (await currentStatus(client, signal)).alarms) {
           disarmed.push(...(await client.cluster.alarm({ action: 'deactivate', alarm, memberId }, { signal })));
         }
         if (flags.json) print(JSON.stringify(disarmed, null, 2));
         else if (disarmed.length === 0) print('nothing disarmed: there was no alarm');
         else {
           for (const line of await described(client, disarmed, signal)) print(`disarmed ${line}`);
-          print(room(await presentStatus(client, signal)));
+          print(formatUsage(await currentStatus(client, signal)));
         }
         return 0;
       });

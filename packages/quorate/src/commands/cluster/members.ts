@@ -11,7 +11,7 @@ export function byName(members: readonly MemberStatus[]): readonly MemberStatus[
 }
 
 /** Finds a member by name, by decimal ID, or by the hexadecimal ID that etcdctl prints. */
-async function memberCalled(client: Client, who: string, signal: AbortSignal): Promise<MemberStatus> {
+async function findMember(client: Client, who: string, signal: AbortSignal): Promise<MemberStatus> {
   const members = await client.cluster.members({ signal });
   const found = members.find(({ id, name }) => {
     const hex = id.toString(16);
@@ -92,7 +92,7 @@ function updateCommand(): Command {
           command.error('error: nothing to change: expected an address, --name or --client-urls');
         }
         process.exitCode = await withClient(flags, async (client, signal) => {
-          const { isLearner: _, ...known } = await memberCalled(client, who, signal);
+          const { isLearner: _, ...known } = await findMember(client, who, signal);
           const member = {
             ...known,
             peerAddress: moved ?? known.peerAddress,
@@ -117,7 +117,7 @@ function changeCommand(
     .argument('<member>', 'member name or ID')
     .action(async (who: string, flags: ClientFlags) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
-        const { id } = await memberCalled(client, who, signal);
+        const { id } = await findMember(client, who, signal);
         await change(client, id, { signal });
         print(`${who} ${done}`);
         return 0;

@@ -35,11 +35,11 @@ export function recoverCommand(): Command {
       using _ = explainedInterrupt('run the same command again to resume');
       const survivor = { name, dataDirectory, initialCluster, clusterToken };
       const report = await withSeconds('recovering', () => recoverDataDirectory(env, survivor));
-      process.stdout.write(`${told(name, dataDirectory, initialCluster, report)}\n`);
+      process.stdout.write(`${formatReport(name, dataDirectory, initialCluster, report)}\n`);
     });
 }
 
-function told(
+function formatReport(
   name: string,
   directory: string,
   members: Readonly<Record<string, string>>,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { adviceFor, whyNoAnswer } from './status.ts';
+import { adviceFor, describeFailure } from './status.ts';
 
 const members = ['a', 'b', 'c', 'd'].map((name, at) => ({
   id: at,
@@ -12,8 +12,8 @@ const members = ['a', 'b', 'c', 'd'].map((name, at) => ({
 
 test('a node that does not run is told from one that does not answer', () => {
   const refused = 'status: no answer within 2000 ms (10.0.0.1:7410: connect ECONNREFUSED 10.0.0.1:7410)';
-  expect(whyNoAnswer(refused)).toBe('nothing listens there: start that node');
-  expect(whyNoAnswer('answered 500')).toBe('answered 500');
+  expect(describeFailure(refused)).toBe('nothing listens there: start that node');
+  expect(describeFailure('answered 500')).toBe('answered 500');
 });
 test('without a leader it is said how many voters must run', () => {
   expect(adviceFor([{ leaderId: null, members }])).toMatch(

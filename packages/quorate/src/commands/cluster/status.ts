@@ -18,7 +18,7 @@ interface StatusOptions {
 /** The native protocol does not report the process ID. */
 type ShownStatus = Omit<NodeStatus, 'pid'> & { readonly pid?: number };
 
-interface Asked {
+interface NodeResult {
   readonly endpoint: string;
   readonly status: ShownStatus | undefined;
   readonly problem: string | undefined;
@@ -45,18 +45,18 @@ export async function runStatus(options: StatusOptions): Promise<number> {
   return leaders.size === 1 && !leaders.has(null) && !leaders.has(undefined) ? 0 : 1;
 }
 
-async function ask(endpoint: string, { timeoutMs, tls = {} }: StatusOptions): Promise<Asked> {
+async function ask(endpoint: string, { timeoutMs, tls = {} }: StatusOptions): Promise<NodeResult> {
   try {
     const { status, text } = await getPage(endpoint, '/status', tlsOf(tls), timeoutMs);
     const reason = status === 403 ? text.trim() : `answered ${status}`;
     if (status !== 200) return { endpoint, status: undefined, problem: reason };
     return { endpoint, status: JSON.parse(text) as NodeStatus, problem: undefined };
   } catch (error) {
-    return { endpoint, status: undefined, problem: whyNoAnswer((error as Error).message) };
+    return { endpoint, status: undefined, problem: describeFailure((error as Error).message) };
   }
 }
 
-async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions): Promise<Asked> {
+async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions): Promise<NodeResult> {
   const flags = { ...tls, endpoints: endpoint, timeout: timeoutMs / 1000, serializable: true };
   let found: ShownStatus | undefined;
   try {
@@ -69,7 +69,7 @@ async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions):
     });
     return { endpoint, status: found, problem: found === undefined ? 'interrupted' : undefined };
   } catch (error) {
-    return { endpoint, status: undefined, problem: whyNoAnswer((error as Error).message) };
+    return { endpoint, status: undefined, problem: describeFailure((error as Error).message) };
   }
 }
 
@@ -80,7 +80,7 @@ const NO_ANSWER: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Summarises common connection errors by their system error code. Returns any other message unchanged. */
-export function whyNoAnswer(problem: string): string {
+export function describeFailure(problem: string): string {
   return NO_ANSWER.find(([pattern]) => pattern.test(problem))?.[1] ?? problem;
 }
 
@@ -95,7 +95,7 @@ export function adviceFor(all: readonly Pick<ShownStatus, 'leaderId' | 'members'
   ].join('\n');
 }
 
-function table(asked: readonly Asked[], address: string): string {
+function table(asked: readonly NodeResult[], address: string): string {
   const head = [
     'NODE',
     address,

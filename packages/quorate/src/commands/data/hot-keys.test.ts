@@ -1,6 +1,6 @@
 import type { SeenHotKey } from '@quorate/cluster/store';
 import { expect, test } from 'vitest';
-import { heatOfAll, hotText } from './hot-keys.ts';
+import { hotText, mergeHotKeys } from './hot-keys.ts';
 
 const used = (key: string, readsPerSecond: number, writesPerSecond: number, isHot: boolean = false): SeenHotKey => {
   return { store: 'names', key, readsPerSecond, writesPerSecond, isHot };
@@ -12,7 +12,7 @@ test('what all processes do with a key is added up, and who did not answer is na
     ['b:1', { perSecond: 250, keys: [used('ben', 50, 100), used('ann', 99.6, 0.4)] }],
     ['c:1', undefined],
   ]);
-  expect(hotText(heatOfAll(heats, 2))).toBe(
+  expect(hotText(mergeHotKeys(heats, 2))).toBe(
     [
       'STORE  KEY  READS/S  WRITES/S  SHARE  NOTES',
       'names  ann  200      0.4       50 %   hot: mostly read',
@@ -21,6 +21,6 @@ test('what all processes do with a key is added up, and who did not answer is na
       '',
     ].join('\n'),
   );
-  expect(heatOfAll(heats, 1).keys).toHaveLength(1);
-  expect(hotText(heatOfAll(new Map(), 9))).toMatch(/^no keys were read or written/);
+  expect(mergeHotKeys(heats, 1).keys).toHaveLength(1);
+  expect(hotText(mergeHotKeys(new Map(), 9))).toMatch(/^no keys were read or written/);
 });

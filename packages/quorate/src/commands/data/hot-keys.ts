@@ -2,17 +2,17 @@
 import type { SeenHeat, SeenHotKey } from '@quorate/cluster/store';
 import { columns } from '../support/columns.ts';
 
-export interface HeatOfAll extends SeenHeat {
+export interface HotKeyReport extends SeenHeat {
   /** Addresses of the processes that did not respond. */
   readonly missing: readonly string[];
 }
 
 /** Sums the access rates reported by each process, and returns the top `limit` keys that pass the `shown` filter. */
-export function heatOfAll(
+export function mergeHotKeys(
   heats: ReadonlyMap<string, SeenHeat | undefined>,
   limit: number,
   shown: (key: SeenHotKey) => boolean = () => true,
-): HeatOfAll {
+): HotKeyReport {
   const sums = new Map<string, SeenHotKey>();
   let perSecond = 0;
   const missing: string[] = [];
@@ -32,7 +32,7 @@ export function heatOfAll(
   return { perSecond, keys, missing };
 }
 
-export function hotText({ perSecond, keys, missing }: HeatOfAll): string {
+export function hotText({ perSecond, keys, missing }: HotKeyReport): string {
   const rows = keys.map((each) => {
     const { store, key, readsPerSecond: reads, writesPerSecond: writes, isHot } = each;
     const share = `${Math.round((100 * rateOf(each)) / perSecond)} %`;

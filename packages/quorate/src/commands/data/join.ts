@@ -7,8 +7,8 @@ import { address } from '../support/arguments.ts';
 import { print } from '../support/with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
-const LOOK_MS = 200;
-const PATIENCE_MS = 15_000;
+const POLL_MS = 200;
+const TIMEOUT_MS = 15_000;
 
 /** Describes the effect of the merge. Returns undefined if the two groups already share data. */
 export function joiningText(ours: readonly SeenMember[], theirs: readonly SeenMember[]): string | undefined {
@@ -55,16 +55,16 @@ export function joinCommand(): Command {
  */
 async function untilMet(client: DataClient, theirs: readonly SeenMember[]): Promise<string[]> {
   const { address: expected } = theirs.find(({ isSelf }) => isSelf)!;
-  for (let waitedMs = LOOK_MS; ; waitedMs += LOOK_MS) {
-    await pause(LOOK_MS);
+  for (let waitedMs = POLL_MS; ; waitedMs += POLL_MS) {
+    await pause(POLL_MS);
     const members = await client.ask({ ask: 'members' });
     const there = namesOf(members);
     const isHeard = members.every(({ address, isHeard }) => isHeard !== false || address !== expected);
-    if (there.includes(expected) && (isHeard || waitedMs >= PATIENCE_MS)) return there;
-    if (waitedMs >= PATIENCE_MS)
+    if (there.includes(expected) && (isHeard || waitedMs >= TIMEOUT_MS)) return there;
+    if (waitedMs >= TIMEOUT_MS)
       throw new CoreError(
         'unavailable',
-        `the groups did not connect within ${PATIENCE_MS / 1000} s: check that the data ports are open for UDP as well as TCP, and that both use the same \`cluster\` (--cluster-token)`,
+        `the groups did not connect within ${TIMEOUT_MS / 1000} s: check that the data ports are open for UDP as well as TCP, and that both use the same \`cluster\` (--cluster-token)`,
       );
   }
 }

@@ -9,7 +9,7 @@ import { print } from '../support/with-client.ts';
 import { type DataFlags, dataCommand, withData } from './with-data.ts';
 
 const DESCRIPTION = 'move the data of a process to other processes before stopping it permanently';
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const GONE = 'only a running process can leave; a dead one is replaced automatically, as quorate ring shows';
 
 interface Leaving {
@@ -77,7 +77,7 @@ async function drain(client: DataClient, tell: (text: string) => void): Promise<
     if (isDone) break;
     if (left > 0 && left !== before) tell(leftText(left));
     before = left;
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
   // A process that was to receive partitions may have failed in the meantime.
   const short = shortText(await client.ask({ ask: 'ring' }));

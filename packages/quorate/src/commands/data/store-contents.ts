@@ -9,7 +9,7 @@ import { type DataFlags, withAll, withData } from './with-data.ts';
 /** Lists the stores. The key count of a partitioned store includes every replica. */
 export async function storesOf(flags: DataFlags): Promise<SeenStore[]> {
   const stores = new Map((await withData(flags, storesAt)).flatMap((each) => (each.isPart ? [] : [[each.name, each]])));
-  for (const part of (await fromKeepers(flags, storesAt)).flat().filter(({ isPart }) => isPart)) {
+  for (const part of (await fromAllIfPartitioned(flags, storesAt)).flat().filter(({ isPart }) => isPart)) {
     const { keys, removed } = stores.get(part.name) ?? { keys: 0, removed: 0 };
     stores.set(part.name, { ...part, keys: keys + part.keys, removed: removed + part.removed });
   }
@@ -54,7 +54,7 @@ async function inStore<T>(flags: DataFlags, store: string, work: (client: DataCl
     whole.length > 0
       ? whole
       : (
-          await fromKeepers(
+          await fromAllIfPartitioned(
             flags,
             inOne(({ isPart }) => isPart === true),
           )
@@ -64,7 +64,7 @@ async function inStore<T>(flags: DataFlags, store: string, work: (client: DataCl
 }
 
 /** Runs `work` on every process if any store is partitioned. Otherwise returns an empty list. */
-async function fromKeepers<T>(flags: DataFlags, work: (client: DataClient) => Promise<T>): Promise<T[]> {
+async function fromAllIfPartitioned<T>(flags: DataFlags, work: (client: DataClient) => Promise<T>): Promise<T[]> {
   const { partitions } = await withData(flags, (client) => client.ask({ ask: 'ring' }));
   if (partitions.length === 0) return [];
   return [...(await withAll(flags, work))].flatMap(([address, answer]) => {

@@ -5,7 +5,7 @@ import { wholeNumber } from '../support/arguments.ts';
 import { columns, withoutControls } from '../support/columns.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { print } from '../support/with-client.ts';
-import { heatOfAll, hotText } from './hot-keys.ts';
+import { hotText, mergeHotKeys } from './hot-keys.ts';
 import { keyOf, keysOf, storesOf } from './store-contents.ts';
 import { type DataFlags, dataCommand, fromAll, show, withData } from './with-data.ts';
 
@@ -70,7 +70,7 @@ export function storeCommand(): Command {
       const heats = await fromAll(flags, { ask: 'hot' });
       show(
         flags,
-        heatOfAll(heats, flags.limit, ({ store }) => isOwn({ name: store })),
+        mergeHotKeys(heats, flags.limit, ({ store }) => isOwn({ name: store })),
         hotText,
       );
     });

@@ -27,18 +27,18 @@ interface EngineAccess {
 }
 
 /** Where client packages are resolved: first in the current directory, then next to the CLI. */
-const PLACES = [join(process.cwd(), 'package.json'), import.meta.url];
+const RESOLVE_FROM = [join(process.cwd(), 'package.json'), import.meta.url];
 
 /** Imports the first of these packages that is installed, and returns its name and exports. */
 export async function installed(
   names: readonly string[],
-  places: readonly string[] = PLACES,
+  origins: readonly string[] = RESOLVE_FROM,
 ): Promise<[string, Module]> {
-  for (const place of places) {
+  for (const origin of origins) {
     for (const name of names) {
       let path: string;
       try {
-        path = createRequire(place).resolve(name);
+        path = createRequire(origin).resolve(name);
       } catch {
         continue;
       }
@@ -106,7 +106,7 @@ const userOf = ({ username, password }: URL): { username?: string; password?: st
   username === '' ? {} : { username: decodeURIComponent(username), password: decodeURIComponent(password) };
 
 /** Builds the options that the etcd, Consul and ZooKeeper engines have in common. */
-function placeOf({ url, prefix, tlsFlags = {} }: EngineAccess, port: number, schemes: readonly [string, string]) {
+function commonOptions({ url, prefix, tlsFlags = {} }: EngineAccess, port: number, schemes: readonly [string, string]) {
   const tls = engineTlsOf(tlsFlags) ?? (url.protocol.endsWith('s:') ? {} : undefined);
   const endpoints = hostsOf(url, port).map((host) => `${schemes[tls === undefined ? 0 : 1]}${host}`);
   return { endpoints, ...(prefix !== undefined && { prefix }), ...(tls && { tls }) };
@@ -116,20 +116,20 @@ const HTTP = ['http://', 'https://'] as const;
 
 async function openEtcd(access: EngineAccess): Promise<OpenEngine> {
   const { etcd } = await import('@quorate/engines/etcd');
-  return { shared: etcd({ ...placeOf(access, 2379, HTTP), ...userOf(access.url) }), close: () => {} };
+  return { shared: etcd({ ...commonOptions(access, 2379, HTTP), ...userOf(access.url) }), close: () => {} };
 }
 
 async function openConsul(access: EngineAccess): Promise<OpenEngine> {
   const { consul } = await import('@quorate/engines/consul');
   const token = decodeURIComponent(access.url.password || access.url.username);
-  return { shared: consul({ ...placeOf(access, 8500, HTTP), ...(token !== '' && { token }) }), close: () => {} };
+  return { shared: consul({ ...commonOptions(access, 8500, HTTP), ...(token !== '' && { token }) }), close: () => {} };
 }
 
 async function openZooKeeper(access: EngineAccess): Promise<OpenEngine> {
   const { zookeeper } = await import('@quorate/engines/zookeeper');
   const { username, password } = userOf(access.url);
   const digest = username === undefined ? {} : { digest: `${username}:${password}` };
-  return { shared: zookeeper({ ...placeOf(access, 2181, ['', '']), ...digest }), close: () => {} };
+  return { shared: zookeeper({ ...commonOptions(access, 2181, ['', '']), ...digest }), close: () => {} };
 }
 
 async function openQuorate({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {

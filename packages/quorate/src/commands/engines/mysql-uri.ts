@@ -12,7 +12,7 @@ const VERIFIED = { rejectUnauthorized: true, verifyIdentity: true };
  * TLS parameters of the MySQL clients, libpq, Prisma, JDBC and Go, strictest first. They are matched in lower case and
  * without `-` and `_`.
  */
-const WISHES: readonly (readonly [RegExp, object])[] = [
+const TLS_MODES: readonly (readonly [RegExp, object])[] = [
   [/^(sslmode=verify(identity|full)|sslrootcert=system|sslaccept=strict|tls=true)$/, VERIFIED],
   [/^(sslmode=verifyca|verifyservercertificate=true|ssl=true)$/, { rejectUnauthorized: true }],
   [AUTHORITY, { rejectUnauthorized: true }],
@@ -27,10 +27,10 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   const uri = href.replace(/^mariadb:/, 'mysql:');
   const pairs = [...searchParams];
   if (pairs.some((pair) => says(pair, /^sslmode=disabled?$/))) return uri;
-  const wished = WISHES.find(([wish]) => pairs.some((pair) => says(pair, wish)))?.[1];
+  const requested = TLS_MODES.find(([wish]) => pairs.some((pair) => says(pair, wish)))?.[1];
   const own = searchParams.get('ssl')?.replace(/^true$/, '{}') ?? null;
   // If `ssl` names a profile rather than holding JSON, nothing can be merged into it.
-  if (wished === undefined || (own !== null && !own.startsWith('{'))) return uri;
+  if (requested === undefined || (own !== null && !own.startsWith('{'))) return uri;
   const textOf = (what: string, words: RegExp): string | undefined => {
     const file = pairs.find((pair) => says(pair, words))?.[1];
     return file && read(`${what} ${file}`, () => readFileSync(file, 'utf8'));
@@ -42,9 +42,9 @@ export function uriForMysql2({ href, searchParams }: URL): string {
     ...(key !== undefined && { cert: textOf('the certificate', CERTIFICATE), key }),
     ...read('the JSON in the ssl parameter', () => JSON.parse(own ?? '{}')),
     // The stricter setting wins: a mere request for encryption does not override an explicit `ssl` object.
-    ...((own === null || wished !== ENCRYPTED) && wished),
+    ...((own === null || requested !== ENCRYPTED) && requested),
   };
-  const used = [...WISHES.map(([wish]) => wish), ...(key === undefined ? [] : [CERTIFICATE])];
+  const used = [...TLS_MODES.map(([wish]) => wish), ...(key === undefined ? [] : [CERTIFICATE])];
   const query = new URLSearchParams(pairs.filter((pair) => !used.some((words) => says(pair, words))));
   query.set('ssl', JSON.stringify(ssl));
   return `${uri.split('?')[0]}?${query}`;

@@ -42,7 +42,7 @@ export function certsCommand(): Command {
         const twice = subjects.find(({ name }, at) => subjects.findIndex((other) => other.name === name) !== at);
         if (twice !== undefined)
           command.error(`error: duplicate name ${twice.name}: each node and client needs its own directory`);
-        process.stdout.write(told(directory, await certify(directory, subjects, days)));
+        process.stdout.write(formatReport(directory, await certify(directory, subjects, days)));
       },
     );
 }
@@ -63,7 +63,7 @@ function clientNames(text: string): readonly string[] {
   throw new InvalidArgumentError('expected names of letters, digits, dots and dashes, separated by commas.');
 }
 
-function told(directory: string, made: readonly Certified[]): string {
+function formatReport(directory: string, made: readonly Certified[]): string {
   const rows = made.map(({ name, hosts, isServer, directory: own, until }) => {
     const whose = isServer ? `node ${name} at ${hosts.join(', ')}` : `client certificate for ${name}`;
     return [own, `${whose}, until ${until.toISOString().slice(0, 10)}`];

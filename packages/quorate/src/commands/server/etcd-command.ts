@@ -4,13 +4,13 @@ import { Command } from 'commander';
 import { settingTable, variableName } from '../../config/settings.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import { ownSettings } from '../../etcd-flags/own-settings.ts';
-import { Given } from '../../etcd-flags/parsed-flags.ts';
+import { ParsedFlags } from '../../etcd-flags/parsed-flags.ts';
 import { ETCD_FLAGS } from '../../etcd-flags/table.ts';
 import { translate } from '../../etcd-flags/translate.ts';
 import { type StartNodeSettings, startWith } from '../../node/start-node.ts';
 import { version } from '../../version.ts';
 import { withExamples } from '../support/with-client.ts';
-import { endSoon, outliveHangUp, runNode } from './serve.ts';
+import { exitSoon, ignoreSighup, runNode } from './serve.ts';
 
 const VERSION_VARIABLE = variableName('etcdVersion');
 
@@ -21,7 +21,7 @@ export function etcdCommand(): Command {
       'quorate etcd --listen-client-urls http://10.0.0.1:2379,http://127.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379',
     ])
       .description('run one node as a replacement for etcd, with its flags, ETCD_* variables and ports')
-      .argument('[flags...]', `supported flags of etcd 3.4 to 3.6: ${taken().join(' ')}`)
+      .argument('[flags...]', `supported flags of etcd 3.4 to 3.6: ${supportedFlags().join(' ')}`)
       .allowUnknownOption()
       // No -h alias, because commander would match it in -heartbeat-interval.
       .helpOption('--help', 'display help for command')
@@ -36,15 +36,15 @@ export function etcdCommand(): Command {
           return;
         }
         process.exitCode = await runNode(() => {
-          const given = new Given(words, process.env);
+          const given = new ParsedFlags(words, process.env);
           for (const note of given.notes) process.stderr.write(`quorate etcd: ${note}\n`);
-          const { settings, faces } = translate(given);
+          const { settings, listeners } = translate(given);
           expectNoEtcd(settings);
           const all = { ...ownSettings(process.env), ...settings, etcdVersion };
-          outliveHangUp(all);
-          return { name: settings.name, start: () => startWith(all, faces) };
+          ignoreSighup(all);
+          return { name: settings.name, start: () => startWith(all, listeners) };
         });
-        endSoon();
+        exitSoon();
       })
   );
 }
@@ -60,6 +60,6 @@ function expectNoEtcd({ dataDir: directory, clusterToken }: StartNodeSettings): 
   );
 }
 
-function taken(): string[] {
-  return Object.keys(ETCD_FLAGS).flatMap((name) => (ETCD_FLAGS[name]!.kind === 'taken' ? [`--${name}`] : []));
+function supportedFlags(): string[] {
+  return Object.keys(ETCD_FLAGS).flatMap((name) => (ETCD_FLAGS[name]!.kind === 'supported' ? [`--${name}`] : []));
 }

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { flagName, settingKeys, settingTable } from '../../config/settings.ts';
-import { endSoon, runServe } from './serve.ts';
+import { exitSoon, runServe } from './serve.ts';
 
 export function serveCommand(): Command {
   const command = new Command('serve')
@@ -25,6 +25,6 @@ export function serveCommand(): Command {
   return command.action(async (options: Record<string, unknown>) => {
     const { config, ...flags } = options;
     process.exitCode = await runServe({ flags, environment: process.env, file: config as string | undefined });
-    endSoon();
+    exitSoon();
   });
 }

@@ -4,15 +4,15 @@ import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { pagesFrom, type RunningNode, startNode } from '../../node/start-node.ts';
 import { withRemedy } from '../support/remedies.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
-import { tellSystemd } from './systemd-notify.ts';
+import { notifySystemd } from './systemd-notify.ts';
 
 const REMOVED = 'removed';
 /** Time allowed for pending output to be flushed. */
-const LAST_WORDS_MS = 2000;
+const EXIT_GRACE_MS = 2000;
 
 /** Forces the process to exit shortly after shutdown, so that a leaked handle cannot keep a process manager waiting. */
-export function endSoon(): void {
-  setTimeout(() => process.exit(), LAST_WORDS_MS).unref();
+export function exitSoon(): void {
+  setTimeout(() => process.exit(), EXIT_GRACE_MS).unref();
 }
 
 /** Runs a node with settings from flags, environment variables and a configuration file. See `runNode`. */
@@ -23,7 +23,7 @@ export async function runServe(sources: SettingSources): Promise<number> {
     }
     const settings = loadSettings(sources);
     expectPortsApart(settings);
-    outliveHangUp(settings);
+    ignoreSighup(settings);
     return { name: settings.name, start: () => startNode(settings) };
   });
 }
@@ -32,7 +32,7 @@ export async function runServe(sources: SettingSources): Promise<number> {
  * Ignores `SIGHUP` when an audit log is configured. Log rotation tools send it, and it would otherwise terminate the
  * process. The file is reopened for every write anyway.
  */
-export function outliveHangUp({ auditLog }: Partial<Pick<NodeSettings, 'auditLog'>>): void {
+export function ignoreSighup({ auditLog }: Partial<Pick<NodeSettings, 'auditLog'>>): void {
   if (auditLog !== undefined) process.on('SIGHUP', () => {});
 }
 
@@ -58,7 +58,7 @@ export async function runNode(prepare: () => Runnable): Promise<number> {
 
 async function serve({ name, start }: Runnable): Promise<number> {
   pagesFrom(() => import('../../node/site-files.ts'));
-  const stopped = untilToldToStop();
+  const stopped = untilStopSignal();
   let node: RunningNode;
   try {
     const started = await Promise.race([start(), stopped]);
@@ -71,7 +71,7 @@ async function serve({ name, start }: Runnable): Promise<number> {
     return 2;
   }
   process.send?.({ kind: 'ready' } satisfies ServeMessage);
-  void tellSystemd(process.env, (text) => process.stderr.write(`quorate: ${text}\n`));
+  void notifySystemd(process.env, (text) => process.stderr.write(`quorate: ${text}\n`));
   const end = await Promise.race([stopped.then(() => undefined), node.fatal, node.removed.then(() => REMOVED)]);
   if (end === REMOVED) {
     const why = 'it was permanently removed from the cluster; it can rejoin only with an empty data directory';
@@ -97,7 +97,7 @@ function expectPortsApart(settings: NodeSettings): void {
   );
 }
 
-function untilToldToStop(): Promise<void> {
+function untilStopSignal(): Promise<void> {
   return new Promise((resolve) => {
     let told = 0;
     const stop = (): void => {

@@ -2,14 +2,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { tellSystemd } from './systemd-notify.ts';
+import { notifySystemd } from './systemd-notify.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-tell-systemd-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 async function saidWith(environment: NodeJS.ProcessEnv): Promise<string> {
   let said = '';
-  await tellSystemd(environment, (text) => {
+  await notifySystemd(environment, (text) => {
     said += text;
   });
   return said;

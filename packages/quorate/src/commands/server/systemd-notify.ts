@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
  * Node.js has no Unix datagram sockets, so this runs `systemd-notify`. systemd accepts that only with
  * `NotifyAccess=all`, and does not reveal whether it did.
  */
-export function tellSystemd(environment: NodeJS.ProcessEnv, say: (text: string) => void): Promise<void> {
+export function notifySystemd(environment: NodeJS.ProcessEnv, say: (text: string) => void): Promise<void> {
   if (!environment['NOTIFY_SOCKET']) return Promise.resolve();
   return new Promise((resolve) => {
     execFile('systemd-notify', ['--ready'], { env: environment }, (error) => {

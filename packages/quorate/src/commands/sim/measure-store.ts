@@ -82,16 +82,16 @@ export async function measureStore(asked: MeasureAsked, output: Output, signal: 
   return all.length < count ? INTERRUPTED : 0;
 }
 
-/** Runs one measurement. Calls `goOn` after each simulated second, and returns undefined if it resolves with false. */
+/** Runs one measurement. Calls `shouldContinue` after each simulated second, and returns undefined if it resolves with false. */
 async function measure(
   { seed, nodes, seconds, latencyMs }: MeasureAsked,
   setting: QuorumSetting,
   fault: MeasuredFault,
-  goOn: (second: number) => Promise<boolean>,
+  shouldContinue: (second: number) => Promise<boolean>,
 ): Promise<MeasuredSetting | undefined> {
   const delay = { minMs: latencyMs / 2, meanMs: latencyMs / 2 };
   const options = { ...setting, fault, seed, nodes, seconds, delay };
-  const measured = await new MeasureRun(options).run(goOn);
+  const measured = await new MeasureRun(options).run(shouldContinue);
   return measured && { setting, fault, measured, predicted: predictStaleness(options) };
 }
 

@@ -20,10 +20,10 @@ import {
   parseFaults,
 } from '@quorate/sim/nemesis';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
+import { textOf } from '../../config/lenient-json.ts';
 import { SettingsError } from '../../config/settings-error.ts';
-import { textOf } from '../../config/typed-json.ts';
 import { parseScenario } from '../../sim/parse-scenario.ts';
-import { commandToSee } from './replay-command.ts';
+import { labCommandFor } from './replay-command.ts';
 import { type Ran, runHere, runSeeds } from './seed-pool.ts';
 
 interface SimulateOptions {
@@ -156,7 +156,7 @@ async function tell(
   const shape = aimedShape(drawShape(run.seed, run.nodes), run.scenario ?? {});
   for (const line of describeShape(shape).split('\n')) output.out(`  ${line}`);
   output.out(`  to reproduce: ${replayCommand(result.seed, options)}`);
-  const see = commandToSee(run);
+  const see = labCommandFor(run);
   if (see !== undefined) output.out(`  to view: ${see}`);
   if (options.minimise) await shorten(result, run, options, output);
 }
@@ -185,7 +185,7 @@ async function shorten(
   const again = replayCommand(result.seed, { ...options, replay: file });
   output.out(`  with ${short.length} of ${result.faults.length} faults: ${again}`);
   const without = result.faults.flatMap((fault, place) => (short.includes(fault) ? [] : [place]));
-  const see = commandToSee(run, without);
+  const see = labCommandFor(run, without);
   if (see !== undefined) output.out(`  to view: ${see}`);
 }
 

@@ -13,39 +13,39 @@ interface Offered {
 }
 
 /** The completions of one command, identified by a path such as `quorate/member/list`. */
-interface Place {
+interface CommandCompletions {
   readonly path: string;
   readonly commands: readonly Offered[];
   readonly options: readonly Offered[];
 }
 
-function placesOf(command: Command, path: string): readonly Place[] {
+function completionsOf(command: Command, path: string): readonly CommandCompletions[] {
   const { commands, options } = command;
-  const place = {
+  const completions = {
     path,
     commands: commands.map((inner) => ({ word: inner.name(), help: inner.description() })),
     options: options.flatMap(({ long, description, hidden }) =>
       typeof long === 'string' && !hidden ? [{ word: long, help: description }] : [],
     ),
   };
-  return [place, ...commands.flatMap((inner) => placesOf(inner, `${path}/${inner.name()}`))];
+  return [completions, ...commands.flatMap((inner) => completionsOf(inner, `${path}/${inner.name()}`))];
 }
 
 export function completionScript(shell: Shell, root: Command): string {
-  const places = placesOf(root, root.name());
-  return shell === 'fish' ? fishScript(places) : bashScript(places, shell);
+  const all = completionsOf(root, root.name());
+  return shell === 'fish' ? fishScript(all) : bashScript(all, shell);
 }
 
 const HELP = '--help';
-const pathsBelow = (places: readonly Place[], separator: string): string =>
-  places
+const pathsBelow = (all: readonly CommandCompletions[], separator: string): string =>
+  all
     .slice(1)
     .map(({ path }) => path)
     .join(separator);
 
 /** Generates the bash script, which zsh also runs through `bashcompinit`. It falls back to completing file names. */
-function bashScript(places: readonly Place[], shell: 'bash' | 'zsh'): string {
-  const offers = places.map(({ path, commands, options }) => {
+function bashScript(all: readonly CommandCompletions[], shell: 'bash' | 'zsh'): string {
+  const offers = all.map(({ path, commands, options }) => {
     const words = [...commands, ...options].map(({ word }) => word);
     return `    ${path}) offered='${[...words, HELP].join(' ')}' ;;`;
   });
@@ -61,7 +61,7 @@ function bashScript(places: readonly Place[], shell: 'bash' | 'zsh'): string {
     '  while [ "$at" -lt "$COMP_CWORD" ]; do',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: shell syntax
     '    case "$place/${COMP_WORDS[$at]}" in',
-    `      ${pathsBelow(places, '|')}) place="$place/\${COMP_WORDS[$at]}" ;;`,
+    `      ${pathsBelow(all, '|')}) place="$place/\${COMP_WORDS[$at]}" ;;`,
     '    esac',
     '    at=$((at + 1))',
     '  done',
@@ -76,20 +76,20 @@ function bashScript(places: readonly Place[], shell: 'bash' | 'zsh'): string {
   return `${lines.join('\n')}\n`;
 }
 
-function fishScript(places: readonly Place[]): string {
+function fishScript(all: readonly CommandCompletions[]): string {
   const lines = [
     'function __quorate_at',
     '  set -l place quorate',
     '  for word in (commandline -opc)[2..-1]',
     '    switch "$place/$word"',
-    `      case ${pathsBelow(places, ' ')}`,
+    `      case ${pathsBelow(all, ' ')}`,
     '        set place "$place/$word"',
     '    end',
     '  end',
     '  test "$place" = "$argv[1]"',
     'end',
   ];
-  for (const { path, commands, options } of places) {
+  for (const { path, commands, options } of all) {
     const here = `complete -c quorate -n '__quorate_at ${path}'`;
     for (const { word, help } of commands) lines.push(`${here} -f -a ${word} -d ${quoted(help)}`);
     for (const { word, help } of options) lines.push(`${here} -l ${word.slice(2)} -d ${quoted(help)}`);

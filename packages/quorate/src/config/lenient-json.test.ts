@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseTypedJson, TypedJsonError, textOf } from './typed-json.ts';
+import { LenientJsonError, parseLenientJson, textOf } from './lenient-json.ts';
 
 const bigEndian = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 
@@ -11,7 +11,7 @@ test.each<[string, Buffer]>([
   ['UTF-16, big end first', bigEndian('\ufeff{"ä": 1}')],
   ['that without a mark', bigEndian('{"ä": 1}')],
 ])('a file can be saved as %s', (_, bytes) => {
-  expect(parseTypedJson(textOf(bytes)).value).toEqual({ ä: 1 });
+  expect(parseLenientJson(textOf(bytes)).value).toEqual({ ä: 1 });
 });
 
 test('what is JSON is read as JSON.parse reads it', () => {
@@ -22,13 +22,13 @@ test('what is JSON is read as JSON.parse reads it', () => {
     '[[], [[]]]',
     '0',
   ]) {
-    expect(parseTypedJson(text).value).toEqual(JSON.parse(text));
+    expect(parseLenientJson(text).value).toEqual(JSON.parse(text));
   }
 });
 
 test('comments and a comma too many are no harm, and a text may look like one', () => {
   const text = '// first\n{ /* two\nlines */ "url": "http://a/*b*/", // why\r\n "list": [1, 2,], }\n// last';
-  const { value, places } = parseTypedJson(text);
+  const { value, places } = parseLenientJson(text);
   expect(value).toEqual({ url: 'http://a/*b*/', list: [1, 2] });
   expect(places.get('url')).toEqual({ key: 'line 3, column 10', value: 'line 3, column 17' });
   expect(places.get('list')).toEqual({ key: 'line 4, column 2', value: 'line 4, column 10' });
@@ -53,11 +53,11 @@ describe('anything else is refused with its place', () => {
   ])('%j', (text, place, message) => {
     let error: unknown;
     try {
-      parseTypedJson(text);
+      parseLenientJson(text);
     } catch (thrown) {
       error = thrown;
     }
-    expect(error).toBeInstanceOf(TypedJsonError);
+    expect(error).toBeInstanceOf(LenientJsonError);
     expect(error).toMatchObject({ place, message: expect.stringMatching(message) });
   });
 });

@@ -5,8 +5,8 @@
  */
 
 /** A syntax error. `place` is its position, such as `line 3, column 5`. */
-export class TypedJsonError extends Error {
-  override readonly name = 'TypedJsonError';
+export class LenientJsonError extends Error {
+  override readonly name = 'LenientJsonError';
   readonly place: string;
   constructor(message: string, place: string) {
     super(message);
@@ -14,7 +14,7 @@ export class TypedJsonError extends Error {
   }
 }
 
-export interface TypedJson {
+export interface LenientJson {
   readonly value: unknown;
   /**
    * The positions of each top-level key and its value, such as `line 3, column 5`. For a duplicate key, the last one
@@ -41,8 +41,8 @@ export function textOf(bytes: Uint8Array): string {
   return new TextDecoder(little ? 'utf-16le' : big ? 'utf-16be' : 'utf-8').decode(bytes);
 }
 
-/** Parses lenient JSON. Throws `TypedJsonError` on a syntax error. */
-export function parseTypedJson(text: string): TypedJson {
+/** Parses lenient JSON. Throws `LenientJsonError` on a syntax error. */
+export function parseLenientJson(text: string): LenientJson {
   return new Reader(text).read();
 }
 
@@ -55,7 +55,7 @@ class Reader {
     this.#text = text;
   }
 
-  read(): TypedJson {
+  read(): LenientJson {
     const value = this.#value(0);
     this.#blank();
     if (this.#at < this.#text.length) this.#fail('expected the end of the text');
@@ -148,7 +148,7 @@ class Reader {
   #fail(expected: string): never {
     const rest = this.#text.slice(this.#at, this.#at + 20).split(/[\r\n]/, 1)[0]!;
     const found = this.#at >= this.#text.length ? 'the end of the text' : JSON.stringify(rest || 'the end of the line');
-    throw new TypedJsonError(`${expected}, found ${found}`, this.#place(this.#at));
+    throw new LenientJsonError(`${expected}, found ${found}`, this.#place(this.#at));
   }
 
   #place(at: number): string {
