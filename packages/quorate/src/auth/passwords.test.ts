@@ -2,18 +2,18 @@ import { expect, test } from 'vitest';
 import { HashingThread } from './hashing-thread.ts';
 import { passwords } from './passwords.ts';
 
-test('a password is kept as etcd keeps it, and found again', async () => {
+test("hashes passwords in etcd's bcrypt format and verifies them", async () => {
   const hash = await passwords.hash('päss wörd');
   expect(hash).toMatch(/^\$2[ab]\$10\$.{53}$/);
   expect(await passwords.matches('päss wörd', hash)).toBe(true);
   expect(await passwords.matches('pass word', hash)).toBe(false);
 });
 
-test('a password of which a part would not count is refused', async () => {
+test('rejects a password that bcrypt would truncate', async () => {
   await expect(passwords.hash('x'.repeat(73))).rejects.toMatchObject({ code: 'invalid-request' });
 });
 
-test('passwords that wait to be kept are bounded, and the process goes on meanwhile', async () => {
+test('bounds the hashing queue and does not block the event loop', async () => {
   const thread = new HashingThread(30);
   let turns = 0;
   const counting = setInterval(() => {

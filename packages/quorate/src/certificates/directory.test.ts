@@ -15,7 +15,7 @@ const client = { name: 'client', hosts: [], isServer: false };
 const certificateIn = (...path: readonly string[]): X509Certificate =>
   new X509Certificate(readFileSync(join(root, ...path)));
 
-test('nodes and clients get certificates of one authority, each for what it does', async () => {
+test('issues server and client certificates from one CA, each with the right key usage', async () => {
   const [made] = await certify(root, [node, client], 30);
   const authority = certificateIn('ca.crt');
   const [its, theirs] = [certificateIn('a', 'tls.crt'), certificateIn('client', 'tls.crt')];
@@ -36,7 +36,7 @@ test('nodes and clients get certificates of one authority, each for what it does
   ]);
 });
 
-test('the authority stays when more are made, and is not replaced when its key is gone', async () => {
+test('reuses the CA, and fails instead of replacing it when its key is missing', async () => {
   const authority = readFileSync(join(root, 'ca.crt'), 'utf8');
   await certify(root, [{ ...node, name: 'b' }, node], 30);
   expect(readFileSync(join(root, 'ca.crt'), 'utf8')).toBe(authority);
@@ -45,7 +45,7 @@ test('the authority stays when more are made, and is not replaced when its key i
   await expect(certify(root, [node], 30)).rejects.toThrow(/ca\.crt exists but .*ca\.key is missing: restore it/);
 });
 
-test('nobody gets a certificate for longer than the authority has, or of one that cannot issue any', async () => {
+test('caps validity at that of the CA, and rejects an expired or unusable CA', async () => {
   const place = mkdtempSync(join(root, 'authority-'));
   const files = [join(place, 'ca.crt'), join(place, 'ca.key')] as const;
   const day = 86_400_000;

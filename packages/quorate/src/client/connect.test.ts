@@ -9,7 +9,7 @@ const dataDir = mkdtempSync(`${tmpdir()}/quorate-connect-`);
 afterAll(() => rmSync(dataDir, { recursive: true }));
 afterEach(() => void vi.unstubAllEnvs());
 
-test('an address, several, or all options say where to connect to', async () => {
+test('accepts an address, a list of addresses or an options object', async () => {
   const settings = { name: 'a', dataDir, port: 0, initialCluster: { a: '127.0.0.1:1' }, logLevel: 'error' } as const;
   await using node = await startNode(settings);
   await using own = await node.client();
@@ -33,7 +33,7 @@ test('an address, several, or all options say where to connect to', async () => 
   expect((await found.get('a'))?.version).toBe(1);
 });
 
-test('an option that nobody knows is refused, with the one that may be meant', async () => {
+test('rejects an unknown option and suggests the closest one', async () => {
   const refused = (options: object) => expect(connect(options as never)).rejects;
   await refused({ endpoint: 'a:1' }).toThrow(/^unknown "endpoint" \(did you mean "endpoints"\?\): known are/);
   await refused({ endpoints: ['a:1'], timeoutMS: 5 }).toThrow(/"timeoutMS" \(did you mean "timeoutMs"\?\)/);
@@ -41,7 +41,7 @@ test('an option that nobody knows is refused, with the one that may be meant', a
   await refused('here' as never).toThrow(/"here" is not an address: host:port expected/);
 });
 
-test('who has not said where the cluster is, and finds none, hears how to start one', () => {
+test('adds a hint about quorate dev to a timeout, and to no other error', () => {
   const details = { retryable: true, outcome: 'not-applied', cause: 'refused' } as const;
   const nobody = new CoreError('timed-out', 'open a session: no answer within 5000 ms', details);
   expect(withAdvice(nobody)).toMatchObject({

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loginFrom, loginOf } from './login.ts';
 
-test('a password comes from a variable or a file, without the end of its line', () => {
+test('reads the password from a variable or a file, without the trailing newline', () => {
   const file = join(mkdtempSync(join(tmpdir(), 'quorate-login-')), 'password');
   writeFileSync(file, 'in the file\n');
   const inVariable = { QUORATE_PASSWORD: 'in the variable' };
@@ -17,7 +17,7 @@ test('a password comes from a variable or a file, without the end of its line', 
   expect(loginFrom(inVariable)).toBeUndefined();
 });
 
-test('a password on the command line is refused, and not shown once more', () => {
+test('rejects a password in --user without echoing it', () => {
   expect(() => loginOf({ user: 'ann:secret' }, {})).toThrow(/all users of this machine can read.*--user ann,/);
   expect(() => loginOf({ user: 'ann:secret' }, {})).not.toThrow(/secret/);
   expect(() => loginOf({ user: 'ann' }, {})).toThrow('no password for user ann');

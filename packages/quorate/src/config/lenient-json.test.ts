@@ -9,12 +9,12 @@ test.each<[string, Buffer]>([
   ['UTF-16', Buffer.from('\ufeff{"ä": 1}', 'utf16le')],
   ['UTF-16 without a mark', Buffer.from('{"ä": 1}', 'utf16le')],
   ['UTF-16, big end first', bigEndian('\ufeff{"ä": 1}')],
-  ['that without a mark', bigEndian('{"ä": 1}')],
-])('a file can be saved as %s', (_, bytes) => {
+  ['big-endian UTF-16 without a mark', bigEndian('{"ä": 1}')],
+])('reads a file encoded as %s', (_, bytes) => {
   expect(parseLenientJson(textOf(bytes)).value).toEqual({ ä: 1 });
 });
 
-test('what is JSON is read as JSON.parse reads it', () => {
+test('parses valid JSON like JSON.parse', () => {
   for (const text of [
     '{"a": [1, -2.5e3, "x\\n\\u00e4\\"", true, null, {}], "b": {"c": []}, "a": 2}',
     '{"__proto__": {"a": 1}}',
@@ -26,7 +26,7 @@ test('what is JSON is read as JSON.parse reads it', () => {
   }
 });
 
-test('comments and a comma too many are no harm, and a text may look like one', () => {
+test('allows comments and trailing commas, and keeps comment markers inside strings', () => {
   const text = '// first\n{ /* two\nlines */ "url": "http://a/*b*/", // why\r\n "list": [1, 2,], }\n// last';
   const { value, places } = parseLenientJson(text);
   expect(value).toEqual({ url: 'http://a/*b*/', list: [1, 2] });
@@ -34,7 +34,7 @@ test('comments and a comma too many are no harm, and a text may look like one', 
   expect(places.get('list')).toEqual({ key: 'line 4, column 2', value: 'line 4, column 10' });
 });
 
-describe('anything else is refused with its place', () => {
+describe('reports a syntax error with its position', () => {
   test.each<[string, string, RegExp]>([
     ['', 'line 1, column 1', /expected a value, found the end/],
     ['{\n  "a": 1\n  "b": 2\n}', 'line 3, column 3', /expected a comma or }, found "\\"b\\": 2"/],

@@ -27,27 +27,27 @@ const load = (flags: Record<string, unknown>, environment: Record<string, string
   loadSettings({ flags: { ...least, ...flags }, environment, file });
 
 describe('the sources of a setting', () => {
-  test('a flag wins over a variable, a variable over the file, the file over the default', () => {
+  test('precedence is flag, variable, file, default', () => {
     const file = fileWith('{"port": 1, "httpPort": 1, "etcdPort": 1}');
     const settings = load({ port: '3' }, { QUORATE_PORT: '2', QUORATE_HTTP_PORT: '2' }, file);
     expect([settings.port, settings.httpPort, settings.etcdPort, settings.host]).toEqual([3, 2, 1, '127.0.0.1']);
   });
-  test('every key has a flag and a variable', () => {
+  test('every setting has a flag name and a variable name', () => {
     expect(settingKeys.map(flagName)).toContain('election-timeout-ms');
     expect(settingKeys.map(variableName)).toContain('QUORATE_ELECTION_TIMEOUT_MS');
   });
-  test('a key may stand in a variable or a file, and never on a command line', () => {
+  test('the data key can come from a variable but has no flag', () => {
     const commands = serveCommand().options.map(({ long }) => long);
     expect([commands.includes('--data-key-file'), commands.includes('--data-key')]).toEqual([true, false]);
     expect(load({}, { QUORATE_DATA_KEY: 'new,old' }).dataKey).toEqual(['new', 'old']);
   });
-  test('a cluster can be a text or an object', () => {
+  test('initialCluster can be a string or an object', () => {
     const file = fileWith('{"initialCluster": {"n1": "127.0.0.1:1", "n2": "[::1]:2"}}');
     const { initialCluster } = loadSettings({ flags: { name: 'n1', dataDir: '/d' }, environment: {}, file });
     expect(initialCluster).toEqual({ n1: '127.0.0.1:1', n2: '[::1]:2' });
     expect(load({ initialCluster: 'n1=a:1,n2=b:2' }).initialCluster).toEqual({ n1: 'a:1', n2: 'b:2' });
   });
-  test('sites can be a text or an array', () => {
+  test('allowedSites can be a string or an array', () => {
     expect(load({ allowedSites: 'https://a.example,b.example' }).allowedSites).toEqual([
       'https://a.example',
       'b.example',
@@ -55,13 +55,13 @@ describe('the sources of a setting', () => {
     expect(load({}, {}, fileWith('{"allowedSites": ["*"]}')).allowedSites).toEqual(['*']);
     expect(load({}).allowedSites).toEqual([]);
   });
-  test('an IPv6 host may stand in brackets', () => {
+  test('an IPv6 host may be in brackets', () => {
     expect([load({ host: '[::1]' }).host, load({ host: '::1' }).host]).toEqual(['::1', '::1']);
   });
-  test('bytes may carry a binary unit', () => expect(load({ quotaBytes: '512MiB' }).quotaBytes).toBe(512 * 1024 ** 2));
+  test('a size may have a binary unit', () => expect(load({ quotaBytes: '512MiB' }).quotaBytes).toBe(512 * 1024 ** 2));
 });
 
-test('the version of etcd that clients are told is a text of three numbers', () => {
+test('etcdVersion must be a three-part version from 3.4.0 on', () => {
   expect(load({ etcdVersion: '3.6.14' }).etcdVersion).toBe('3.6.14');
   expect(load({}, { QUORATE_ETCD_VERSION: '3.4.31' }).etcdVersion).toBe('3.4.31');
   expect(load({}).etcdVersion).toBeUndefined();
@@ -70,7 +70,7 @@ test('the version of etcd that clients are told is a text of three numbers', () 
   expect(settingTable.etcdVersion.help).toContain(`default ${ETCD_VERSION}`);
 });
 
-test('capitals and blanks around a word are no harm, in a file, a variable, a flag or an object', () => {
+test('ignores case and surrounding whitespace in values from every source', () => {
   const typed = { logLevel: ' INFO', insecure: 'True ', quotaBytes: '512 mib', reads: 'Lease', host: ' 127.0.0.1 ' };
   const wanted = { logLevel: 'info', insecure: true, quotaBytes: 512 * 1024 ** 2, reads: 'lease', host: '127.0.0.1' };
   const initialCluster = 'n1 = a:1, n2 = b:2,';
@@ -80,11 +80,11 @@ test('capitals and blanks around a word are no harm, in a file, a variable, a fl
   expect(settingsOf({ ...least, ...all })).toMatchObject({ ...wanted, ...listed });
   expect(load({}, {}, fileWith(`\ufeff{ // typed\n${JSON.stringify(typed).slice(1, -1)}, }`))).toMatchObject(wanted);
   expect(load({}, { QUORATE_LOG_LEVEL: 'Warn ' }).logLevel).toBe('warn');
-  // A path may begin or end with one.
+  // Whitespace in a path is significant.
   expect(load({ dataDir: '/data ' }).dataDir).toBe('/data ');
 });
 
-test('a variable that is nearly the name of a setting is noticed, and what others set is not', () => {
+test('reports misspelt variables but not unrelated ones', () => {
   const others = {
     QUORATE_SERVICE_HOST: '',
     QUORATE_SERVICE_PORT: '',
@@ -96,13 +96,13 @@ test('a variable that is nearly the name of a setting is noticed, and what other
   ]);
 });
 
-test('what Kubernetes tells of a service named quorate is not the port of a node', () => {
+test('ignores the port variables that Kubernetes sets for a service named quorate', () => {
   expect(load({}, { QUORATE_PORT: 'tcp://10.96.0.1:7410' }).port).toBe(7410);
   const others = { QUORATE_REDIS_PORT: 'tcp://10.96.0.2:6379', QUORATE_DATA_PORT: 'udp://10.96.0.3:7414' };
   expect(load({}, others)).toEqual(load({}, {}));
 });
 
-describe('a setting that cannot be used is refused with its name, its source and what was expected', () => {
+describe('an invalid setting is rejected with its name, its source and what was expected', () => {
   test.each<[Record<string, unknown>, Record<string, string>, string | undefined, RegExp]>([
     [{ port: '70000' }, {}, undefined, /--port: expected a port from 0 to 65535, got "70000"/],
     [{ port: '' }, {}, undefined, /--port: expected a port from 0 to 65535, got ""/],
@@ -138,13 +138,13 @@ describe('a setting that cannot be used is refused with its name, its source and
   ])('%j %j %j', (flags, environment, text, message) => {
     expect(() => load(flags, environment, text === undefined ? undefined : fileWith(text))).toThrow(message);
   });
-  test('listening beyond this machine is allowed when asked for, and with certificates', () => {
+  test('a non-loopback host is allowed with insecure or TLS', () => {
     expect(load({ host: '0.0.0.0', insecure: true }).insecure).toBe(true);
     expect(load({ host: '0.0.0.0' }, { QUORATE_TLS: '/tls' })).toMatchObject({ tls: '/tls', insecure: false });
   });
 });
 
-test('settings that an application gives are spoken of as it knows them', () => {
+test('errors about an options object use option names rather than flags', () => {
   const least = { name: 'n1', dataDir: '/data/n1', initialCluster: { n1: '127.0.0.1:7410' } };
   expect(settingsOf({ ...least, port: 1, advertise: undefined })).toMatchObject({ port: 1, httpPort: 7411 });
   expect(() => settingsOf({ dataDir: '/data/n1' })).toThrow(/^name is missing: name of this node/);
@@ -157,7 +157,7 @@ test('settings that an application gives are spoken of as it knows them', () => 
   expect(() => settingsOf({ ...least, host: '0.0.0.0' })).toThrow(/set `insecure: true` if/);
 });
 
-describe('the history that is kept', () => {
+describe('history retention', () => {
   test.each([
     ['periodic', undefined, { keepMs: 3_600_000 }],
     ['periodic', '1h30m', { keepMs: 5_400_000 }],
@@ -165,14 +165,14 @@ describe('the history that is kept', () => {
     ['periodic', '0', { keepMs: 0 }],
     ['revision', undefined, { keepRevisions: 100_000 }],
     ['revision', '1000', { keepRevisions: 1000 }],
-  ] as const)('in mode %s, of %s, is %j', (mode, retention, limits) => {
+  ] as const)('in mode %s, %s means %j', (mode, retention, limits) => {
     expect(historyLimits(mode, retention)).toEqual(limits);
   });
-  test('is given as a text or a number', () => {
+  test('can be a string or a number', () => {
     expect(load({ autoCompactionRetention: 5 }).autoCompactionRetention).toBe('5');
     expect(load({}, { QUORATE_AUTO_COMPACTION_RETENTION: '30m' }).autoCompactionRetention).toBe('30m');
   });
-  test('must fit the mode', () => {
+  test('must match the compaction mode', () => {
     expect(() => load({ autoCompactionRetention: 'soon' })).toThrow(
       /^autoCompactionRetention: expected a duration, like 30m, 1h or 0, got "soon"/,
     );

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { settingsOf } from './settings.ts';
 import { clientTlsFrom, clientTlsOf, tlsOptionsOf } from './tls-settings.ts';
 
-test('a node speaks TLS when it is given any certificate, and plain text beside it only when told to', () => {
+test('a node uses TLS if any certificate is set, and also accepts plain text only with insecure', () => {
   const least = { name: 'a', dataDir: '/data', initialCluster: { a: '127.0.0.1:7410' } };
   expect(tlsOptionsOf(settingsOf(least))).toBeUndefined();
   const given = { ...least, tls: '/tls', tlsNames: 'a.example, b.example', tlsMinVersion: '1.3' };
@@ -16,7 +16,7 @@ test('a node speaks TLS when it is given any certificate, and plain text beside 
   expect(tlsOptionsOf(settingsOf({ ...given, insecure: true }))).toMatchObject({ plainToo: true });
 });
 
-test('a client speaks TLS as its flags or the variables say', () => {
+test('a client takes its TLS options from flags or environment variables', () => {
   expect(clientTlsFrom({ QUORATE_TLS: '' })).toBeUndefined();
   expect(clientTlsFrom({ QUORATE_TLS: '/node' })).toMatchObject({ directory: '/node' });
   expect(clientTlsFrom({ QUORATE_TLS: '/node', QUORATE_CLIENT_TLS: '' })).toBeUndefined();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { realDirectory } from './real-directory.ts';
 
-test('a directory that is still to be made is named without the link before it', () => {
+test('resolves symbolic links in the path of a directory that does not exist yet', () => {
   const shared = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-links-')));
   onTestFinished(() => rmSync(shared, { recursive: true }));
   symlinkSync(shared, join(shared, 'release'), 'junction');

@@ -17,7 +17,7 @@ async function firstOfDirectory() {
   return { dataDir, start, old };
 }
 
-test('a process that is restarted after a deployment with overlap has what was written since, whatever the clock', async () => {
+test('a restart after an overlapping deployment has the latest writes, even if the clock was set back', async () => {
   const { start, old } = await firstOfDirectory();
   const next = await start({ seeds: [old.address] });
   await next.ready({ members: 2 });
@@ -30,7 +30,7 @@ test('a process that is restarted after a deployment with overlap has what was w
   expect(await again.store('s').keys()).toEqual(['new']);
 });
 
-test('the place of a start that has failed is not the latest, also after a crash', async () => {
+test('the slot of a failed start does not count as the newest, even after a crash', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   await expect(start({ port: Number(old.address.split(':')[1]) })).rejects.toMatchObject({ code: 'address-in-use' });
   cpSync(dataDir, `${dataDir}-crashed`, { recursive: true, filter: (path) => !basename(path).includes('lock') });
@@ -38,7 +38,7 @@ test('the place of a start that has failed is not the latest, also after a crash
   expect(await again.store('s').keys()).toEqual(['old']);
 });
 
-test('who finds its place taken by one that ends before they meet gets it after all', async () => {
+test('takes over a slot whose holder exits before the two connect', async () => {
   const { start, old } = await firstOfDirectory();
   const { open } = StoreDisk;
   using _ = vi.spyOn(StoreDisk, 'open').mockImplementationOnce(async (...given) => {
@@ -50,7 +50,7 @@ test('who finds its place taken by one that ends before they meet gets it after 
   expect(await next.store('s').keys()).toEqual(['old']);
 });
 
-test('and waits for one that does not answer', async () => {
+test('waits for the holder of a newer slot that does not respond', async () => {
   const { start, old } = await firstOfDirectory();
   await using deaf = await start({ dataDir: undefined, cluster: 'other' });
   setTimeout(() => void old.stop(), 2500);
@@ -58,7 +58,7 @@ test('and waits for one that does not answer', async () => {
   expect(await next.store('s').keys()).toEqual(['old']);
 });
 
-test('what two have written without meeting is there at each start from then on', async () => {
+test('writes by two processes that never connected are present at every later start', async () => {
   const { start, old } = await firstOfDirectory();
   const script = await start();
   await script.store('n', { type: 'counter' }).add('runs');
@@ -74,12 +74,12 @@ test('what two have written without meeting is there at each start from then on'
   }
 });
 
-test('a key stays deleted when the place is taken that still has it', async () => {
+test('a deleted key stays deleted when an older slot that still has it is taken', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   const next = await start({ seeds: [old.address] });
   await next.ready({ members: 2 });
   await old.stop();
-  // So many that only marks are left of them.
+  // Enough deletions that their tombstones are compacted.
   const keys = Array.from({ length: 1100 }, (_, i) => `k${i}`);
   await next.store('s').setMany(keys.map((key) => [key, 1]));
   await next.store('s').deleteMany(['old', ...keys]);
@@ -91,14 +91,14 @@ test('a key stays deleted when the place is taken that still has it', async () =
   }
 });
 
-test('who has given up waiting gets the data once its process has ended', async () => {
+test('a process that stopped waiting merges the other slot once its holder exits', async () => {
   const { start, old } = await firstOfDirectory();
   await using next = await start();
   await old.stop();
   await expect.poll(() => next.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
 
-test('a place that is only being looked into is waited for', async () => {
+test('waits for a slot that is only being inspected', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   await (await start({ seeds: [old.address] })).stop();
   await old.stop();
@@ -111,7 +111,7 @@ test('a place that is only being looked into is waited for', async () => {
   expect(readdirSync(dataDir).sort()).toEqual(['1', '2']);
 });
 
-test('another application that was let in beside it keeps it out of no place of its own', async () => {
+test('another application in the same directory does not keep this one from its own slot', async () => {
   const { start, old } = await firstOfDirectory();
   const other = await start({ cluster: 'other' });
   await old.stop();
@@ -120,7 +120,7 @@ test('another application that was let in beside it keeps it out of no place of 
   expect(await again.store('s').keys()).toEqual(['old']);
 });
 
-test('the place of one who came later, and has ended unmet, is merged without another start', async () => {
+test('merges the slot of a later process that exited without connecting, with no restart', async () => {
   const { start, old } = await firstOfDirectory();
   const script = await start();
   await script.store('s').set('new', 1);
@@ -128,7 +128,7 @@ test('the place of one who came later, and has ended unmet, is merged without an
   await expect.poll(() => old.store('s').get('new'), { timeout: 25_000 }).toBe(1);
 });
 
-test('a place that was merged is read again when the one that had its data is gone', async () => {
+test('merges a slot again if the slot that received its data is lost', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   const scripts = [await start(), await start()];
   for (const [at, script] of scripts.entries()) await script.store('s').set(`k${at}`, 1);
@@ -139,7 +139,7 @@ test('a place that was merged is read again when the one that had its data is go
   expect((await again.store('s').keys()).sort()).toEqual(['k0', 'k1']);
 });
 
-test('each of two that start at once has what a free place had', async () => {
+test('two processes that start together both get the data of a free slot', async () => {
   const { start, old } = await firstOfDirectory();
   for (const node of [old, await start(), await start()]) await node.stop();
   const both = await Promise.all([start(), start()]);
@@ -148,7 +148,7 @@ test('each of two that start at once has what a free place had', async () => {
   expect(values).toEqual([1, 1]);
 });
 
-test('a numbered folder of the application is left alone', async () => {
+test('leaves an unrelated numbered directory alone', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   await old.stop();
   mkdirSync(join(dataDir, '7', 'photos'), { recursive: true });
@@ -156,7 +156,7 @@ test('a numbered folder of the application is left alone', async () => {
   expect(readdirSync(join(dataDir, '7'))).toEqual(['photos']);
 });
 
-test('each start names the lock of a holder who cannot be asked, and merges his place once that is removed', async () => {
+test('warns about a possibly stale slot lock at every start, and merges the slot once it is removed', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   const lock = join(dataDir, '1', 'lock');
   const holder = { ...JSON.parse(readFileSync(lock, 'utf8')), host: 'far away', socket: undefined };
@@ -170,7 +170,7 @@ test('each start names the lock of a holder who cannot be asked, and merges his 
   await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
 
-test('so it does with the lock of one who only visited', async () => {
+test('warns about a possibly stale entry lock, and merges the slot once it is removed', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   const visitor = {
     ...JSON.parse(readFileSync(join(dataDir, '1', 'lock'), 'utf8')),
@@ -187,7 +187,7 @@ test('so it does with the lock of one who only visited', async () => {
   await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
 
-test('two applications that start at once in an empty directory miss nothing of each other', async () => {
+test('two applications that start together in an empty directory do not wait for each other', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
   using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const starts = ['a', 'b'].map((cluster) => start({ cluster, dataDir: `${dataDir}-empty`, seeds: [old.address] }));
@@ -197,7 +197,7 @@ test('two applications that start at once in an empty directory miss nothing of 
   expect(said.mock.calls.join()).not.toContain('may miss keys');
 });
 
-test('who has the latest place waits for one that is still reading an earlier one', async () => {
+test('the holder of the newest slot waits for a process that is still reading an older one', async () => {
   const { start, old } = await firstOfDirectory();
   for (const node of [old, await start()]) await node.stop();
   await using seed = await start({ dataDir: undefined });
@@ -215,7 +215,7 @@ test('who has the latest place waits for one that is still reading an earlier on
   expect(await Promise.all([read(), read()])).toEqual([1, 1]);
 });
 
-test('a process that is the only seed waits too', async () => {
+test('a process that is its own only seed also waits', async () => {
   const { start, old } = await firstOfDirectory();
   const free = await start({ dataDir: undefined });
   await free.stop();

@@ -12,7 +12,7 @@ afterAll(() => {
   rmSync(directory, { recursive: true });
 });
 
-test('a cluster of which a node runs is not to be forgotten', async () => {
+test('--fresh is refused while a node is running', async () => {
   const data = join(directory, 'running');
   await expectStopped(data);
   prepareDevCluster({ nodes: 2, directory: data, basePort: 7400, fresh: false });
@@ -24,7 +24,7 @@ test('a cluster of which a node runs is not to be forgotten', async () => {
   await expectStopped(data);
 });
 
-test('of a cluster that is to be forgotten goes what was laid out for it, and nothing else', () => {
+test('--fresh deletes the files of the cluster and nothing else', () => {
   const data = join(directory, 'shared');
   const options = { directory: data, basePort: 7400 };
   prepareDevCluster({ ...options, nodes: 3, fresh: false });
@@ -34,7 +34,7 @@ test('of a cluster that is to be forgotten goes what was laid out for it, and no
   expect(readdirSync(data)).toEqual(['cluster.json', 'n1.json', 'notes.txt']);
 });
 
-test('a directory that cannot be made, and a file that describes no cluster, are refused by name', () => {
+test('reports an invalid cluster.json and a directory that cannot be created', () => {
   const file = join(directory, 'cluster.json');
   writeFileSync(file, 'null');
   const options = { nodes: 3, basePort: 7400, fresh: false };
@@ -42,7 +42,7 @@ test('a directory that cannot be made, and a file that describes no cluster, are
   expect(() => prepareDevCluster({ ...options, directory: file })).toThrow(`--data: cannot create ${file}`);
 });
 
-test('ports that do not exist are refused before anything is written', () => {
+test('rejects ports above 65535 before writing anything', () => {
   const data = join(directory, 'high');
   const options = { nodes: 3, directory: data, basePort: 65_530, fresh: false };
   expect(() => prepareDevCluster(options)).toThrow('--base-port 65530: node 3 would listen on port 65564');

@@ -13,8 +13,8 @@ const of = (line: string, environment: Record<string, string> = {}): Translated 
     ),
   );
 
-describe('etcd’s flags', () => {
-  test('without any, it is etcd’s own node: its name, directory and ports, on this machine', () => {
+describe('etcd flags', () => {
+  test("default to etcd's name, data directory and ports on loopback", () => {
     const { settings, listeners } = of('');
     expect(settings).toMatchObject({ name: 'default', dataDir: 'default.etcd', host: '127.0.0.1', port: 2380 });
     expect(settings.initialCluster).toEqual({ default: '127.0.0.1:2380' });
@@ -23,7 +23,7 @@ describe('etcd’s flags', () => {
     expect(listeners.clientUrls).toEqual(['http://127.0.0.1:2379']);
   });
 
-  test('may have one dash or two, a space or "=", and stand in variables, which they go before', () => {
+  test('accept one or two dashes and a space or "=", and override variables', () => {
     const environment = { ETCD_NAME: 'x', ETCD_HEARTBEAT_INTERVAL: '50', ETCD_UNSUPPORTED_ARCH: 'arm64' };
     const { settings } = of('-name a --data-dir=/d --debug --election-timeout 500', environment);
     expect(settings).toMatchObject({
@@ -35,7 +35,7 @@ describe('etcd’s flags', () => {
     });
   });
 
-  test('of a founder and of a member that comes later', () => {
+  test('configure an initial member and a joining member', () => {
     const cluster =
       '--name b --initial-advertise-peer-urls http://10.0.0.2:2380 --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380';
     expect(of(cluster).settings.initialCluster).toEqual({ a: '10.0.0.1:2380', b: '10.0.0.2:2380' });
@@ -47,7 +47,7 @@ describe('etcd’s flags', () => {
     ]);
   });
 
-  test('with several addresses for clients, each with or without TLS', () => {
+  test('allow several client URLs, each with or without TLS', () => {
     const { listeners } = of(
       '--listen-client-urls https://10.0.0.1:2379,http://localhost:2379 --cert-file c --key-file k --client-cert-auth=false',
     );
@@ -58,14 +58,14 @@ describe('etcd’s flags', () => {
     expect(listeners.tls).toMatchObject({ cert: 'c', key: 'k', anyClient: true });
   });
 
-  test('give settings that a node takes', () => {
+  test('produce valid node settings', () => {
     const line =
       '--listen-peer-urls http://0.0.0.0:2380 --quota-backend-bytes -1 --auto-compaction-retention 1 --snapshot-count 10000 --cors *';
     const settings = settingsOf({ ...of(line).settings });
     expect([settings.insecure, settings.autoCompactionRetention, settings.allowedSites]).toEqual([true, '1h', ['*']]);
   });
 
-  test('that change nothing that matters are named, and left out', () => {
+  test('are reported and ignored if they have no effect', () => {
     const { notes } = new ParsedFlags(
       '--max-wals 5 --experimental-corrupt-check-time=1s --pre-vote --wal-dir='.split(' '),
       {},
@@ -73,14 +73,14 @@ describe('etcd’s flags', () => {
     expect(notes.map((note) => note.split(' ')[0])).toEqual(['--max-wals', '--experimental-corrupt-check-time']);
   });
 
-  test('as kubeadm gives them to etcd 3.5 and 3.6', () => {
+  test('work as kubeadm passes them to etcd 3.5 and 3.6', () => {
     const earlier = '--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s';
     expect(of(earlier).listeners.progressIntervalMs).toBe(5000);
     const later = '--feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=1m0.5s';
     expect(of(later).listeners.progressIntervalMs).toBe(60_500);
   });
 
-  test('of 3.5 about TLS, HTTP and the log', () => {
+  test('include the TLS, HTTP and logging flags of etcd 3.5', () => {
     const peers = '--listen-peer-urls https://10.0.0.1:2380 --peer-cert-file c --peer-key-file k';
     const clients = '--listen-client-http-urls https://10.0.0.1:2382 --cert-file c --key-file k';
     const more = '--tls-min-version TLS1.3 --peer-cert-allowed-cn a,b --log-format json';
@@ -90,7 +90,7 @@ describe('etcd’s flags', () => {
     expect(listeners.clientUrls).toEqual(['http://127.0.0.1:2379']);
   });
 
-  test('that only repeat etcd’s defaults keep no node from starting', () => {
+  test("are accepted when set to etcd's defaults", () => {
     const { settings } = of('--snapshot-count 0', {
       ETCD_DISCOVERY_FALLBACK: 'proxy',
       ETCD_PROXY: 'off',
@@ -101,7 +101,7 @@ describe('etcd’s flags', () => {
     expect(settings).not.toHaveProperty('snapshotEntries');
   });
 
-  test('of an experiment without a value do not take the next flag for it', () => {
+  test('do not treat the next flag as the value of an experimental flag', () => {
     expect(of('--experimental-initial-corrupt-check --name=a --experimental-memory-mlock').settings.name).toBe('a');
   });
 
@@ -119,16 +119,16 @@ describe('etcd’s flags', () => {
     ['--max-request-bytes 33554432', /--max-request-bytes: expected at most/],
     ['--election-timeout soon', /--election-timeout: expected a whole number/],
     ['--initial-cluster a=http://10.0.0.1:2380', /--initial-cluster: expected an entry for this node, default/],
-  ])('%s is refused with the reason', (line, reason) => {
+  ])('%s is rejected with a reason', (line, reason) => {
     expect(() => of(line)).toThrow(reason);
   });
 
-  test('are all known', () => {
+  test('are all listed in the table', () => {
     expect(Object.keys(ETCD_FLAGS).length).toBeGreaterThanOrEqual(75);
   });
 });
 
-test('what etcd has no flag for comes from its own variable', () => {
+test('settings without an etcd flag come from QUORATE_* variables', () => {
   const environment = { QUORATE_AUDIT_LOG: '/var/log/audit', QUORATE_CONNECTIONS_MAX: '50', QUORATE_PORT: '1' };
   expect(ownSettings(environment)).toEqual({ auditLog: '/var/log/audit', connectionsMax: '50' });
 });

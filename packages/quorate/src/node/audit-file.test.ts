@@ -23,7 +23,7 @@ const linesOf = async (file: string): Promise<unknown[]> => {
   return lines.map((line) => JSON.parse(line) as unknown);
 };
 
-test('each entry is a line of JSON, added to what is there, for the owner alone to read', async () => {
+test('appends one JSON line per entry to a file that only the owner can read', async () => {
   for (const user of ['ann', undefined]) {
     await using file = await AuditFile.open(path, options);
     file.audit({ ...put, user });
@@ -35,7 +35,7 @@ test('each entry is a line of JSON, added to what is there, for the owner alone 
   if (process.platform !== 'win32') expect((await stat(path)).mode & 0o777).toBe(0o600);
 });
 
-test('a file that was moved away is begun anew', async () => {
+test('recreates the file after rotation', async () => {
   const file = await AuditFile.open(path, options);
   file.audit(put);
   await file[Symbol.asyncDispose]();
@@ -48,7 +48,7 @@ test('a file that was moved away is begun anew', async () => {
   ]);
 });
 
-test('what cannot be written is counted, and said in the log once and in the file later', async () => {
+test('counts dropped entries, logs the failure once, and records the count on recovery', async () => {
   const file = await AuditFile.open(path, options);
   await rm(path);
   await mkdir(path);
@@ -66,6 +66,6 @@ test('what cannot be written is counted, and said in the log once and in the fil
   expect(said).toEqual(['the audit log cannot be written', 'the audit log can be written again']);
 });
 
-test('a file that cannot be written at the start is refused by the name of its setting', async () => {
+test('an unwritable file fails at start-up with the name of the setting', async () => {
   await expect(AuditFile.open(join(directory, 'missing', 'x'), options)).rejects.toThrow(/^auditLog: ENOENT/);
 });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 import { startNode } from './start-node.ts';
 
-test('a port that is taken gives the same code, whichever of them it is', async () => {
+test('rejects with address-in-use for whichever port is in use', async () => {
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
   const { port: taken } = other.address() as AddressInfo;

@@ -10,7 +10,8 @@ import { type StartNodeSettings, startNode } from './start-node.ts';
 const directory = mkdtempSync(join(tmpdir(), 'quorate-sharing-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-// Below those that the system gives out, and no other test has them: nor this one under another Node.js, which may run beside it.
+// These ports are below the ephemeral range and unused by other tests. They depend on the Node.js version, because runs
+// on several versions may overlap.
 const FIRST = 7300 + 20 * Number.parseInt(process.versions.node, 10);
 const PORTS = [FIRST, FIRST + 1];
 const settings = (at: number): StartNodeSettings => ({
@@ -24,7 +25,7 @@ const settings = (at: number): StartNodeSettings => ({
   logLevel: 'error',
 });
 
-test('a node is not ready before it shares data', async () => {
+test('a node is not ready until shared data has started', async () => {
   const [httpPort, dataPort, absent] = [FIRST + 2, FIRST + 3, FIRST + 4];
   const { tls: _, ...plain } = settings(0);
   const more = { dataDir: join(directory, 'ready'), httpPort, dataPort, dataSeeds: [`127.0.0.1:${absent}`] };
@@ -36,7 +37,7 @@ test('a node is not ready before it shares data', async () => {
   await vi.waitFor(async () => expect(await ready()).toMatchObject({ ready: true }), 30_000);
 });
 
-test('nodes with certificates share data with the key that lies beside them, and none without one', async () => {
+test('nodes with TLS use the data key next to their certificates, and fail to start without one', async () => {
   const subjects = PORTS.map((_, at) => ({ name: `n${at}`, hosts: ['127.0.0.1'], isServer: true }));
   await certify(directory, subjects, 1);
   await using a = await startNode(settings(0));
@@ -50,7 +51,7 @@ test('nodes with certificates share data with the key that lies beside them, and
   );
 });
 
-test('a write of Redis needs a second node as soon as the cluster has one, and a node that reaches none says so', async () => {
+test('a Redis write needs a second replica once the cluster has a second voter, and an isolated node warns', async () => {
   const [port, httpPort, dataPort, redisPort, joinerPort] = [FIRST + 5, FIRST + 6, FIRST + 7, FIRST + 8, FIRST + 9];
   const common = { etcdPort: false, logLevel: 'error' } as const;
   const initialCluster = { a: `127.0.0.1:${port}` };
@@ -70,7 +71,7 @@ test('a write of Redis needs a second node as soon as the cluster has one, and a
   expect(await warnings()).toEqual([expect.stringContaining('reaches no other process')]);
 });
 
-test('nodes of two clusters that share data say so', async () => {
+test('nodes of different clusters warn when they share data', async () => {
   const dataSeeds = [FIRST + 10, FIRST + 12].map((port) => `127.0.0.1:${port}`);
   const start = (name: string, dataPort: number) =>
     startNode({

@@ -24,7 +24,7 @@ test.each([
   [one, undefined, PLAIN, NO_KEY],
   [undefined, one, NO_KEY, PLAIN],
 ])(
-  'two with different keys, or one without, stay apart, and both are told why',
+  'processes with mismatched keys do not connect, and both log why',
   async (known, asking, toKnown, toAsking) => {
     const said: string[] = [];
     const spy = vi.spyOn(process.stderr, 'write').mockImplementation((text) => said.push(String(text)) > 0);
@@ -35,7 +35,7 @@ test.each([
       await vi.waitFor(() => expect(saidOf(b.address)).toMatch(toKnown));
       await vi.waitFor(() => expect(saidOf(a.address)).toMatch(toAsking));
       expect([a.members.length, b.members.length]).toEqual([1, 1]);
-      // Once each. Processes of other tests may still look for those that had these ports before.
+      // One warning each. Filter by address, because processes of other tests may still probe these ports.
       expect([a, b].map(({ address }) => saidOf(address).split('\n').length - 1)).toEqual([1, 1]);
     } finally {
       spy.mockRestore();
@@ -43,7 +43,7 @@ test.each([
   },
 );
 
-test('beyond this machine a key is enough, and nothing is not', async () => {
+test('a non-loopback host requires a valid key', async () => {
   const beyond = { core: false, host: '0.0.0.0', port: 0, seeds: [], cluster: 'keys' } as const;
   await expect(startWithoutCore(beyond)).rejects.toThrow(
     /host 0\.0\.0\.0 is reachable from other machines, .*same key/,
@@ -59,21 +59,21 @@ test.each([
   [{ port: 70_000 }, 'got 70000'],
   [{ advertise: '' }, "advertise: expected a host, or host:port, got ''"],
   [{ advertise: 'pod:undefined' }, "got 'pod:undefined'"],
-])('%o is refused', async (given, message) => {
+])('rejects %o', async (given, message) => {
   await expect(startWithoutCore({ core: false, port: 0, seeds: [], ...given } as never)).rejects.toThrow(message);
 });
 
-test('a port may be the text of a variable', async () => {
+test('accepts a port given as a string', async () => {
   await using node = await startWithoutCore({ core: false, port: '0' as never, seeds: [] });
   expect(node.address).toMatch(/:[1-9]\d*$/);
 });
 
-test('others are never told to call all addresses', async () => {
+test('never advertises a wildcard address', async () => {
   await using node = await startWithoutCore({ core: false, port: 0, seeds: [], advertise: '0.0.0.0' });
   expect(node.address).toMatch(/^127\.0\.0\.1:[1-9]/);
 });
 
-test('a process that has stopped does not wait for what a session has seen', async () => {
+test('a stopped process rejects session calls instead of waiting to catch up', async () => {
   await using ahead = await startWithoutCore({ core: false, port: 0, seeds: [] });
   const stopped = await startWithoutCore({ core: false, port: 0, seeds: [] });
   const [store, session] = [stopped.store('s'), ahead.session()];

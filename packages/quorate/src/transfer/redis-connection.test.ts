@@ -12,14 +12,14 @@ async function listening(attend: (socket: Socket) => void): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('a server that stays silent, as one without TLS does to a greeting of TLS, is given up', async () => {
+test('times out if the server ignores the TLS handshake', async () => {
   const address = await listening((socket) => socket.resume());
   await expect(RedisConnection.open(`rediss://${address}`, { signal, timeoutMs: 50 })).rejects.toThrow(
     'no answer within 50 ms: does the server use TLS?',
   );
 });
 
-test('a server that falls silent later is given up too, but not while nothing is asked', async () => {
+test('times out if the server stops responding to a command, but not while idle', async () => {
   const address = await listening((socket) => socket.once('data', () => socket.write('+PONG\r\n')).resume());
   const { setTimeout: own } = Socket.prototype;
   const shorter = vi.spyOn(Socket.prototype, 'setTimeout').mockImplementation(function (this: Socket) {
@@ -33,7 +33,7 @@ test('a server that falls silent later is given up too, but not while nothing is
   await expect(asked).rejects.toThrow('no answer within 60000 ms');
 });
 
-test('a user need not be permitted to ping', async () => {
+test('connects even if the user may not run PING', async () => {
   const answers = [':3\r\n', "-NOPERM this user has no permissions to run the 'ping' command\r\n"];
   const address = await listening((socket) => socket.on('data', () => socket.write(answers.pop()!)));
   using connection = await RedisConnection.open(`redis://${address}`, { signal, timeoutMs: 60_000 });

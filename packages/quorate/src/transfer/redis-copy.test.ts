@@ -5,7 +5,10 @@ import { copyRedis } from './redis-copy.ts';
 const connection = (ask: (...words: readonly Argument[]) => unknown): RedisConnection =>
   ({ ask: async (...words: readonly Argument[]) => ask(...words) }) as unknown as RedisConnection;
 
-/** The commands with which one set is written, of which so many transactions end with a node that is late. */
+/**
+ * Copies one set and returns the commands sent to the target. The first `late` transactions fail because a replica is
+ * slow.
+ */
 async function written(size: number, leftMs: number, late: number = 0): Promise<string[]> {
   const answers: Readonly<Record<string, unknown>> = {
     SCAN: ['0', [Buffer.from('key')]],
@@ -25,13 +28,13 @@ async function written(size: number, leftMs: number, late: number = 0): Promise<
   return commands;
 }
 
-test('only a key without an end is copied without one', async () => {
+test('preserves expiry, and skips a key that is about to expire', async () => {
   expect(await written(1, -1)).toEqual(['MULTI', 'DEL', 'SADD', 'EXEC']);
   expect(await written(1, 1)).toEqual(['MULTI', 'DEL', 'SADD', 'PEXPIRE', 'EXEC']);
   expect(await written(1, 0)).toEqual([]);
 });
 
-test('a key that gets another type while it is read is copied as that', async () => {
+test('copies a key whose type changes while it is read', async () => {
   const types = ['hash', 'string'];
   const source = connection((name) => {
     if (name === 'GET') throw new RedisReplyError('redis://old:6379', 'WRONGTYPE Operation against a key');
@@ -46,11 +49,11 @@ test('a key that gets another type while it is read is copied as that', async ()
   expect(await copyRedis({ source, target: undefined, prefix: '', signal, progress() {} })).toMatchObject({ keys: 1 });
 });
 
-test('a key of very many elements is written in parts', async () => {
+test('writes a key with very many elements in parts', async () => {
   expect(new Set(await written(20_000, 1000))).toEqual(new Set(['DEL', 'SADD', 'PEXPIRE']));
 });
 
-test('what an interruption leaves of a large key has an end', async () => {
+test('sets the expiry after every part of a large key', async () => {
   expect((await written(20_000, 1000)).join(' ')).not.toMatch(/SADD(?! PEXPIRE)/);
 });
 
@@ -58,7 +61,7 @@ test.each([
   [[-1, 5000], 0, [['hash with fields that expire', 1]]],
   [[-1, -1], 1, []],
   [new RedisReplyError('redis://old', "ERR unknown command 'HPTTL', with args beginning with: 'NOPERM'"), 1, []],
-])('a hash of whose fields HPTTL says %o', async (HPTTL, keys, left) => {
+])('handles a hash for which HPTTL returns %o', async (HPTTL, keys, left) => {
   const HGETALL = ['name', 'ann', 'code', '1234'].map((each) => Buffer.from(each));
   const answers: Readonly<Record<string, unknown>> = {
     SCAN: ['0', [Buffer.from('key')]],
@@ -80,7 +83,7 @@ test.each([
   expect([copied.keys, [...copied.left]]).toEqual([keys, left]);
 });
 
-test('an import ends when it may not ask whether fields expire', async () => {
+test('fails if the user may not run HPTTL', async () => {
   const answers: Readonly<Record<string, unknown>> = {
     SCAN: ['0', ['key']],
     TYPE: 'hash',
@@ -95,6 +98,6 @@ test('an import ends when it may not ask whether fields expire', async () => {
   ).rejects.toThrow('NOPERM');
 });
 
-test('a key is written anew when another node was late', async () => {
+test('retries a key when a replica was slow', async () => {
   expect((await written(1, -1, 1)).join(' ')).toBe('MULTI DEL SADD EXEC MULTI DEL SADD EXEC');
 });

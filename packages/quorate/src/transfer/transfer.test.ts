@@ -6,7 +6,7 @@ import { type TransferOptions, transfer } from './transfer.ts';
 
 const ALL: DataRange = { key: Buffer.alloc(1), end: Buffer.alloc(1) };
 
-/** A cluster in memory, with its history. */
+/** An in-memory cluster that keeps its history. */
 class MemorySide implements Side {
   readonly history: DataRevision[] = [];
   readonly leases = new Map<bigint, number>();
@@ -64,7 +64,7 @@ class MemorySide implements Side {
     const items = this.#itemsAt(revision === 0n ? this.revision : revision).filter(
       (item) => Buffer.compare(item.key, key) >= 0,
     );
-    // Small ones, so that there are several.
+    // Use small pages to exercise pagination.
     const some = items.slice(0, Math.min(limit, 3));
     return { items: some, more: some.length < items.length, count: items.length, revision: this.revision };
   }
@@ -128,7 +128,7 @@ function pair() {
   return { source, target, notices, run };
 }
 
-test('copies all keys, with leases that have ids of the target', async () => {
+test('copies all keys and maps their lease IDs', async () => {
   const { source, target, run } = pair();
   source.leases.set(7n, 60);
   for (let i = 0; i < 10; i++) source.put(`k${i}`, `${i}`, i % 5 === 0 ? 7n : 0n);
@@ -137,7 +137,7 @@ test('copies all keys, with leases that have ids of the target', async () => {
   expect([...target.leases]).toEqual([[107n, 60]]);
 });
 
-test('leaves out a key whose lease has ended since', async () => {
+test('skips a key whose lease has expired', async () => {
   const { source, target, run } = pair();
   source.put('gone', '1', 7n);
   source.put('here', '1');
@@ -145,7 +145,7 @@ test('leaves out a key whose lease has ended since', async () => {
   expect(target.content).toEqual(['here=1']);
 });
 
-test('refuses a target that has keys, and one that is the source', async () => {
+test('rejects a target that is not empty or is the source', async () => {
   const { source, target, run } = pair();
   target.put('mine', '1');
   await expect(run()).rejects.toThrow(/^the cluster is not empty: it has 1 keys in that range\..*--continue/);
@@ -153,7 +153,7 @@ test('refuses a target that has keys, and one that is the source', async () => {
   await expect(run({ target: source })).rejects.toThrow('etcd and the cluster are the same cluster');
 });
 
-test('a key that the target does not take is named', async () => {
+test('names a key that is too large for the target', async () => {
   const { source, target, run } = pair();
   source.put('small', '1');
   source.put('vast', 'x'.repeat(2_000_000));
@@ -167,7 +167,7 @@ test('a key that the target does not take is named', async () => {
   expect(target.content).toEqual(['small=1']);
 });
 
-test('going on writes what differs, and deletes what only the target has', async () => {
+test('resuming writes the differences and deletes keys that only the target has', async () => {
   const { source, target, run } = pair();
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']) source.put(key, '1');
   for (const key of ['0', 'a', 'b', 'bb', 'e', 'z1', 'z2', 'z3', 'z4']) target.put(key, key === 'b' ? 'old' : '1');
@@ -178,7 +178,7 @@ test('going on writes what differs, and deletes what only the target has', async
   expect(await run({ resume: true })).toMatchObject({ written: 0, deleted: 0 });
 });
 
-test('history that is compacted meanwhile is made good by comparing; again and again, by advice', async () => {
+test('recovers from compaction by comparing both sides, and gives up after five attempts', async () => {
   const { source, target, notices, run } = pair();
   for (let i = 0; i < 10; i++) source.put(`k${i}`, '1');
   let pages = 0;
@@ -201,7 +201,7 @@ test('history that is compacted meanwhile is made good by comparing; again and a
   );
 });
 
-test('follows every change as one revision, past a compaction, until it is stopped', async () => {
+test('follows changes revision by revision, across a compaction, until it is stopped', async () => {
   const { source, target, notices, run } = pair();
   source.put('a', '1');
   const end = new AbortController();
@@ -234,7 +234,7 @@ test.each([
   ['has less', true, /^the copy is behind/],
   ['is away', true, /^the copy may be behind, by changes after revision 2/],
   ['has changed other keys', undefined, /^$/],
-])('who stops following a source that %s hears what may be missing', async (how, isBehind, said) => {
+])('on stopping, reports whether the copy is behind a source that %s', async (how, isBehind, said) => {
   const { source, notices, run } = pair();
   const end = new AbortController();
   const onCaughtUp = (revision: bigint): void => {
@@ -251,7 +251,7 @@ test.each([
   expect(notices.join()).toMatch(said);
 });
 
-test('keys whose lease has ended only in the target are copied again, and it is renewed at the end', async () => {
+test('copies keys again if their lease expired only in the target, and renews it at the end', async () => {
   const { source, target, notices, run } = pair();
   source.leases.set(7n, 1);
   source.put('a', '1', 7n);
@@ -267,7 +267,7 @@ test('keys whose lease has ended only in the target are copied again, and it is 
   expect(keepAlive).toHaveBeenCalled();
 });
 
-test('a watch that broke is begun again after a question, and of two changes of a key in a revision the last counts', async () => {
+test('restarts a broken watch after a read, and applies only the last change to a key in a revision', async () => {
   const { source, target, run } = pair();
   const end = new AbortController();
   const page = vi.spyOn(source, 'page');
@@ -283,7 +283,7 @@ test('a watch that broke is begun again after a question, and of two changes of 
 test.each([
   ['write', /may have been applied after later ones/],
   ['keepAlive', /has not renewed the leases/],
-] as const)('a %s without an answer is told at the end', async (call, said) => {
+] as const)('reports an unanswered %s at the end', async (call, said) => {
   const { source, target, notices, run } = pair();
   source.leases.set(7n, 60);
   source.put('a', '1', 7n);
@@ -298,7 +298,7 @@ test.each([
   if (call === 'keepAlive') await expect(run({ resume: true })).rejects.toThrow(said);
 });
 
-test('at the end the shortest lease is renewed last, and none that has ended', async () => {
+test('the final renewal skips expired leases and renews the shortest last', async () => {
   const { source, target, run } = pair();
   for (const id of [1n, 2n, 3n]) {
     source.leases.set(id, 60 * Number(id));
@@ -314,7 +314,7 @@ test('at the end the shortest lease is renewed last, and none that has ended', a
   expect(keepAlive.mock.calls).toEqual([[103n], [101n]]);
 });
 
-test('a change whose lease has ended on both sides holds up no later one', async () => {
+test('a change whose lease has expired on both sides does not block later changes', async () => {
   const { source, target, run } = pair();
   source.leases.set(7n, 1);
   const [write, end] = [target.write.bind(target), new AbortController()];

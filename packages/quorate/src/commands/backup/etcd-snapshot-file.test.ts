@@ -12,7 +12,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const PAGE = 4096;
 const FNV_PRIME = 0x100000001b3n;
 
-/** An empty database, put together by hand: two heads, a list of free pages, and a root without buckets. */
+/** Builds an empty bbolt database: two meta pages, a freelist page and a root page without buckets. */
 function database(): Buffer {
   const file = Buffer.alloc(4 * PAGE);
   for (const page of [0, 1, 2, 3]) file.writeUInt32LE(page, page * PAGE);
@@ -43,7 +43,7 @@ const opened = async (content: Buffer, skipHashCheck = false) => {
   return await openSnapshotFile(file, { skipHashCheck });
 };
 
-test('an etcd’s snapshot is known by its content, and verified by the checksum behind it', async () => {
+test('detects an etcd snapshot by its content and verifies its trailing checksum', async () => {
   const content = database();
   const digest = createHash('sha256').update(content).digest();
   const whole = Buffer.concat([content, digest]);
@@ -55,7 +55,7 @@ test('an etcd’s snapshot is known by its content, and verified by the checksum
   await expect(opened(changed)).rejects.toThrow(/snapshot.db is damaged: its checksum does not match its content/);
 });
 
-test('a copy of a database without a checksum is taken when that is said', async () => {
+test('accepts a database without a checksum only with skipHashCheck', async () => {
   await expect(opened(database())).rejects.toThrow(/has no checksum: it is truncated, or was copied/);
   expect((await opened(database(), true)).fileBytes).toBe(4 * PAGE);
   const cut = database().subarray(0, 3 * PAGE);

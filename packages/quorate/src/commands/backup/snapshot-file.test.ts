@@ -7,7 +7,7 @@ import { saveSnapshotFile } from './snapshot-file.ts';
 const directory = mkdtempSync(join(tmpdir(), 'quorate-snapshot-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test('a name that cannot be given leaves no part behind', async () => {
+test('removes the temporary file if the rename fails', async () => {
   const taken = join(directory, 'taken');
   mkdirSync(join(taken, 'full'), { recursive: true });
   await expect(saveSnapshotFile(taken, (async function* () {})())).rejects.toThrow();

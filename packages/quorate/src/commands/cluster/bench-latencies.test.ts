@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Latencies } from './bench-latencies.ts';
 
-test('what is read back is what a sorted list would say, and less than 1% more', () => {
+test('quantiles are at most 1% above the exact value, and never below it', () => {
   const durations = fc.array(
     fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 100_000 }), fc.integer({ min: 0, max: 2 ** 32 - 1 })),
     { minLength: 1, maxLength: 50 },
@@ -20,6 +20,6 @@ test('what is read back is what a sorted list would say, and less than 1% more',
   );
 });
 
-test('nothing noted is all zeros', () => {
+test('an empty histogram reports zeros', () => {
   expect(new Latencies().summary).toEqual({ count: 0, p50Ms: 0, p90Ms: 0, p99Ms: 0, maxMs: 0 });
 });

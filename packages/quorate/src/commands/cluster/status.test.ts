@@ -10,17 +10,17 @@ const members = ['a', 'b', 'c', 'd'].map((name, at) => ({
   lag: null,
 }));
 
-test('a node that does not run is told from one that does not answer', () => {
+test('summarises a refused connection and leaves other errors unchanged', () => {
   const refused = 'status: no answer within 2000 ms (10.0.0.1:7410: connect ECONNREFUSED 10.0.0.1:7410)';
   expect(describeFailure(refused)).toBe('nothing listens there: start that node');
   expect(describeFailure('answered 500')).toBe('answered 500');
 });
-test('without a leader it is said how many voters must run', () => {
+test('reports how many voters are needed when there is no leader', () => {
   expect(adviceFor([{ leaderId: null, members }])).toMatch(
     /^no leader: 2 of 3 members must be running.*; 1 responded\n/,
   );
 });
-test('there is nothing to advise while somebody leads, or when nobody can tell', () => {
+test('gives no advice when there is a leader or no node responded', () => {
   expect(
     adviceFor([
       { leaderId: null, members },

@@ -6,7 +6,7 @@ const used = (key: string, readsPerSecond: number, writesPerSecond: number, isHo
   return { store: 'names', key, readsPerSecond, writesPerSecond, isHot };
 };
 
-test('what all processes do with a key is added up, and who did not answer is named', () => {
+test('sums access rates across processes and names those that did not respond', () => {
   const heats = new Map([
     ['a:1', { perSecond: 150, keys: [used('ann', 100, 0, true), used('ben', 50, 0)] }],
     ['b:1', { perSecond: 250, keys: [used('ben', 50, 100), used('ann', 99.6, 0.4)] }],

@@ -9,7 +9,7 @@ const member = (address: string, more: Partial<SeenMember> = {}): SeenMember => 
 };
 const keptBy = (...owners: string[]): SeenPartition => ({ replicas: 3, partition: 0, epoch: 1, owners, next: owners });
 
-test('what a process that leaves gives to whom is said before', () => {
+test('the plan of leave lists the partitions to move and their recipients', () => {
   const members = ['a:1', 'b:1', 'c:1', 'd:1'].map((name) => member(name));
   const keepers = members.map(({ address }) => ({ name: address }));
   const partitions = [keptBy('a:1', 'b:1', 'c:1'), keptBy('b:1', 'c:1', 'd:1')];
@@ -36,7 +36,7 @@ test('what a process that leaves gives to whom is said before', () => {
   expect([1, 2].map(leftText)).toEqual(['1 partition is left', '2 partitions are left']);
 });
 
-test('a process whose data nobody could take is not let go', () => {
+test('leave is refused when too few processes can take over the data', () => {
   const keepers = [{ name: 'a:1' }, { name: 'b:1' }];
   const partitions = [keptBy('a:1', 'b:1')];
   expect(leavingText('a:1', [member('a:1'), member('b:1')], { keepers, partitions })).toEqual({
@@ -60,7 +60,7 @@ test('a process whose data nobody could take is not let go', () => {
   });
 });
 
-test('two processes that run are brought together, and one of them is let go', async () => {
+test('join merges two running processes, and leave drains one of them', async () => {
   const settings = { core: false, port: 0, seeds: [], logLevel: 'error' } as const;
   await using here = await startWithoutCore(settings);
   await using there = await startWithoutCore(settings);
@@ -86,7 +86,7 @@ test('two processes that run are brought together, and one of them is let go', a
   expect(joiningText([member('a:1')], [member('b:1', { state: 'left' }), member('a:1')])).toBeUndefined();
 });
 
-test('with --json each prints one document, and nothing else', async () => {
+test('with --json, join and leave each print exactly one JSON document', async () => {
   const settings = { core: false, port: 0, seeds: [], logLevel: 'error' } as const;
   await using here = await startWithoutCore(settings);
   await using there = await startWithoutCore(settings);

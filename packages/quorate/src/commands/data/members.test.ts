@@ -8,7 +8,7 @@ const member = (address: string, more: Partial<SeenMember>): SeenMember => {
   return { address, state: 'alive', sinceMs: startedMs, startedMs, isConnected: true, isSelf: false, ...more };
 };
 
-test('members are shown with what they are, for how long, and what is wrong', () => {
+test('lists members with their state, its duration and any problem', () => {
   const members = [
     member('a:1', { isSelf: true }),
     member('b:1', { state: 'suspect', sinceMs: startedMs + 176_000, isConnected: false }),
@@ -25,20 +25,20 @@ test('members are shown with what they are, for how long, and what is wrong', ()
   );
 });
 
-test('one that is waited for is shown with how surprising its silence is', () => {
+test('shows the suspicion level of a member that is not responding', () => {
   const members = [0, 12, 4000].map((suspicion) => member('a:1', { suspicion }));
   const notes = membersText(members, startedMs).match(/not responding.*/g);
   expect(notes).toEqual(['not responding, suspicion 12', 'not responding, suspicion above 99']);
 });
 
-test('one that has not got all data yet, or given it, has a note', () => {
+test('marks a member whose initial sync is incomplete', () => {
   const members = [member('a:1', { isHeard: false }), member('b:1', { isHeard: true })];
   expect(membersText(members, startedMs).match(/\S+ .*initial sync in progress/g)).toEqual([
     expect.stringMatching(/^a:1/),
   ]);
 });
 
-test('the ring is shown by who keeps how much, and what is on its way', () => {
+test('shows the partitions of each process and those being moved', () => {
   const partition = (of: Partial<SeenPartition>): SeenPartition => {
     return { replicas: 2, partition: 0, epoch: 1, owners: ['a:1', 'b:1'], next: [], ...of };
   };
@@ -61,7 +61,7 @@ test('the ring is shown by who keeps how much, and what is on its way', () => {
   expect(ringText({ keepers: [], partitions: [] })).toMatch(/^no store sets replicas/);
 });
 
-test('a key is shown with all values that were set at once', () => {
+test('shows all concurrent values of a key', () => {
   expect(keyText({ type: 'register', value: ['by a', 'by b'], bytes: 90 })).toBe(
     '"by a"\n"by b"\n(register, 90 bytes, 2 concurrent values, latest first)',
   );

@@ -21,7 +21,7 @@ afterAll(async () => {
 });
 afterEach(() => void vi.restoreAllMocks());
 
-/** What a command prints about that process. */
+/** Runs a command against the test's process and returns its output. */
 async function said(command: Command, words: readonly string[], key: string | undefined = keyFile): Promise<string> {
   let text = '';
   vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => {
@@ -34,7 +34,7 @@ async function said(command: Command, words: readonly string[], key: string | un
 }
 const members = (): Command => dataMemberCommands().find((command) => command.name() === 'members')!;
 
-test('stores, keys and values of a running process are shown to who has its key', async () => {
+test('lists stores, keys and values for a client that has the data key', async () => {
   for (const key of ['ann', 'ben', 'bob']) await node.store('carts', { type: 'set' }).add(key, 'tea');
   expect(await said(storeCommand(), ['list'])).toBe('STORE  TYPE  KEYS  REMOVED\ncarts  set   3     0\n');
   expect(await said(storeCommand(), ['keys', 'carts', 'b'])).toBe('ben\nbob\n');
@@ -42,7 +42,7 @@ test('stores, keys and values of a running process are shown to who has its key'
   expect(await said(members(), [])).toContain(`${node.address}  alive`);
 });
 
-test('values that expire are shown by their own keys, and of stores with replicas what all processes keep', async () => {
+test('shows expiring stores by their user keys, and gathers partitioned stores from all processes', async () => {
   await using other = await startWithoutCore({ core: false, port: 0, seeds: [node.address], keyFile });
   await node.ready({ members: 2 });
   await node.store('logins', { type: 'expiring' }).set('ann', { name: 'Ann' }, { ttlMs: 600_000 });
@@ -70,7 +70,7 @@ test('values that expire are shown by their own keys, and of stores with replica
   await expect(said(storeCommand(), ['keys', 'none'])).rejects.toThrow('there is no store "none"');
 });
 
-test('and to nobody else, who is told what is missing', async () => {
+test('rejects a client with the wrong data key and says why', async () => {
   const other = join(directory, 'other.key');
   writeFileSync(other, makeSharedKey());
   await expect(said(members(), [], other)).rejects.toThrow(/it does not have the key that is in use here/);

@@ -15,7 +15,7 @@ writeFileSync(other, 'nothing');
 const trust = { ca: text, allowPartialTrustChain: true };
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test('a directory needs only its authority, and single files go before it', () => {
+test('a TLS directory needs only ca.crt, and individual files override it', () => {
   expect(engineTlsOf({})).toBeUndefined();
   expect(engineTlsOf({ tls: directory })).toEqual({ ...trust });
   expect(engineTlsOf({ tlsCa: pem, tlsNames: 'db.test' })).toEqual({ ...trust, servername: 'db.test' });
@@ -28,11 +28,11 @@ test.each([
   [{ tlsCert: pem }, 'needs its key'],
   [{ tlsCert: pem, tlsKey: encrypted }, 'without a passphrase'],
   [{ tlsCa: pem, tlsNames: 'a,b' }, 'one name'],
-])('what cannot be used is refused: %#', (flags, words) => {
+])('rejects invalid TLS flags: %#', (flags, words) => {
   expect(() => engineTlsOf(flags)).toThrow(words);
 });
 
-test.each(['postgres', 'mysql'])('%s is not spoken to in plain text when --tls was said', async (scheme) => {
+test.each(['postgres', 'mysql'])('rejects --tls for %s instead of connecting without TLS', async (scheme) => {
   const url = parseEngineUrl(`${scheme}://127.0.0.1:1`);
   const opening = openEngine({ url, prefix: undefined, timeoutMs: 1000, tlsFlags: { tls: directory } });
   await expect(opening).rejects.toThrow('configure TLS in the URL');
@@ -45,7 +45,7 @@ test.each([
   ["Hostname/IP does not match certificate's altnames", true, /--tls-names$/],
   ['SSL routines:ssl3_read_bytes:tlsv13 alert certificate required', true, /--tls-key$/],
   ['Redis: connect ECONNREFUSED', true, /ECONNREFUSED$/],
-])('"%s", with TLS %s, says what may help', (message, usesTls, advice) => {
+])('adds advice to "%s" when TLS is %s', (message, usesTls, advice) => {
   expect(withTlsAdvice(new Error(message), usesTls)).toMatchObject({ message: expect.stringMatching(advice) });
 });
 

@@ -17,12 +17,12 @@ test.each([
   ['ssl-mode=DISABLED', null],
   ['ssl-mode=DISABLED&ssl-ca=ca.pem', null],
   ['requireSSL=true&verifyServerCertificate=true', '{"rejectUnauthorized":true}'],
-])('to mysql2, %s is the ssl %s', (asked, ssl) => {
+])('translates %s to the mysql2 ssl option %s', (asked, ssl) => {
   const uri = uriForMysql2(parseEngineUrl(`mysql://db/shop?${asked}`));
   expect(new URL(uri).searchParams.get('ssl')).toBe(ssl);
 });
 
-test('the authority is read from its file', () => {
+test('reads the CA certificate from its file', () => {
   const withAuthority = (file: string) =>
     uriForMysql2(new URL(`mysql://db/?sslmode=require&ssl-ca=${encodeURIComponent(file)}`));
   expect(withAuthority(import.meta.filename)).toMatch(/withAuthority.*rejectUnauthorized%22%3Atrue%7D$/);

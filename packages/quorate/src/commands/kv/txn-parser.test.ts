@@ -11,7 +11,7 @@ test.each([
   ['c("a") = 7', createRevision('a', '=', 7)],
   ['mod( "a(1)" ) = "7"', modRevision('a(1)', '=', 7)],
   ['lease("a") = 9', { key: Buffer.from('a'), target: 'lease', result: 'equal', operand: 9 }],
-])('%s is a comparison', (line, expected) => {
+])('parses the comparison %s', (line, expected) => {
   const compared = parseComparison(line);
   expect({ ...compared, key: Buffer.from(compared.key) }).toEqual({ ...expected, key: Buffer.from(expected.key) });
 });
@@ -23,7 +23,7 @@ test.each([
   ['  get a --prefix  ', get({ prefix: 'a' })],
   ['get a --to c', get({ from: 'a', to: 'c' })],
   ['del a', remove('a')],
-])('%s is an operation', (line, expected) => {
+])('parses the operation %s', (line, expected) => {
   expect(parseOperation(line)).toEqual(expected);
 });
 test.each([
@@ -33,7 +33,7 @@ test.each([
   ['toString("a") = 1', 'not toString'],
   ['version("a") = x', 'expected a non-negative integer, not x'],
   ['value("a") = "\\q"', 'after a backslash'],
-])('%s is no comparison, and it is said why', (line, why) => {
+])('rejects the comparison %s with a reason', (line, why) => {
   expect(() => parseComparison(line)).toThrow(why);
 });
 test.each([
@@ -47,10 +47,10 @@ test.each([
   ['put a b --lease', '--lease needs a value'],
   ['get a --prefix=1', '--prefix takes no value'],
   ['get a --prefix --to b', 'cannot be used together'],
-])('%s is no operation, and it is said why', (line, why) => {
+])('rejects the operation %s with a reason', (line, why) => {
   expect(() => parseOperation(line)).toThrow(why);
 });
-test('the parts of a transaction end with an empty line, and may be empty', () => {
+test('empty lines separate the parts of a transaction, and a part may be empty', () => {
   expect(parseTransaction('version(a) = 0\n\nput a 1\nput b 1\n\nget a\n')).toEqual({
     if: [version('a', '=', 0)],
     then: [put('a', '1'), put('b', '1')],

@@ -8,7 +8,7 @@ const directory = mkdtempSync(join(tmpdir(), 'quorate-certs-command-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 afterEach(() => void vi.restoreAllMocks());
 
-/** What it prints, or how it refuses. */
+/** Runs the command and returns its output or error message. */
 async function certs(...words: readonly string[]): Promise<string> {
   let said = '';
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => {
@@ -24,7 +24,7 @@ async function certs(...words: readonly string[]): Promise<string> {
   return said;
 }
 
-test('who is named gets a directory, and clients one when there is none yet', async () => {
+test('creates a directory per name, and a default client certificate if there is none', async () => {
   expect(await certs('a=10.0.0.1:7410', 'b=[::1]:7410,b.example')).toMatch(
     /a +node a at 10\.0\.0\.1, until .*\n.*b +node b at ::1, b\.example, until .*\n.*client certificate for client/,
   );
@@ -40,6 +40,6 @@ test.each([
   [['a='], /expected name=host/],
   [['a=1.2.3.4', 'a=1.2.3.5'], /duplicate name a/],
   [['--clients', 'a b'], /expected names of letters/],
-])('%j is refused', async (words, message) => {
+])('rejects %j', async (words, message) => {
   expect(await certs(...words)).toMatch(message);
 });

@@ -15,7 +15,7 @@ async function saidWith(environment: NodeJS.ProcessEnv): Promise<string> {
   return said;
 }
 
-test.skipIf(process.platform === 'win32')('systemd is told where it listens, and only there', async () => {
+test.skipIf(process.platform === 'win32')('notifies systemd only if NOTIFY_SOCKET is set', async () => {
   const heard = join(directory, 'heard');
   writeFileSync(join(directory, 'systemd-notify'), '#!/bin/sh\necho "$@" > "$NOTIFY_SOCKET"\n', { mode: 0o755 });
   expect(await saidWith({ PATH: directory })).toBe('');
@@ -23,6 +23,6 @@ test.skipIf(process.platform === 'win32')('systemd is told where it listens, and
   expect(readFileSync(heard, 'utf8')).toBe('--ready\n');
 });
 
-test('without its program the operator hears what to do', async () => {
+test('suggests Type=simple if systemd-notify is missing', async () => {
   expect(await saidWith({ PATH: join(directory, 'nothing'), NOTIFY_SOCKET: 'there' })).toMatch(/Type=simple/);
 });

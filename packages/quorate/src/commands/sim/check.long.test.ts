@@ -7,7 +7,7 @@ import { runCheck } from './check.ts';
 const shared = fileURLToPath(new URL('../../../../../../shared/data/histories/', import.meta.url));
 if (!existsSync(shared)) console.warn(`Skipped: no histories with known verdicts in ${shared}`);
 describe.skipIf(!existsSync(shared))('the histories with known verdicts', () => {
-  test('are all judged right, well within five seconds', async () => {
+  test('all get the right verdict within five seconds', async () => {
     const verdicts = JSON.parse(readFileSync(join(shared, 'verdicts.json'), 'utf8')) as Record<string, boolean>;
     const names = readdirSync(shared).filter((name) => name in verdicts);
     const byModel = {

@@ -15,7 +15,7 @@ const file = (name: string, ...lines: string[]): string => {
 const good = file('good', '0 :invoke :write 1', '0 :ok :write 1', '0 :invoke :read nil', '0 :ok :read 1');
 const bad = file('bad', '0 :invoke :write 1', '0 :ok :write 1', '0 :invoke :read nil', '0 :ok :read 2');
 const cut = file('cut', '0 :invoke :write 1', '0 :ok');
-/** Concurrent appends that no order explains: their orders are more than can be tried. */
+/** Concurrent appends with no valid linearization, and too many orders to try them all. */
 const endless = file(
   'endless',
   ...Array.from({ length: 40 }, (_, i) => `{:process ${i}, :type :invoke, :f :append, :key "k", :value "${i} "}`),
@@ -31,14 +31,14 @@ async function check(files: readonly string[], options: Partial<CheckCommandOpti
 }
 
 describe('the exit status', () => {
-  test('is 0 when all are linearizable', async () => {
+  test('is 0 when all histories are linearizable', async () => {
     const { status, out, err } = await check([good, good]);
     expect(status).toBe(0);
     expect(out).toHaveLength(2);
     expect(out[0]).toMatch(/good: linearizable, 2 operations, \d+ ms$/);
     expect(err).toEqual([]);
   });
-  test('is 1 when one is not, and the line says which operation', async () => {
+  test('is 1 when a history is not linearizable, and the output names the operation', async () => {
     const { status, out } = await check([good, bad]);
     expect(status).toBe(1);
     expect(out[1]).toMatch(/bad: not linearizable, 2 operations, \d+ ms; refused: read → 2 \(lines 3 to 4\)$/);
@@ -48,12 +48,12 @@ describe('the exit status', () => {
     expect(status).toBe(2);
     expect(err).toEqual([`${cut}:2: unreadable as a register history: expected the operation, such as :read`]);
   });
-  test('is 2 when the time is up: unknown is not yes', async () => {
+  test('is 2 when the check times out', async () => {
     const { status, out } = await check([endless], { model: 'kv', timeoutSeconds: 0.05 });
     expect(status).toBe(2);
     expect(out[0]).toMatch(/endless: unknown, 41 operations, \d+ ms; gave up after 0.05 s/);
   });
-  test('is 1 rather than 2 when there is both', async () => {
+  test('is 1 when one history is unreadable and another is not linearizable', async () => {
     expect((await check([cut, bad, good])).status).toBe(1);
   });
   test.each([
@@ -71,7 +71,7 @@ describe('the exit status', () => {
   });
 });
 
-describe('the picture', () => {
+describe('the visualisation', () => {
   const target = join(directory, 'picture.html');
   test('shows the first history that is not linearizable', async () => {
     const { status, out } = await check([good, bad], { html: target });
@@ -79,7 +79,7 @@ describe('the picture', () => {
     expect(out.at(-1)).toBe(`${target}: visualisation of ${bad}`);
     expect(readFileSync(target, 'utf8')).toContain('id="first-error"');
   });
-  test('that cannot be written is an error', async () => {
+  test('reports an error if its file cannot be written', async () => {
     const { status, err } = await check([good], { html: join(directory, 'absent', 'x.html') });
     expect(status).toBe(2);
     expect(err[0]).toContain('cannot write the visualisation');

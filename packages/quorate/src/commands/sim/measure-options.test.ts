@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { simCommand } from './sim-command.ts';
 
-/** Why a line is refused. */
+/** Returns the error message for a command line that must be rejected. */
 async function refusal(line: string): Promise<string> {
   const sim = simCommand();
   const text: string[] = [];
@@ -11,7 +11,7 @@ async function refusal(line: string): Promise<string> {
   return text.join('').trim();
 }
 
-test('an option that would change nothing is refused, and so is what cannot be measured', async () => {
+test('rejects options that would have no effect and settings that cannot be measured', async () => {
   expect(await refusal('store --latency 40')).toBe('error: --latency needs --measure');
   expect(await refusal('store --svg a.svg --seeds 1')).toBe('error: --svg needs --measure');
   expect(await refusal('store --sloppy')).toBe('error: --sloppy needs --replicas');

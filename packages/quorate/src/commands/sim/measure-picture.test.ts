@@ -7,7 +7,7 @@ const calls = { count: 100, availability: 0.75, latencies: { p50: 2, p99: 100 } 
 const measured = { reads: calls, writes: calls, staleness: [{ afterMs: 0, reads: 100, stale: 40 }], convergedMs: 5 };
 const options = { seed: '1', nodes: 5, seconds: 1, delay: { minMs: 1, meanMs: 1 } };
 
-test('each setting has a row of bars, with a line where theory has a say', () => {
+test('draws a row of bars per setting, with a marker where there is a prediction', () => {
   const setting = parseQuorumSetting('3/1/1');
   const rows: MeasuredSetting[] = [
     { setting, fault: 'none', measured, predicted: predictStaleness({ ...options, ...setting, fault: 'none' }) },
@@ -21,7 +21,7 @@ test('each setting has a row of bars, with a line where theory has a say', () =>
   expect(picture.match(/width="2" height="16"/g)).toHaveLength(1);
 });
 
-test('a setting of which no call succeeded says so instead of a bar', () => {
+test('draws a label instead of a bar when no request succeeded', () => {
   const none = { count: 9, availability: 0, latencies: undefined };
   const nothing = {
     reads: none,

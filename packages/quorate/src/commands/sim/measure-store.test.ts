@@ -24,22 +24,22 @@ async function said(asked: MeasureAsked, stopAfter = Number.POSITIVE_INFINITY): 
   return [status, lines.join('\n')];
 }
 
-test('each setting has a line, with what was measured and predicted', async () => {
+test('prints one row per setting, with measured and predicted values', async () => {
   const [status, text] = await said(ASKED);
   expect(status).toBe(0);
   expect(text).toMatch(/^3\/1\/1 .* 100 % +100 % +\d+\.\d % +\d+\.\d % /m);
   expect(text).toMatch(/^3\/2\/2 .* 100 % +100 % +0 % +0 % /m);
 });
 
-test('and in JSON a line of its own', async () => {
+test('prints one JSON line per setting with --json', async () => {
   const [, text] = await said({ ...ASKED, settings: [parseQuorumSetting('3/2/2')], json: true });
   const line = JSON.parse(text);
   expect(line).toMatchObject({ replicas: 3, answers: 2, copies: 2, fault: 'none', writes: { count: 50 } });
   expect(line.staleness[0]).toMatchObject({ afterMs: 0, reads: 10, stale: 0, predicted: 0 });
 });
 
-test('what was measured before an interrupt is shown', async () => {
-  // The first line has one second.
+test('prints the completed rows after an interrupt', async () => {
+  // The first row takes one simulated second, so the interrupt arrives during the second row.
   const [status, text] = await said(ASKED, 2);
   expect(status).toBe(130);
   expect(text).toContain('3/1/1 ');
@@ -47,10 +47,10 @@ test('what was measured before an interrupt is shown', async () => {
   expect(text).toContain('stopped after 1 of 2 lines');
 });
 
-test('a picture that cannot be written is refused before anything is measured', async () => {
+test('reports an unwritable --svg file before measuring', async () => {
   await expect(said({ ...ASKED, svg: '/no/such/folder/a.svg' })).rejects.toThrow(/--svg: .* could not be written/);
 });
 
-test('a share is all or nothing only when it is', () => {
+test('shows 0 % and 100 % only for exactly 0 and 1', () => {
   expect([0, 0.0001, 0.5, 0.9999, 1].map(percent)).toEqual(['0 %', '0.1 %', '50.0 %', '99.9 %', '100 %']);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { columns } from './columns.ts';
 
-test('columns are as wide as their widest cell, and nothing in a cell moves the cursor', () => {
+test('pads columns to their widest cell and escapes control characters', () => {
   expect(
     columns([
       ['NAME', 'WHY'],
@@ -11,10 +11,10 @@ test('columns are as wide as their widest cell, and nothing in a cell moves the 
   ).toBe('NAME        WHY\na long one\nb           x\\u000a\\u001b[2Jy\n');
 });
 
-test('signs count by the places that they take', () => {
+test('measures characters by their display width', () => {
   expect(columns(['締め', 'e\u0301', '🇯🇵'].map((name) => [name, 'x']))).toBe('締め  x\ne\u0301     x\n🇯🇵    x\n');
 });
 
-test('there may be more rows than a call has arguments', () => {
+test('handles more rows than a function call can take as arguments', () => {
   expect(columns(Array(200_000).fill(['a']))).toHaveLength(400_000);
 });

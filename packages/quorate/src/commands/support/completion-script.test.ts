@@ -22,19 +22,19 @@ describe.skipIf(!existsSync('/bin/bash'))('bash', () => {
     ],
     [['--endpoints', 'a:1', 'list', '--o'], ['--other']],
     [['member', 'list', 'x'], []],
-  ])('offers after %j what fits there', (typed, offered) => {
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: the shell's
+  ])('completes %j', (typed, offered) => {
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: shell syntax
     const last = 'COMP_WORDS=(quorate "$@"); COMP_CWORD=$#; _quorate; echo "${COMPREPLY[*]}"';
     const script = `${completionScript('bash', root)}\n${last}`;
     const said = execFileSync('/bin/bash', ['-c', script, 'bash', ...typed], { encoding: 'utf8' });
     expect(said.trim()).toBe(offered.join(' '));
   });
 });
-test('fish is told what each word is for', () => {
+test('the fish script includes descriptions', () => {
   const script = completionScript('fish', root);
   expect(script).toContain("complete -c quorate -n '__quorate_at quorate' -f -a member -d 'the cluster\\'s'\n");
   expect(script).toContain("complete -c quorate -n '__quorate_at quorate/member/list' -l json -d 'machine-readable'\n");
 });
-test('zsh runs the same as bash', () => {
+test('the zsh script wraps the bash script', () => {
   expect(completionScript('zsh', root).endsWith(completionScript('bash', root))).toBe(true);
 });

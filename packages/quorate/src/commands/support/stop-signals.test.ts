@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { onStopSignal } from './stop-signals.ts';
 
-test('a signal that is handed on counts once, and a later one again', () => {
+test('a forwarded duplicate signal counts once, and a later signal counts again', () => {
   using on = vi.spyOn(process, 'on').mockReturnThis();
   using now = vi.spyOn(performance, 'now');
   const told: number[] = [];

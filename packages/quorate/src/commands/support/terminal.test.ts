@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isColoured, Progress } from './terminal.ts';
 
-test('colours are for terminals, and not for those who want none', () => {
+test('uses colours only on a terminal and without NO_COLOR', () => {
   expect(isColoured({ isTTY: true }, {})).toBe(true);
   expect(isColoured({ isTTY: true }, { NO_COLOR: '' })).toBe(true);
   expect(isColoured({ isTTY: true }, { NO_COLOR: '1' })).toBe(false);
@@ -17,7 +17,7 @@ function shownOn(isTTY: boolean): string[] {
   }
   return written;
 }
-test('progress is one line that changes ten times a second, and is gone at the end', () => {
+test('updates the progress line at most ten times a second and clears it at the end', () => {
   expect(shownOn(true)).toEqual(['\r\u001b[K0', '\r\u001b[K100', '\r\u001b[K200', '\r\u001b[K']);
 });
-test('a pipe gets no progress', () => expect(shownOn(false)).toEqual([]));
+test('writes no progress to a pipe', () => expect(shownOn(false)).toEqual([]));
