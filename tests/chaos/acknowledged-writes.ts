@@ -1,14 +1,14 @@
-/** A load whose acknowledged writes are remembered, to be looked for afterwards. */
+/** A write load that records acknowledged writes, so that a test can check later that none was lost. */
 import { type Client, CoreError } from '@quorate/cluster/client';
 
 export class AcknowledgedWrites {
-  /** Key to the values whose outcome is possible: the last acknowledged one, and any later one whose outcome is unknown. */
+  /** The acceptable values of each key: the last acknowledged one, and any later one whose outcome is unknown. */
   readonly #possible = new Map<string, string[]>();
   readonly #acknowledgedAt: number[] = [];
   #writing = true;
   #done: Promise<unknown> = Promise.resolve();
 
-  /** Starts `writers` that each write their own keys, one write after the other. */
+  /** Starts `writers` concurrent loops, each writing its own keys sequentially. */
   start(client: Client, writers: number): void {
     this.#done = Promise.all(Array.from({ length: writers }, (_, writer) => this.#write(client, writer)));
   }
@@ -22,7 +22,7 @@ export class AcknowledgedWrites {
     return this.#acknowledgedAt.length;
   }
 
-  /** The longest time without any acknowledgement around `at`, from the last one before. */
+  /** Returns the time from `at` to the next acknowledgement, or infinity if there has been none. */
   gapAround(at: number): number {
     const after = this.#acknowledgedAt.find((each) => each > at);
     return (after ?? Number.POSITIVE_INFINITY) - at;
@@ -46,13 +46,13 @@ export class AcknowledgedWrites {
     }
   }
 
-  /** What of it the cluster no longer has: empty when all is well. */
+  /** Describes each write that the cluster has lost. Empty if there are none. */
   async lost(client: Client): Promise<string[]> {
     const lost: string[] = [];
     for (const [key, possible] of this.#possible) {
       const found = await client.get(key, { timeoutMs: 20_000 });
       const text = found === undefined ? undefined : new TextDecoder().decode(found.value);
-      // A first write that was never acknowledged need not be there.
+      // A key may be missing if its first write was never acknowledged.
       if (text === undefined ? possible.length === 1 : !possible.includes(text))
         lost.push(`${key}: found ${text}, expected one of ${possible}`);
     }

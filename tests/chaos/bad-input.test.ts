@@ -16,7 +16,7 @@ let stopWriting: () => Promise<number>;
 beforeAll(async () => {
   cluster = await ProcessCluster.start(3);
   client = await connect({ env, endpoints: cluster.endpoints });
-  // Somebody who must not be disturbed by anything below.
+  // A background writer, which none of the tests below may disrupt.
   let writing = true;
   let written = 0;
   const done = (async () => {
@@ -37,7 +37,7 @@ afterAll(async () => {
   env[Symbol.dispose]();
 });
 
-/** Sends bytes, and resolves with what came back until the other side closed. */
+/** Sends bytes, and resolves with everything received until the server closes the connection. */
 function exchange(port: number, bytes: Uint8Array | string): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -52,7 +52,7 @@ function exchange(port: number, bytes: Uint8Array | string): Promise<Buffer> {
   });
 }
 
-/** Starts a node that is expected not to come up. */
+/** Runs a node that is expected to fail, and returns its exit status and output. */
 async function serve(
   settings: Record<string, unknown>,
   timeoutMs = 20_000,
@@ -63,7 +63,7 @@ async function serve(
   return { status, said: out + err };
 }
 
-/** Of the running node, without the lock that it holds. */
+/** Copies the running node's data directory, without its lock files. */
 function copyOfData(name: string): string {
   const copy = join(cluster.directory, name);
   cpSync(node().dataDir, copy, { recursive: true, filter: (path) => !/\/lock(-\w+\.sock)?$/.test(path) });
@@ -74,7 +74,7 @@ const node = (): ProcessNode => cluster.nodes[0]!;
 const settingsOf = (target: ProcessNode): Record<string, unknown> =>
   JSON.parse(readFileSync(target.configFile, 'utf8')) as Record<string, unknown>;
 
-describe('what does not belong on a port is refused, said so in the log, and disturbs nobody', () => {
+describe('invalid input on a port is rejected and logged', () => {
   const hello = 'GET / HTTP/1.1\r\nhost: x\r\n\r\n';
   const clientHello = Buffer.from('16030100c8010000c40303', 'hex');
   test.each<[string, 'port' | 'etcdPort', Uint8Array | string]>([
@@ -95,7 +95,7 @@ describe('what does not belong on a port is refused, said so in the log, and dis
     expect((await fetch(`${url}/status`, { method: 'DELETE' })).status).toBe(405);
     expect((await exchange(node().httpPort, 'nonsense\r\n\r\n')).toString()).toMatch(/^HTTP\/1.1 400/);
   });
-  test('a request over the limit gets an error that says so', async () => {
+  test('an oversized request fails with request-too-large', async () => {
     await expect(client.put('large', new Uint8Array(2 * 1024 * 1024))).rejects.toMatchObject({
       code: 'request-too-large',
       outcome: 'not-applied',
@@ -103,7 +103,7 @@ describe('what does not belong on a port is refused, said so in the log, and dis
   });
 });
 
-describe('a node that must not start says what is wrong and ends with status 2', () => {
+describe('a node that cannot start prints the reason and exits with status 2', () => {
   test('a second process on one data directory', async () => {
     const [port] = await freePorts(1);
     const { status, said } = await serve({
@@ -148,7 +148,7 @@ describe('a node that must not start says what is wrong and ends with status 2',
   });
 });
 
-test('a peer of another cluster is refused by name, and is told why', async () => {
+test('a peer from another cluster is rejected, and both sides log why', async () => {
   const [port] = await freePorts(1);
   const initialCluster = {
     ...(settingsOf(node())['initialCluster'] as Record<string, string>),
@@ -174,6 +174,6 @@ test('a peer of another cluster is refused by name, and is told why', async () =
   expect(said).toMatch(/cluster/i);
 });
 
-test('through all of this the others wrote on', async () => {
+test('the background writer was not disrupted', async () => {
   expect(await stopWriting()).toBeGreaterThan(50);
 });

@@ -1,4 +1,7 @@
-/** Does what the pages about certificates and users say, on machines that were set up by the page before: see `guide/machines.ts`. */
+/**
+ * Runs the commands of the manual's pages on TLS and users, on machines set up by the deployment page. See
+ * `guide/machines.ts`.
+ */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Machines } from './guide/machines.ts';
@@ -7,7 +10,7 @@ import { type Block, blocksOf } from './guide/pages.ts';
 const page = (name: string): readonly Block[] =>
   blocksOf(fileURLToPath(new URL(`../../docs/production/${name}`, import.meta.url)));
 
-describe.skipIf(process.platform !== 'linux')('a running cluster is given certificates, and then users', () => {
+describe.skipIf(process.platform !== 'linux')('enabling TLS and then authentication on a running cluster', () => {
   const machines = new Machines();
   afterAll(() => machines[Symbol.asyncDispose]());
   Object.assign(machines.settings, { QUORATE_ELECTION_TIMEOUT_MS: '1000', QUORATE_HEARTBEAT_INTERVAL_MS: '100' });
@@ -32,7 +35,7 @@ describe.skipIf(process.platform !== 'linux')('a running cluster is given certif
     await machines.carryOut(block);
   });
 
-  test('and nothing was lost on the way', async () => {
+  test('no data was lost while enabling TLS', async () => {
     const { said } = await machines.shell('c', 'quorate get greeting');
     expect(said).toBe('greeting\thello\n');
   });

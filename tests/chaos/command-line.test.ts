@@ -12,7 +12,7 @@ const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 
 const quorate = (...args: string[]): Promise<Ended> => run(args);
 
-/** A base of which all ports that three nodes take are free. */
+/** Finds a base port for which all the ports of three nodes are free. */
 async function freeBase(): Promise<number> {
   return (await freePorts(35))[0]!;
 }
@@ -28,8 +28,8 @@ class Dev {
       });
     }
   }
-  async until(pattern: RegExp, patienceMs = 20_000): Promise<void> {
-    const until = performance.now() + patienceMs;
+  async until(pattern: RegExp, timeoutMs = 20_000): Promise<void> {
+    const until = performance.now() + timeoutMs;
     while (!pattern.test(this.output)) {
       if (performance.now() > until) throw new Error(`never said ${pattern}:\n${this.output}`);
       await pause(20);
@@ -42,7 +42,7 @@ class Dev {
   }
 }
 
-/** Says so once the process listens for the signal. */
+/** A preloaded module that prints a dot once the process has a SIGTERM handler. */
 const told = `data:text/javascript,process.on('newListener',(name)=>{if(name==='SIGTERM')setImmediate(()=>process.stdout.write('.'))})`;
 
 let base = 0;
@@ -62,7 +62,7 @@ afterAll(async () => {
 });
 
 describe('keys', () => {
-  test('put, get, del: exit status 1 when there is nothing', async () => {
+  test('put, get and del work, and get exits with 1 for a missing key', async () => {
     expect(await on('put', 'greeting', 'hello')).toMatchObject({
       status: 0,
       out: expect.stringMatching(/^revision \d+\n$/),
@@ -78,7 +78,7 @@ describe('keys', () => {
     expect((await on('del', 'greeting', '--prefix')).out).toBe('2 deleted\n');
     expect(await on('get', 'greeting')).toMatchObject({ status: 1, out: '' });
   });
-  test('watch prints history and what happens, until it is interrupted', async () => {
+  test('watch prints past and new events until it is interrupted', async () => {
     await on('put', 'watched', '1');
     const child = spawn(process.execPath, [
       script,
@@ -114,7 +114,7 @@ describe('keys', () => {
     expect(out).toMatch(/^token \d+\n$/);
     expect(status).toBe(3);
   });
-  test('lock passes signals on to the program, and ends as the program does', async () => {
+  test('lock forwards signals to the program and returns its exit status', async () => {
     const program = 'trap "echo told; exit 9" TERM; echo up; while :; do sleep 0.05; done';
     const child = spawn(process.execPath, [script, 'lock', 'jobs', '--endpoints', native(), '--', 'sh', '-c', program]);
     let said = '';
@@ -130,7 +130,7 @@ describe('keys', () => {
     expect(await lock('sh', '-c', 'kill -9 $$')).toMatchObject({ status: 137 });
     expect(await lock('nosuch')).toMatchObject({ status: 127, err: expect.stringContaining('cannot run nosuch') });
   });
-  test('get prints a value as it is, also when it is no text', async () => {
+  test('get prints a binary value unchanged', async () => {
     const bytes = Buffer.from([0x68, 0xff, 0x00, 0xfe]);
     const writer = spawn(process.execPath, [script, 'put', 'bytes', '-', '--endpoints', native()]);
     writer.stdin.end(bytes);
@@ -141,7 +141,7 @@ describe('keys', () => {
     await new Promise((resolve) => reader.once('close', resolve));
     expect(Buffer.concat(said)).toEqual(Buffer.concat([Buffer.from('bytes\t'), bytes, Buffer.from('\n')]));
   });
-  test('elect leads until it is interrupted, and observers see who leads', async () => {
+  test('elect leads until it is interrupted, and observers see the leader', async () => {
     const leader = spawn(process.execPath, [script, 'elect', 'office', 'me', '--endpoints', native()]);
     const observer = spawn(process.execPath, [script, 'elect', 'office', '--observe', '--endpoints', native()]);
     let seen = '';
@@ -155,8 +155,8 @@ describe('keys', () => {
   });
 });
 
-describe('operators', () => {
-  test('status shows a row per node and ends with 0 while all agree on one leader', async () => {
+describe('operator commands', () => {
+  test('status prints a row per node and exits with 0 when all agree on a leader', async () => {
     const { status, out } = await quorate('status', '--endpoints', http());
     expect(out.split('\n')).toHaveLength(5);
     expect(out.match(/ leader /g)).toHaveLength(1);
@@ -166,7 +166,7 @@ describe('operators', () => {
     for (const key of ['name', 'pid', 'role', 'term', 'leader', 'commitIndex', 'appliedIndex', 'members'])
       expect(all[0]).toHaveProperty(key);
   });
-  test('a node without a majority says that it is not ready, and still reads what it has', async () => {
+  test('a node without a quorum is not ready, but still serves serializable reads', async () => {
     await on('put', 'known', 'yes');
     const all = JSON.parse((await quorate('status', '--endpoints', http(), '--json')).out) as { pid: number }[];
     const others = all.slice(1).map(({ pid }) => pid);
@@ -182,20 +182,20 @@ describe('operators', () => {
     }
     while ((await quorate('status', '--endpoints', http())).status !== 0) await pause(50);
   });
-  test('status ends with 1 when a node cannot be reached, and says so', async () => {
+  test('status reports an unreachable node and exits with 1', async () => {
     expect(await quorate('status', '--endpoints', `${http()},127.0.0.1:1`)).toMatchObject({
       status: 1,
       out: expect.stringContaining('unreachable'),
     });
   });
-  test('member list, lead, and a name that nobody has', async () => {
+  test('member list and member lead work, and an unknown member is reported', async () => {
     expect((await quorate('member', 'list', '--endpoints', native())).out.match(/voter/g)).toHaveLength(3);
     expect(await quorate('member', 'lead', 'n2', '--endpoints', native())).toMatchObject({ status: 0 });
     const { status, err } = await quorate('member', 'promote', 'nobody', '--endpoints', native());
     expect(err).toContain('member nobody not found; the members are n');
     expect(status).toBe(1);
   });
-  test('snapshot save leaves a whole file or none', async () => {
+  test('snapshot save writes a complete file and leaves no temporary file', async () => {
     const file = join(directory, 'state.snapshot');
     const { status, out } = await quorate('snapshot', 'save', file, '--endpoints', native());
     expect(status).toBe(0);
@@ -212,7 +212,7 @@ describe('bench', () => {
     const { perSecond, elapsedSeconds, writes, readLatencies, errors } = JSON.parse(out);
     expect(errors).toEqual({});
     const requests = writes.count + readLatencies.count;
-    // However slow the machine is, all that were in flight at first have an answer.
+    // However slow the machine, the first batch of requests completes.
     expect(requests).toBeGreaterThanOrEqual(20);
     expect(perSecond).toBe(Math.round(requests / elapsedSeconds));
     for (const one of [writes, readLatencies]) {
@@ -223,7 +223,7 @@ describe('bench', () => {
     }
     expect(await on('get', 'quorate-bench/', '--prefix')).toMatchObject({ status: 1, out: '' });
   });
-  test('Ctrl-C ends it early, with the figures so far and without its keys', async () => {
+  test('Ctrl-C stops it early, prints the results so far and deletes its keys', async () => {
     const child = spawn(process.execPath, [script, 'bench', '--seconds', '600', '--endpoints', native()]);
     let said = '';
     child.stdout.on('data', (chunk: Buffer) => {
@@ -256,19 +256,19 @@ describe('usage', () => {
     [['status', '--timeout', 'x'], /expected a number of seconds above 0/],
     [['bench', '--reads', '2'], /expected a fraction from 0 to 1/],
     [['check', '--model', 'x', 'file'], /Allowed choices are register, kv/],
-  ])('%j ends with 2 and says what was wrong', async (args, message) => {
+  ])('%j exits with 2 and explains the error', async (args, message) => {
     const { status, err } = await quorate(...args);
     expect(err).toMatch(message);
     expect(status).toBe(2);
   });
-  test('--help and --version end with 0', async () => {
+  test('--help and --version exit with 0', async () => {
     expect(await quorate('--help')).toMatchObject({ status: 0, out: expect.stringContaining('serve') });
     expect(await quorate('--version')).toMatchObject({ status: 0, out: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
   });
   test.each([
     ['sim', 'core', '--seeds', '2', '--seconds', '1', '--seed', '1'],
     ['status', '--json', '--timeout', '1', '--endpoints', '127.0.0.1:1'],
-  ])('%s ends without a word when nobody reads what it prints', async (...args) => {
+  ])('%s stops silently when standard output is closed', async (...args) => {
     const child = spawn(process.execPath, [script, ...args]);
     child.stdout.destroy();
     let said = '';
@@ -278,7 +278,7 @@ describe('usage', () => {
     expect(await new Promise((resolve) => child.once('exit', (_status, signal) => resolve(signal)))).toBe('SIGTERM');
     expect(said).toBe('');
   });
-  test.skipIf(!existsSync('/dev/full'))('what cannot be printed is said to be lost', async () => {
+  test.skipIf(!existsSync('/dev/full'))('reports a failure to write to standard output', async () => {
     const full = openSync('/dev/full', 'w');
     const child = spawn(process.execPath, [script, '--version'], { stdio: ['ignore', full, 'pipe'] });
     closeSync(full);
@@ -289,18 +289,18 @@ describe('usage', () => {
     expect(await new Promise((resolve) => child.once('close', resolve))).toBe(1);
     expect(said).toBe('quorate: cannot write to standard output: ENOSPC: no space left on device, write\n');
   });
-  test('a cluster that is not there is said to be so', async () => {
+  test('names the address of an unreachable cluster', async () => {
     const { status, err } = await quorate('get', 'a', '--endpoints', '127.0.0.1:1', '--timeout', '1');
     expect(err).toMatch(/127\.0\.0\.1:1/);
     expect(status).toBe(1);
   });
 });
 
-describe('who waits for others that are not there', () => {
+describe('while waiting for an unreachable cluster', () => {
   test.each<[string, string[], NodeJS.Signals, number]>([
     ['a client', ['watch', 'a', '--endpoints', '127.0.0.1:1', '--timeout', '3600'], 'SIGINT', 130],
     ['a node', ['serve', ...NODE.slice(0, 4), '--join', '127.0.0.1:1', '--port', '7500'], 'SIGTERM', 0],
-  ])('%s ends when it is told to', async (_who, args, signal, status) => {
+  ])('%s stops on a signal', async (_who, args, signal, status) => {
     const child = spawn(process.execPath, ['--import', told, script, ...args]);
     const ended = new Promise((resolve) => child.once('exit', resolve));
     await new Promise((resolve) => child.stdout.once('data', resolve));
@@ -321,7 +321,7 @@ describe('quorate dev', () => {
       expect(statSync(join(data, name)).mode & 0o777).toBe(0o600);
     }
   });
-  test('starts a killed node again, and the cluster serves meanwhile', async () => {
+  test('restarts a killed node while the cluster stays available', async () => {
     const before = (
       JSON.parse((await quorate('status', '--endpoints', http(), '--json')).out) as { pid: number }[]
     )[0]!;
@@ -339,7 +339,7 @@ describe('quorate dev', () => {
       await pause(50);
     }
   });
-  test('Ctrl-C stops all; a second run finds the data; another shape of the cluster is refused', async () => {
+  test('Ctrl-C stops all nodes, a second run keeps the data, and a different node count is rejected', async () => {
     await on('put', 'kept', 'yes');
     expect(await dev.interrupt()).toBe(0);
     for (const i of [1, 2, 3]) expect(await isFree(base + 10 * i)).toBe(true);
@@ -351,7 +351,7 @@ describe('quorate dev', () => {
     expect((await on('get', 'kept')).out).toBe('kept\tyes\n');
   });
   test('--verbose prints the node logs', () => dev.until(/n1 \| .*node started/));
-  test('stops its nodes when nobody reads what it prints', async () => {
+  test('stops its nodes when standard output is closed', async () => {
     const other = await freeBase();
     const unread = spawn(process.execPath, [
       ...[script, 'dev', '--data', join(directory, 'unread'), '--base-port', String(other)],
@@ -360,12 +360,12 @@ describe('quorate dev', () => {
     expect(await new Promise((resolve) => unread.once('exit', resolve))).toBe(0);
     for (const i of [1, 2, 3]) expect(await isFree(other + 10 * i)).toBe(true);
   });
-  test('what runs is not forgotten', async () => {
+  test('--fresh does not delete a running cluster', async () => {
     const refused = await quorate('dev', '--data', data, '--base-port', String(base), '--fresh');
     expect(refused).toMatchObject({ status: 2, err: expect.stringContaining('is running: lock') });
     expect((await on('get', 'kept')).out).toBe('kept\tyes\n');
   });
-  test('a port in use ends it with status 2 and the reason', async () => {
+  test('exits with status 2 and prints the reason if a port is in use', async () => {
     const other = spawn(process.execPath, [
       script,
       'dev',

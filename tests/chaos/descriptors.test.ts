@@ -11,12 +11,12 @@ const env = createNodeEnv({ log: { level: 'error' } });
 afterAll(() => env[Symbol.dispose]());
 
 test.skipIf(process.platform === 'win32')(
-  'callers on every port leave a node the descriptors that it needs, and each port some for itself',
+  'many connections on every port exhaust neither the file descriptors of the node nor those of its other ports',
   async () => {
     const [dataPort, redisPort] = (await freePorts(2)) as [number, number];
     await using cluster = await ProcessCluster.prepare(1, { snapshotEntries: 20, dataPort, redisPort });
     const node = cluster.nodes[0]!;
-    // Loading the program alone opens a few hundred files at once.
+    // The limit cannot be much lower, because loading the program opens a few hundred files at once.
     const command = 'ulimit -n 400; exec "$0" "$@"';
     const child = spawn('sh', ['-c', command, process.execPath, script, 'serve', '--config', node.configFile], {
       stdio: 'ignore',
@@ -43,7 +43,7 @@ test.skipIf(process.platform === 'win32')(
       await expect.poll(isReady, { timeout: 60_000 }).toBe(true);
       await crowd(node.httpPort);
       await crowd(node.port);
-      // Snapshots are new files, as the log's next segment is.
+      // These writes trigger snapshots, which need new file descriptors, as new log segments do.
       for (let i = 0; i < 100; i++) await client.put('a', `${i}`);
       expect(child.exitCode).toBeNull();
     } finally {

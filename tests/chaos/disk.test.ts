@@ -23,7 +23,7 @@ interface Member {
   start(): Promise<CoreNode>;
 }
 
-/** Three nodes in this process, on real files and sockets, each with a disk that fails as told. */
+/** Prepares three nodes in this process, with real files and sockets, each on a disk with fault injection. */
 async function members(name: string, raft: CoreNodeConfig['raft'] = {}): Promise<readonly Member[]> {
   const ports = await freePorts(3);
   const initialCluster = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
@@ -48,15 +48,15 @@ async function leaderAt(nodes: readonly CoreNode[]): Promise<number> {
   }
 }
 
-describe('a disk that fails under one of three nodes', () => {
+describe('a disk failure on one of three nodes', () => {
   const failures: [string, DiskErrorCode, 'half' | 'unsynced', 'leader' | 'follower'][] = [
-    ['a full disk under the leader', 'no-space', 'half', 'leader'],
-    ['a full disk under a follower', 'no-space', 'half', 'follower'],
-    ['a failed fsync under the leader', 'io', 'unsynced', 'leader'],
-    ['a failed fsync under a follower', 'io', 'unsynced', 'follower'],
+    ['a full disk on the leader', 'no-space', 'half', 'leader'],
+    ['a full disk on a follower', 'no-space', 'half', 'follower'],
+    ['a failed fsync on the leader', 'io', 'unsynced', 'leader'],
+    ['a failed fsync on a follower', 'io', 'unsynced', 'follower'],
   ];
   test.each(failures)(
-    '%s stops that node for good; the others go on, no acknowledged write is lost, and a restart finds it sound',
+    '%s stops that node, the others continue, no acknowledged write is lost, and a restart recovers it',
     async (name, result, effect, whom) => {
       const all = await members(name.replaceAll(' ', '-'));
       const nodes = await Promise.all(all.map((member) => member.start()));
@@ -74,13 +74,13 @@ describe('a disk that fails under one of three nodes', () => {
       const broken = whom === 'leader' ? leader : (leader + 1) % 3;
       all[broken]!.disk.arm({ calls: ['writeDurably', 'write', 'sync'], pathPart: '.wal', times: 1, result, effect });
       await Promise.all([nodes[broken]!.fatal, writeSome(20)]);
-      // Later syncs would succeed; the node must not believe them.
+      // Later syncs would succeed, but the node must not trust them.
       await writeSome(20);
       expect(nodes[broken]!.status.raft.role).not.toBe('leader');
       await nodes[broken]!.stop();
       nodes[broken] = await all[broken]!.start();
       await writeSome(5);
-      // The restarted node carries the majority with one other: it must have everything.
+      // The quorum now depends on the restarted node, so it must have all the data.
       await nodes[(broken + 1) % 3]!.stop();
       for (const key of acknowledged) expect((await client.get(key))?.version).toBe(1);
       await Promise.all(nodes.map((node) => node.stop()));
@@ -89,10 +89,10 @@ describe('a disk that fails under one of three nodes', () => {
   );
 });
 
-describe('a disk that fails while a follower takes a snapshot', () => {
+describe('a disk failure while a follower takes a snapshot', () => {
   const often = { snapshotEntries: 30 };
 
-  test('a failed fsync stops that node for good, and a restart finds it sound', async () => {
+  test('a failed fsync stops that node, and a restart recovers it', async () => {
     const all = await members('snapshot-sync', often);
     const nodes = await Promise.all(all.map((member) => member.start()));
     await using client = await connected(nodes);
@@ -107,7 +107,7 @@ describe('a disk that fails while a follower takes a snapshot', () => {
     await Promise.all(nodes.map((node) => node.stop()));
   }, 240_000);
 
-  test('a full disk only costs that snapshot: the next one is taken', async () => {
+  test('a full disk fails only that snapshot, and the next one succeeds', async () => {
     const all = await members('snapshot-full', often);
     const nodes = await Promise.all(all.map((member) => member.start()));
     await using client = await connected(nodes);
@@ -121,7 +121,7 @@ describe('a disk that fails while a follower takes a snapshot', () => {
   }, 240_000);
 });
 
-test('a bit flipped in a log segment: the node says so, does not vote, and is repaired by its peers', async () => {
+test('a node with a flipped bit in its log reports the damage, does not vote, and is repaired by its peers', async () => {
   await using cluster = await ProcessCluster.start(3);
   await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 20_000 });
   for (let i = 0; i < 200; i++) await client.put(`k${i}`, `value ${i}`);
@@ -150,7 +150,7 @@ test('a bit flipped in a log segment: the node says so, does not vote, and is re
     await pause(50);
   }
   expect(victim.output).toMatch(/damage/i);
-  // Now the repaired node is needed for a majority, and for the data.
+  // The quorum and the data now depend on the repaired node.
   await cluster.kill(leader);
   for (let i = 0; i < 220; i++) {
     expect(new TextDecoder().decode((await client.get(`k${i}`))!.value)).toBe(`value ${i}`);

@@ -9,17 +9,17 @@ afterAll(() => env[Symbol.dispose]());
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 const ROUNDS = 10;
-/** Beyond this it is not slow but stuck. How long the gap is gets printed, and measured by `npm run bench -- core`. */
+/** A longer gap counts as a hang. The actual gaps are printed here, and measured by `npm run bench -- core`. */
 const STUCK_MS = 10_000;
 
-test('kill -9 of the leader under load loses no acknowledged write, and writes go on, ten times over', async () => {
+test('killing the leader ten times under load loses no acknowledged write, and writes resume each time', async () => {
   await using cluster = await ProcessCluster.start(3);
   await using client = await connect({ env, endpoints: cluster.endpoints });
   const writes = new AcknowledgedWrites();
   writes.start(client, 16);
   const gaps: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    // With one of the others still away, what is measured would be how fast a process starts.
+    // Wait for all three nodes. With one still down, the gap would measure process start-up instead of failover.
     const leader = await cluster.untilLeader(3);
     await pause(300);
     const killedAt = performance.now();
@@ -41,7 +41,7 @@ test('kill -9 of the leader under load loses no acknowledged write, and writes g
   expect(gaps.at(-1)).toBeLessThan(STUCK_MS);
 }, 480_000);
 
-test('kill -9 of all three under load and a restart: every acknowledged write is there', async () => {
+test('killing and restarting all three nodes under load loses no acknowledged write', async () => {
   await using cluster = await ProcessCluster.start(3);
   const writes = new AcknowledgedWrites();
   for (let round = 0; round < 3; round++) {
@@ -55,7 +55,7 @@ test('kill -9 of all three under load and a restart: every acknowledged write is
     await writes.stop();
   }
   await using client = await connect({ env, endpoints: cluster.endpoints });
-  console.info(`all killed three times: ${writes.count} acknowledged writes looked for`);
+  console.info(`all nodes killed three times: checking ${writes.count} acknowledged writes`);
   expect(writes.count).toBeGreaterThan(100);
   expect(await writes.lost(client)).toEqual([]);
 }, 480_000);

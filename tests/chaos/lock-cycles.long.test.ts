@@ -7,15 +7,20 @@ const env = createNodeEnv({ log: { level: 'error' } });
 afterAll(() => env[Symbol.dispose]());
 
 const MB = 1_000_000;
-/** With a smaller quota it is over sooner; but a node keeps some 80 MB of log, and only after that is anything flat. */
+/** A smaller quota shortens the test, but usage only levels off after a node has accumulated its 80 MB or so of log. */
 const QUOTA_BYTES = Number(process.env['QUOTA_BYTES'] ?? 64 * 1024 * 1024);
 const TIMES = Number(process.env['TIMES'] ?? 10);
-/** Enough snapshots to see the disk rise and fall many times. Elections are not what is looked at. */
+/**
+ * Frequent snapshots make disk usage rise and fall many times. The long election timeout avoids unrelated elections.
+ */
 const SETTINGS = { electionTimeoutMs: 3000, heartbeatIntervalMs: 300, snapshotEntries: 1000 };
-/** Between the third and the last quarter. The disk is a sawtooth between 40 and 120 MB, looked at ten times in each; what is written meanwhile is ten times as much. */
+/**
+ * Allowed growth from the third to the last quarter, each sampled ten times. Disk usage is a sawtooth between 40 and
+ * 120 MB, while ten times that much is written.
+ */
 const GROWTH_MAX = 1.25;
 
-test('locks whose history alone would fill the quota ten times: all served, and no node takes more and more memory or disk', async () => {
+test('memory and disk usage stay bounded while lock history worth ten times the quota is written', async () => {
   await using cluster = await ProcessCluster.start(3, { quotaBytes: QUOTA_BYTES, ...SETTINGS });
   const samples = await cycleLocks(env, cluster, {
     count: TIMES * cyclesToFill(QUOTA_BYTES),

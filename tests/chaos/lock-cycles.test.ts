@@ -8,8 +8,8 @@ afterAll(() => env[Symbol.dispose]());
 
 const QUOTA_BYTES = 400_000;
 
-/** What it takes of memory and disk meanwhile, the long form of this test looks at. */
-test('locks whose history alone would fill the quota ten times are served', async () => {
+/** The long version of this test also checks memory and disk usage. */
+test('locks keep working when their history would fill the quota ten times', async () => {
   await using cluster = await ProcessCluster.start(1, { quotaBytes: QUOTA_BYTES });
   await cycleLocks(env, cluster, { count: 10 * cyclesToFill(QUOTA_BYTES), samples: 1 });
   const status = await cluster.status(cluster.nodes[0]!);

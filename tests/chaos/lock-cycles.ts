@@ -1,36 +1,39 @@
-/** A cluster that is used for locks and nothing else, for long: what its nodes take of memory and disk meanwhile. */
+/** Runs a long lock-only workload on a cluster, and samples the nodes' memory and disk usage. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@quorate/cluster/client';
 import type { Env } from '@quorate/env';
 import type { ProcessCluster, ProcessNode } from './process-cluster.ts';
 
-/** What one cycle leaves in the history: a key that was put and deleted, and the lease that it lived by. */
+/** The history left by one cycle: a put, a delete and a lease. */
 const HISTORY_BYTES_PER_CYCLE = 400;
 const WORKERS = 200;
-/** Of a call. How fast the machine is, is not the question. */
-const PATIENCE_MS = 60_000;
+/** Timeout per request. It is generous because these tests do not measure speed. */
+const TIMEOUT_MS = 60_000;
 
 export interface Sample {
   readonly cycles: number;
   readonly seconds: number;
-  /** Of each node. */
+  /** One entry per node. */
   readonly residentBytes: readonly number[];
   readonly diskBytes: readonly number[];
 }
 
-/** So many cycles fill `quotaBytes` with their history, where nothing compacts it. */
+/** Returns the number of cycles whose history would fill `quotaBytes` without compaction. */
 export function cyclesToFill(quotaBytes: number): number {
   return Math.ceil(quotaBytes / HISTORY_BYTES_PER_CYCLE);
 }
 
-/** Locks and releases `count` times, as fast as the cluster will. Looks at the nodes `samples` times, evenly. Rejects when a lock is refused. */
+/**
+ * Acquires and releases locks `count` times as fast as possible, taking `samples` evenly spaced samples. Rejects if a
+ * lock request fails.
+ */
 export async function cycleLocks(
   env: Env,
   cluster: ProcessCluster,
   { count, samples, report }: { count: number; samples: number; report?: (sample: Sample) => void },
 ): Promise<readonly Sample[]> {
-  await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS });
+  await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: TIMEOUT_MS });
   const startedAt = performance.now();
   const taken: Sample[] = [];
   let next = 0;
@@ -51,7 +54,7 @@ export async function cycleLocks(
   return taken;
 }
 
-/** Linux only; NaN elsewhere. */
+/** Returns a node's resident memory in bytes on Linux, and NaN elsewhere. */
 function resident({ child }: ProcessNode): number {
   if (process.platform !== 'linux') return Number.NaN;
   const kilobytes = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${child?.pid}/status`, 'utf8'))?.[1];
@@ -63,7 +66,7 @@ function onDisk({ dataDir }: ProcessNode): number {
   return files.reduce((sum, file) => sum + sizeOf(join(dataDir, file)), 0);
 }
 
-/** A file may be deleted between two looks. */
+/** Returns 0 for a file that was deleted after the directory was listed. */
 function sizeOf(file: string): number {
   const found = statSync(file, { throwIfNoEntry: false });
   return found?.isFile() === true ? found.size : 0;

@@ -1,4 +1,4 @@
-/** What operators type at a cluster that runs: one small node is enough for it. */
+/** Tests the operator commands against a running single-node cluster. */
 import { connect } from '@quorate/cluster/client';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { type Ended, quorate } from './quorate-command.ts';
 
 let cluster: ProcessCluster;
 
-/** The cluster is known from the environment alone. */
+/** Runs a command that finds the cluster through `QUORATE_ENDPOINTS` alone. */
 function on(args: readonly string[], input?: string): Promise<Ended> {
   const environment = { QUORATE_ENDPOINTS: cluster.endpoints.join(',') };
   return quorate(args, { environment, ...(input === undefined ? {} : { input }) });
@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('compact forgets old versions, up to now or to what is to be kept', async () => {
+test('compact discards history up to the current revision, or keeps as much as --keep asks', async () => {
   for (const value of ['1', '2', '3']) await on(['put', 'compacted', value]);
   const { modRevision } = JSON.parse((await on(['get', 'compacted', '--json'])).out);
   expect(await on(['compact', '--keep', '1'])).toMatchObject({
@@ -31,7 +31,7 @@ test('compact forgets old versions, up to now or to what is to be kept', async (
   expect(await on(['compact', '1'])).toMatchObject({ status: 1, err: expect.stringContaining('has been compacted') });
   expect(await on(['compact', '1', '--keep', '1'])).toMatchObject({ status: 2 });
 });
-test('an alarm is listed, and disarming says what it disarmed, also when that was nothing', async () => {
+test('alarm list shows alarms, and alarm disarm reports what it cleared', async () => {
   expect(await on(['alarm', 'list'])).toMatchObject({ status: 0, out: 'no alarm\n' });
   expect(await on(['alarm', 'disarm'])).toMatchObject({ status: 0, out: 'nothing disarmed: there was no alarm\n' });
   const large = 'x'.repeat(600 * 1024);
@@ -45,12 +45,12 @@ test('an alarm is listed, and disarming says what it disarmed, also when that wa
   expect(await on(['put', 'large/2', '-'], large)).toMatchObject({ status: 0 });
   await on(['del', 'large/', '--prefix']);
 });
-test('defrag says plainly that there is nothing to do, and what makes room', async () => {
+test('defrag reports that it is unnecessary and explains how to free space', async () => {
   const { status, out } = await on(['defrag']);
   expect(out).toMatch(/^nothing to defragment: .*\n.* in use; to free space, .* quorate compact\n$/);
   expect(status).toBe(0);
 });
-test('a lease of a script outlives the command that granted it, is kept alive by another, and takes its keys along', async () => {
+test('a lease outlives lease grant, is renewed by keep-alive, and deletes its keys when revoked', async () => {
   const { out } = await on(['lease', 'grant', '600']);
   const id = out.trim();
   await on(['put', 'leased', 'yes', '--lease', id]);
@@ -61,7 +61,7 @@ test('a lease of a script outlives the command that granted it, is kept alive by
   expect(await on(['get', 'leased'])).toMatchObject({ status: 1 });
   expect(await on(['lease', 'keep-alive', id])).toMatchObject({ status: 1, err: expect.stringContaining(id) });
 });
-test('lock --show says who holds a lock and who waits, and how to take it away', async () => {
+test('lock --show lists the holder, the waiters and the command that forces a release', async () => {
   expect(await on(['lock', 'shown', '--show'])).toMatchObject({ status: 1, out: 'the lock is not held\n' });
   using env = createNodeEnv({ log: { level: 'error' } });
   const { endpoints } = cluster;
@@ -78,11 +78,11 @@ test('lock --show says who holds a lock and who waits, and how to take it away',
   await next;
   if (!lock.signal.aborted) await new Promise((resolve) => lock.signal.addEventListener('abort', resolve));
 });
-test('an error is followed by the command that mends it', async () => {
+test('an error is followed by a command that fixes it', async () => {
   const refused = await on(['member', 'add', 'n1', '127.0.0.1:1']);
   expect(refused).toMatchObject({ status: 1, err: expect.stringMatching(/\n {2}quorate member list .*member remove/) });
 });
-test('txn does one thing or the other, from options or from standard input', async () => {
+test('txn runs the matching branch, given as flags or on standard input', async () => {
   const claim = ['txn', '--if', 'version(office) = 0', '--then', 'put office "me, too"', '--else', 'get office'];
   expect(await on(claim)).toMatchObject({ status: 0, out: expect.stringMatching(/^then\trevision \d+\n$/) });
   const lost = { status: 1, out: expect.stringMatching(/^else\trevision \d+\noffice\tme, too\n$/) };
@@ -102,7 +102,7 @@ test('txn does one thing or the other, from options or from standard input', asy
   expect(await on(['txn', '--then', 'put a'])).toMatchObject({ status: 2 });
   expect(await on(['txn'], '')).toMatchObject({ status: 2 });
 });
-test('health asks each node, and ends with 1 when one does not answer', async () => {
+test('health checks each node and exits with 1 if one does not respond', async () => {
   const [endpoint] = cluster.endpoints;
   const well = { status: 0, out: expect.stringMatching(`^${endpoint}\tn1\thealthy, read in [\\d.]+ ms\n$`) };
   expect(await on(['health'])).toMatchObject(well);
@@ -111,7 +111,7 @@ test('health asks each node, and ends with 1 when one does not answer', async ()
   expect(JSON.parse(both.out)).toMatchObject([{ healthy: true }, { healthy: false, problems: [expect.any(String)] }]);
   expect(both.status).toBe(1);
 });
-test('member update changes what is given, and leaves the rest', async () => {
+test('member update changes only the given fields', async () => {
   const [id, , , , urls] = (await on(['member', 'list'])).out.trim().split('\t');
   expect(await on(['member', 'update', 'n1', '--name', 'first'])).toMatchObject({
     status: 0,
@@ -121,7 +121,7 @@ test('member update changes what is given, and leaves the rest', async () => {
   expect(await on(['member', 'update', 'n1'])).toMatchObject({ status: 2, err: expect.stringContaining('nothing to') });
   expect(await on(['member', 'update', 'n1', 'here'])).toMatchObject({ status: 2 });
 });
-test('status finds the cluster in the environment too, unless it is told HTTP addresses', async () => {
+test('status uses QUORATE_ENDPOINTS unless HTTP addresses are given', async () => {
   const [node] = cluster.nodes;
   const row = (address: number): RegExp => new RegExp(`^n1 +127.0.0.1:${address} .* leader `, 'm');
   expect(await on(['status'])).toMatchObject({ status: 0, out: expect.stringMatching(row(node!.port)) });

@@ -1,4 +1,7 @@
-/** A cluster of real processes on loopback, for tests that kill them. Everything is stopped by process id and removed at the end. */
+/**
+ * A cluster of real processes on loopback, for tests that kill nodes. Disposal kills the processes by ID and removes
+ * their files.
+ */
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +18,7 @@ export interface ProcessNode {
   readonly etcdPort: number;
   readonly configFile: string;
   child: ChildProcess | undefined;
-  /** What the process has written to its standard error and output so far. */
+  /** The combined standard output and standard error so far. */
   output: string;
 }
 
@@ -35,7 +38,7 @@ export class ProcessCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Ports and configuration files, but no process yet. */
+  /** Allocates ports and writes configuration files, without starting any process. */
   static async prepare(size: number, extra: Record<string, unknown> = {}): Promise<ProcessCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-chaos-'));
     const ports = await freePorts(size * 3);
@@ -72,7 +75,7 @@ export class ProcessCluster implements AsyncDisposable {
     node.child = child;
   }
 
-  /** SIGKILL, and waits for the end of the process. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(node: ProcessNode): Promise<void> {
     const { child } = node;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -96,18 +99,18 @@ export class ProcessCluster implements AsyncDisposable {
     }
   }
 
-  /** The node that leads and is known to lead by so many of the nodes, itself included: a majority unless said otherwise. */
+  /** Waits for a leader that `knownBy` nodes recognise, including itself. Default: a majority. */
   async untilLeader(knownBy: number = Math.floor(this.nodes.length / 2) + 1): Promise<ProcessNode> {
-    const patienceMs = 60_000;
-    const until = performance.now() + patienceMs;
+    const timeoutMs = 60_000;
+    const until = performance.now() + timeoutMs;
     for (;;) {
       const statuses = await Promise.all(this.nodes.map((node) => this.status(node)));
       const at = statuses.findIndex((status) => status?.role === 'leader');
       const followers = statuses.filter((status) => status?.leaderId === statuses[at]?.memberId && at >= 0).length;
       if (followers >= knownBy) return this.nodes[at]!;
       if (performance.now() > until) {
-        const said = this.nodes.map(({ name, output }) => `${name}: ${output.slice(-2_000)}`).join('\n');
-        throw new Error(`no leader within ${patienceMs} ms; the nodes said:\n${said}`);
+        const output = this.nodes.map(({ name, output }) => `${name}: ${output.slice(-2_000)}`).join('\n');
+        throw new Error(`no leader within ${timeoutMs} ms; node logs:\n${output}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 50));
     }

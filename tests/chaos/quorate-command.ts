@@ -9,7 +9,10 @@ export interface Ended {
   readonly err: string;
 }
 
-/** One command line, as somebody types it. `more.input` is what comes from its standard input. It is told to stop after `more.timeoutMs`. */
+/**
+ * Runs the CLI in a child process. `more.input` is its standard input, and it receives SIGTERM after `more.timeoutMs`
+ * (default: 30 seconds).
+ */
 export function quorate(
   args: readonly string[],
   more: {

@@ -82,7 +82,7 @@ async function cluster(): Promise<Node[]> {
   return nodes;
 }
 
-/** Resolves when the condition holds; looked at whenever a group changes, and at least a hundred times a second. */
+/** Polls every 10 ms until the condition holds. Fails after about 20 seconds. */
 async function until(condition: () => boolean): Promise<void> {
   for (let i = 0; !condition(); i++) {
     if (i > 2000) throw new Error(`not reached within 20 s: ${condition}`);
@@ -104,7 +104,7 @@ function add(node: Node, amount: number): Promise<void> {
   });
 }
 
-test('over real sockets and real files three nodes agree, and find everything again after a restart', async () => {
+test('three nodes on real sockets and files agree, and recover their state after a restart', async () => {
   const first = await cluster();
   await until(() => leaderOf(first) !== undefined);
   for (let round = 0; round < 3; round++) {

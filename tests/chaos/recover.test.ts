@@ -15,7 +15,7 @@ async function until(what: string, holds: () => boolean | Promise<boolean>): Pro
   throw new Error(`never: ${what}`);
 }
 
-test('one survivor of three gives its state to a new cluster, which refuses the old members and takes in new ones', async () => {
+test('recover turns one survivor of three into a new cluster that rejects old members and accepts new ones', async () => {
   await using cluster = await ProcessCluster.start(3);
   const survivor = await cluster.untilLeader(3);
   const [lost, back] = cluster.nodes.filter((node) => node !== survivor) as [ProcessNode, ProcessNode];
@@ -26,7 +26,7 @@ test('one survivor of three gives its state to a new cluster, which refuses the 
     lease = (await client.lease(600)).id;
     for (let i = 0; i < 100; i++) await client.put(`k${i % 50}`, `${i}`, i === 99 ? { lease } : {});
     await Promise.all([cluster.kill(lost), cluster.kill(back)]);
-    // It is in the survivor's log, and nobody can say whether others had it, too.
+    // This write reaches the survivor's log, but its outcome is unknown.
     await expect(client.put('in-doubt', 'yes', { timeoutMs: 300 })).rejects.toMatchObject({ outcome: 'unknown' });
   }
   rmSync(lost.dataDir, { recursive: true });

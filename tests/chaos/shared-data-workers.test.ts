@@ -1,4 +1,4 @@
-/** Workers of `node:cluster`, which is how pm2 starts several processes too. */
+/** Starts two `node:cluster` workers on the same port. pm2 runs multiple processes the same way. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ const started = startNode({ core: false, port: Number(process.argv[2]), seeds: [
 process.send(await started.then(() => 'listens', ({ code }) => code));
 `;
 
-test('a port that one worker has is taken for the next, which so goes on to another', async () => {
+test('a node:cluster worker gets address-in-use for a port that another worker holds', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-workers-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'main.mjs');

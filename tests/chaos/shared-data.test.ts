@@ -1,4 +1,4 @@
-/** Processes that share data and have it on disk, as real ones: all are killed at once. */
+/** Tests the durability of shared data when real processes are all killed at once. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ afterAll(() => {
   rmSync(directory, { recursive: true });
 });
 
-/** Says what is there, then each thing that was added once that is acknowledged. */
+/** Prints the stored items, then adds items forever and prints each one once it is acknowledged. */
 const PROGRAM = `
 import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/dist/index.js', import.meta.url))};
 const [name, port, seeds, dataDir] = process.argv.slice(1);
@@ -27,17 +27,20 @@ for (let i = 1; ; i++) {
 }
 `;
 
-/** Calls `said` with each line. */
-function run(name: string, port: number, ports: readonly number[], said: (line: string) => void): ChildProcess {
+/** Starts one process, and calls `output` with each line of its output. */
+function run(name: string, port: number, ports: readonly number[], output: (line: string) => void): ChildProcess {
   const seeds = ports.map((each) => `127.0.0.1:${each}`).join();
   const args = ['--input-type=module', '--eval', PROGRAM, name, String(port), seeds, directory];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   running.add(child);
-  createInterface(child.stdout).on('line', said);
+  createInterface(child.stdout).on('line', output);
   return child;
 }
 
-/** Runs three until each has had `count` additions acknowledged, then kills them all. What each found, and all that was acknowledged. */
+/**
+ * Runs three processes until each has `count` acknowledged additions, then kills them. Returns what each found at
+ * start-up, and all acknowledged items.
+ */
 async function round(nth: number, count: number): Promise<{ found: string[][]; acknowledged: string[] }> {
   const ports = await freePorts(3);
   const found: string[][] = [];
@@ -48,13 +51,13 @@ async function round(nth: number, count: number): Promise<{ found: string[][]; a
       (port, at) =>
         new Promise<void>((resolve) => {
           let lines = 0;
-          const said = (line: string): void => {
+          const output = (line: string): void => {
             lines += 1;
             if (lines === 1) found.push(JSON.parse(line));
             else acknowledged.push(line);
             if (lines > count) resolve();
           };
-          children.push(run(`${nth}${'abc'[at]}`, port, ports, said));
+          children.push(run(`${nth}${'abc'[at]}`, port, ports, output));
         }),
     ),
   );
@@ -65,7 +68,7 @@ async function round(nth: number, count: number): Promise<{ found: string[][]; a
   return { found, acknowledged };
 }
 
-test('what was acknowledged is there after all processes were killed at once, on other ports too', async () => {
+test('acknowledged writes survive killing all processes at once and restarting on other ports', async () => {
   const first = await round(1, 30);
   const second = await round(2, 3);
   const there = new Set(second.found.flat());

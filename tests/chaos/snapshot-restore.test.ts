@@ -33,7 +33,7 @@ afterAll(() => {
 });
 
 describe('quorate snapshot status', () => {
-  test('says what is in the file', async () => {
+  test('summarises the content of the file', async () => {
     const { status, out } = await quorate(['snapshot', 'status', file, '--json']);
     expect(status).toBe(0);
     expect(JSON.parse(out)).toMatchObject({
@@ -47,7 +47,7 @@ describe('quorate snapshot status', () => {
     );
   });
 
-  test('ends with 1 for a file that was changed anywhere, cut off, or is something else', async () => {
+  test('exits with 1 for a corrupted, truncated or unrelated file', async () => {
     const whole = readFileSync(file);
     const bad = join(directory, 'bad.snapshot');
     const refused = async (bytes: Uint8Array): Promise<string> => {
@@ -70,7 +70,7 @@ describe('quorate snapshot status', () => {
 });
 
 describe('quorate snapshot restore', () => {
-  test('refuses a directory that is not empty, and a member that the cluster does not name', async () => {
+  test('rejects a non-empty directory and a member that is not in the initial cluster', async () => {
     const full = mkdtempSync(join(directory, 'full-'));
     writeFileSync(join(full, 'mine'), '');
     const others = ['--initial-cluster', 'n1=127.0.0.1:1'];
@@ -82,7 +82,7 @@ describe('quorate snapshot restore', () => {
     expect(stranger.status).toBe(2);
   });
 
-  test('another attempt with the same file and token is another cluster', async () => {
+  test('--attempt gives the same file and token a different cluster ID', async () => {
     await using cluster = await ProcessCluster.prepare(3);
     const ids = [];
     for (const [at, node] of cluster.nodes.entries()) {
@@ -94,7 +94,7 @@ describe('quorate snapshot restore', () => {
     expect(ids[2]).toBe(ids[1]);
   });
 
-  test('three restored members make a new cluster with the state, which goes on from there and takes in another', async () => {
+  test('three restored members form a new cluster that has the data, accepts writes and admits a new member', async () => {
     await using cluster = await ProcessCluster.prepare(3);
     for (const node of cluster.nodes) {
       const { status, err } = await quorate(['snapshot', 'restore', file, '--config', node.configFile]);
@@ -126,7 +126,7 @@ describe('quorate snapshot restore', () => {
         if (found?.isLearner === false) break;
         await pause(50);
       }
-      // Asked alone, it answers from its own state: it has not only been sent what came after the restore.
+      // A serializable read uses the new member's own state, which must include the data from before the restore.
       await using direct = await connect({ env, endpoints: [`127.0.0.1:${port}`], timeoutMs: 20_000 });
       expect((await direct.range({ prefix: 'k' }, { serializable: true })).count).toBe(249);
     } finally {
@@ -134,7 +134,7 @@ describe('quorate snapshot restore', () => {
     }
   }, 240_000);
 
-  test('a member that was not restored is refused by those that were', async () => {
+  test('a restored member and members that were not restored do not form one cluster', async () => {
     await using cluster = await ProcessCluster.prepare(3);
     const [restored, ...empty] = cluster.nodes;
     await quorate(['snapshot', 'restore', file, '--config', restored!.configFile]);

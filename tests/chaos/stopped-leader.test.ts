@@ -9,10 +9,10 @@ afterAll(() => env[Symbol.dispose]());
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 const ROUNDS = 5;
-/** Beyond this it is not slow but stuck. */
+/** A longer gap counts as a hang. */
 const STUCK_MS = 10_000;
 
-test('a leader that is stopped, with all its connections open, loses no acknowledged write, and writes go on without it', async () => {
+test('pausing the leader with its connections open loses no acknowledged write, and writes resume without it', async () => {
   await using cluster = await ProcessCluster.start(3);
   await using client = await connect({ env, endpoints: cluster.endpoints });
   const writes = new AcknowledgedWrites();

@@ -1,10 +1,11 @@
 /**
- * The machines of the operating guide, as directories and loopback addresses of this one. What the guide says is done to the letter, but for this:
+ * Emulates the machines of the operations manual with local directories and loopback addresses. Commands run exactly as
+ * written, with these substitutions:
  *
- * - the address 10.0.0.N is 127.R.0.N, with an R of this test's own, so that all ports are free;
- * - /etc, /var and /proc/PID of a machine lie below its directory, or are this machine's;
- * - programs that need root, systemd or the network have stand-ins, in `stand-ins/`;
- * - a long number that a page shows and that is another one here, such as the id of a lease, is another one in the commands after it, too.
+ * - The address 10.0.0.N becomes 127.R.0.N, where R is specific to this test run, so that all ports are free.
+ * - Each machine's /etc and /var are inside its directory. /proc is the real one.
+ * - Programs that need root, systemd or the network are replaced by the scripts in `stand-ins/`.
+ * - A long number in a page's output, such as a lease ID, is replaced by the actual one in later commands.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,26 +18,29 @@ import type { Block } from './pages.ts';
 
 const standIns = fileURLToPath(new URL('stand-ins', import.meta.url));
 const NAMES = ['a', 'b', 'c', 'd'];
-const PATIENCE_MS = 40_000;
-/** What only looks is done again until it shows what the page shows: a state may take its time. */
+const TIMEOUT_MS = 40_000;
+/**
+ * Matches read-only commands. They are retried until their output matches the page, because a state may take time to
+ * appear.
+ */
 const LOOKING = /^(#.*|(quorate (status|health|alarm list|member list|get|lock \S+ --show)|curl|journalctl|ss)\b.*|)$/;
-/** By itself: keys of locks have names in them that may hold as many digits. */
+/** Matches only a standalone number, because lock keys contain names that may have as many digits. */
 const LONG_NUMBER = /(?<![\w/])\d{9,}(?![\w-])/g;
 
 export class Machines implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'quorate-'));
   readonly #network = `127.${1 + (process.pid % 250)}.0.`;
-  /** Numbers of the guide, and what they are here. */
+  /** Maps numbers in the manual to the actual ones in this run. */
   readonly #numbers: Map<string, string> = new Map();
   readonly #shells: Set<ChildProcess> = new Set();
-  /** For all nodes that are started from now on. */
+  /** Environment variables for all nodes started from now on. */
   readonly settings: Record<string, string> = {};
 
   constructor() {
     for (const name of NAMES) mkdirSync(join(this.directory, name, 'var/backups'), { recursive: true });
   }
 
-  /** `10.0.0.1` is that of `a`. */
+  /** Returns a machine's loopback address. That of `a` stands for `10.0.0.1`. */
   address(machine: string): string {
     return `${this.#network}${NAMES.indexOf(machine) + 1}`;
   }
@@ -45,11 +49,11 @@ export class Machines implements AsyncDisposable {
     return join(this.directory, machine, path);
   }
 
-  /** Does what a block says, on each machine that it names, and expects what the page shows. */
+  /** Runs a block on each machine that it names, and checks the output against the page. */
   async carryOut(block: Block): Promise<void> {
     for (const [at, machine] of block.machines.entries()) {
       if (block.file !== undefined) this.write(machine, block.file, `${this.#toHere(block.text, machine)}\n`);
-      // What is shown is what the first machine says.
+      // The page shows only the output of the first machine.
       else await this.#run(block, machine, at === 0 ? block.output : undefined);
     }
   }
@@ -61,10 +65,10 @@ export class Machines implements AsyncDisposable {
 
   async #run({ text, place }: Block, machine: string, output: string | undefined): Promise<void> {
     const isLooking = text.split('\n').every((line) => LOOKING.test(line));
-    const until = performance.now() + PATIENCE_MS;
+    const until = performance.now() + TIMEOUT_MS;
     for (;;) {
       const { status, said } = await this.shell(machine, this.#toHere(text, machine));
-      const about = `${place} on ${machine}, which ended with status ${status}; the nodes said:\n${this.#journals()}`;
+      const about = `${place} on ${machine} exited with status ${status}; node logs:\n${this.#journals()}`;
       if (output === undefined) {
         if (status === 0) return;
         if (!isLooking || performance.now() > until) throw new Error(`${about}:\n${said}`);
@@ -78,14 +82,14 @@ export class Machines implements AsyncDisposable {
     }
   }
 
-  /** As somebody who has just logged in there. */
+  /** Runs commands in a new login shell on a machine. */
   shell(machine: string, commands: string): Promise<{ readonly status: number | null; readonly said: string }> {
     const here = join(this.directory, machine);
     const profile = join(here, 'etc/profile.d/quorate.sh');
     const login = existsSync(profile) ? readFileSync(profile, 'utf8') : '';
     const path = [standIns, dirname(process.execPath), process.env['PATH']].join(delimiter);
     const env = { HOME: here, PATH: path, MACHINE: here, SCRIPT: script, ...this.settings };
-    // A pipe's first program may fail like its last, and the page shows it.
+    // No `set -e` or `pipefail`: pages also show the output of commands that fail.
     const child = spawn('bash', ['-c', `exec 2>&1\n${login}\n${commands}`], { cwd: here, env });
     let said = '';
     child.stdout.on('data', (chunk: Buffer) => {
@@ -100,7 +104,7 @@ export class Machines implements AsyncDisposable {
     );
   }
 
-  /** The ends of them. */
+  /** Returns the last part of each machine's log. */
   #journals(): string {
     const there = NAMES.filter((name) => existsSync(this.path(name, 'journal')));
     return there.map((name) => `${name}: ${readFileSync(this.path(name, 'journal'), 'utf8').slice(-1000)}`).join('\n');
@@ -134,7 +138,10 @@ export class Machines implements AsyncDisposable {
   }
 }
 
-/** Both texts without what differs from one time to the next: numbers, sizes, how wide columns are, and what the page leaves out with `…`. */
+/**
+ * Normalises both texts by removing what varies between runs: numbers, sizes, column widths, and whatever the page
+ * elides with `…`.
+ */
 function alike(shown: string, said: string): { readonly expected: string; readonly said: string } {
   const expected = plain(shown);
   const lines = plain(said).map((line, at) => {
@@ -142,14 +149,14 @@ function alike(shown: string, said: string): { readonly expected: string; readon
     const fits = parts.length > 1 && line.startsWith(parts[0]!) && line.endsWith(parts.at(-1)!);
     return fits ? expected[at]! : line;
   });
-  // As a line of its own it stands for any number of them.
+  // On a line of its own, `…` matches any number of remaining lines.
   const isCut = expected.at(-1) === '…';
   return { expected: expected.join('\n'), said: (isCut ? lines.slice(0, expected.length) : lines).join('\n') };
 }
 
 const VARYING = /(10\.0\.0\.\d(?::\d+)?)|\d[\d.]*(?:[KMGT]i)?B\b|\d[\d.]*/g;
 
-/** In a row of `quorate status`. */
+/** Matches the role, term and leader in a row of `quorate status`. */
 const WHO_LEADS = /\b(leader|follower) NUMBER [a-d]\b/;
 
 function plain(text: string): string[] {
@@ -159,7 +166,7 @@ function plain(text: string): string[] {
     text
       .trim()
       .split('\n')
-      // Loopback addresses need no such permission.
+      // Commands suggested for loopback addresses omit `--insecure`.
       .map((line) =>
         line
           .replace(' --insecure', '')

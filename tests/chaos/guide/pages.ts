@@ -1,17 +1,17 @@
-/** The code blocks of the operating guide, as somebody meets them who reads it. */
+/** Extracts the code blocks from the pages of the operations manual. */
 import { readFileSync } from 'node:fs';
 
 export interface Block {
-  /** Where to find it. */
+  /** The file and line of the block. */
   readonly place: string;
   readonly heading: string;
   readonly language: string;
   readonly text: string;
-  /** What the page shows below it as its output. */
+  /** The expected output, which the page shows below the block. */
   readonly output: string | undefined;
-  /** The machines that its first line names; the first one when it names none. */
+  /** The machines named in the block's first line. Default: `a`. */
   readonly machines: readonly string[];
-  /** Where it is to be saved, when its first line is a path. */
+  /** The path to save the block to, if its first line names one. */
   readonly file: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** A process that shares data with others, on a machine of its own, and is kept busy. */
+/** A process that shares data under constant load, in its own network namespace. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Network, Room } from './network.ts';
@@ -6,8 +6,10 @@ import type { Network, Room } from './network.ts';
 const PORT = 7600;
 
 /**
- * Adds one thing after the other, each under a name of its own: to one key that all processes have, and to some that three have each. Says what was acknowledged, and who comes
- * and goes. Told to `read` it says what there is; told to `leave` it gives away what it keeps, and ends.
+ * The program of a member. It keeps adding unique items to a fully replicated key and to keys with three replicas, and
+ * prints acknowledgements and presence changes.
+ *
+ * On `read` it prints all items. On `leave` it drains and exits.
  */
 const PROGRAM = `
 import { createInterface } from 'node:readline';
@@ -50,8 +52,8 @@ for await (const line of createInterface(process.stdin)) {
 }
 `;
 
-/** What it says, one at a time. */
-interface Said {
+/** One line of the program's output. */
+interface MemberOutput {
   readonly joined?: readonly string[];
   readonly left?: readonly string[];
   readonly acknowledged?: readonly string[];
@@ -61,7 +63,7 @@ interface Said {
 export interface MemberOptions {
   readonly name: string;
   readonly room: Room;
-  /** Between two additions. */
+  /** Pause between additions. */
   readonly pauseMs: number;
   readonly seeds: readonly string[];
 }
@@ -70,9 +72,9 @@ export class Member {
   readonly name: string;
   readonly address: string;
   readonly acknowledged: string[] = [];
-  /** Who is there, as it sees it. */
+  /** The members that this process currently sees. */
   readonly present: Set<string> = new Set();
-  /** Whom it has seen go, in order. */
+  /** The members that this process has seen leave, in order. */
   readonly departed: string[] = [];
   readonly ended: Promise<unknown>;
   readonly #child: ChildProcess;
@@ -86,10 +88,10 @@ export class Member {
     const given = [name, this.address, String(pauseMs), ...seeds.map((seed) => `${seed}:${PORT}`)];
     this.#child = spawn(command!, [...before, ...program, ...given], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.ended = new Promise((resolve) => this.#child.once('exit', resolve));
-    createInterface(this.#child.stdout!).on('line', (line) => this.#hear(JSON.parse(line) as Said));
+    createInterface(this.#child.stdout!).on('line', (line) => this.#hear(JSON.parse(line) as MemberOutput));
   }
 
-  /** All that it finds, of both stores; nothing when some of it cannot be read. */
+  /** Reads all items of both stores. Resolves with an empty list if any read fails. */
   read(): Promise<readonly string[]> {
     return new Promise((resolve) => {
       this.#found = resolve;
@@ -105,7 +107,7 @@ export class Member {
     this.#child.kill(signal);
   }
 
-  #hear({ joined = [], left = [], acknowledged = [], found }: Said): void {
+  #hear({ joined = [], left = [], acknowledged = [], found }: MemberOutput): void {
     this.acknowledged.push(...acknowledged);
     for (const id of joined) this.present.add(id);
     for (const id of left) this.present.delete(id);

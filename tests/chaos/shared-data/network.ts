@@ -1,5 +1,6 @@
 /**
- * Machines of a network that the test makes itself: each is a network namespace, on the wire of one of two rooms, and one cable joins the rooms. Nothing outside can be reached from it.
+ * An isolated virtual network. Each machine is a network namespace on one of two bridges ("rooms"), which are joined by
+ * one link. Nothing outside it is reachable.
  *
  *     a ─┐                 ┌─ d
  *     b ─┼─ left ══ right ─┴─ e
@@ -9,32 +10,32 @@ import { execFileSync } from 'node:child_process';
 
 export type Room = 'left' | 'right';
 
-/** Addresses are reached by nobody else: the namespaces have no way out. */
+/** This subnet cannot clash with a real one, because the namespaces have no external route. */
 const SUBNET = '10.77.0';
 
 export class Network implements Disposable {
   readonly #name: string = `quorate-${process.pid}`;
   readonly #hosts: Map<string, string> = new Map();
 
-  /** Throws where namespaces cannot be made. */
+  /** Throws if network namespaces cannot be created. */
   constructor() {
     this.#add(this.#name);
     try {
       for (const room of ['left', 'right']) {
-        this.#inWires(`link add ${room} type bridge`);
-        this.#inWires(`link set ${room} up`);
+        this.#inSwitchNamespace(`link add ${room} type bridge`);
+        this.#inSwitchNamespace(`link set ${room} up`);
       }
-      this.#inWires('link add cable type veth peer name socket');
-      this.#inWires('link set cable master left up');
-      this.#inWires('link set socket master right up');
+      this.#inSwitchNamespace('link add cable type veth peer name socket');
+      this.#inSwitchNamespace('link set cable master left up');
+      this.#inSwitchNamespace('link set socket master right up');
     } catch (error) {
       this[Symbol.dispose]();
       throw error;
     }
   }
 
-  /** Why there can be none here; undefined when there can. */
-  static get objection(): string | undefined {
+  /** The reason why network namespaces are unavailable here, or undefined if they work. */
+  static get unavailableReason(): string | undefined {
     try {
       new Network()[Symbol.dispose]();
       return undefined;
@@ -43,30 +44,30 @@ export class Network implements Disposable {
     }
   }
 
-  /** A machine in a room: its address. */
+  /** Adds a machine to a room and returns its address. */
   attach(name: string, room: Room): string {
     const [host, address] = [`${this.#name}-${name}`, `${SUBNET}.${this.#hosts.size + 1}`];
     this.#hosts.set(name, host);
     this.#add(host);
-    this.#inWires(`link add to-${name} type veth peer name eth0 netns ${host}`);
-    this.#inWires(`link set to-${name} master ${room} up`);
+    this.#inSwitchNamespace(`link add to-${name} type veth peer name eth0 netns ${host}`);
+    this.#inSwitchNamespace(`link set to-${name} master ${room} up`);
     for (const command of ['link set lo up', `address add ${address}/24 dev eth0`, 'link set eth0 up'])
       ip(`-n ${host} ${command}`);
     return address;
   }
 
-  /** What a command line begins with that runs on that machine. */
+  /** Returns the command prefix that runs a program on a machine. */
   on(name: string): readonly string[] {
     return ['ip', 'netns', 'exec', this.#hosts.get(name)!];
   }
 
-  /** Between the rooms. What is sent meanwhile is lost, and nobody is told. */
+  /** Partitions the network between the rooms. Packets are dropped silently until `heal()`. */
   cut(): void {
-    this.#inWires('link set cable down');
+    this.#inSwitchNamespace('link set cable down');
   }
 
   heal(): void {
-    this.#inWires('link set cable up');
+    this.#inSwitchNamespace('link set cable up');
   }
 
   [Symbol.dispose](): void {
@@ -78,7 +79,7 @@ export class Network implements Disposable {
     ip(`netns add ${host}`);
   }
 
-  #inWires(command: string): void {
+  #inSwitchNamespace(command: string): void {
     ip(`-n ${this.#name} ${command}`);
   }
 }

@@ -1,17 +1,17 @@
-/** Processes under load on a network of their own: some are killed, paused, cut off, come and go. */
+/** Runs processes under load on an isolated network while they join, leave, crash, pause and are partitioned. */
 import { Member } from './member.ts';
 import { Network, type Room } from './network.ts';
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 export class Trial implements AsyncDisposable {
   readonly network: Network = new Network();
   readonly #pauseMs: number;
   readonly #members: Map<string, Member> = new Map();
-  /** Those that were neither killed nor told to leave, the oldest first. */
+  /** The members that were neither killed nor asked to leave, oldest first. */
   readonly #staying: Set<string> = new Set();
 
-  /** `pauseMs`: of each process, between two additions. */
+  /** `pauseMs` is each process's pause between additions. */
   constructor(pauseMs: number) {
     this.#pauseMs = pauseMs;
   }
@@ -20,7 +20,7 @@ export class Trial implements AsyncDisposable {
     return [...this.#staying].map((name) => this.#members.get(name)!);
   }
 
-  /** Starts so many processes, every other one in the same room. Resolves when all see all. */
+  /** Starts `count` processes, alternating between the rooms. Resolves when all members see each other. */
   async start(count: number): Promise<void> {
     const seeds = this.staying.map(({ address }) => address);
     for (let i = 0; i < count; i++) {
@@ -34,16 +34,16 @@ export class Trial implements AsyncDisposable {
     await this.untilSeen();
   }
 
-  /** Resolves when all who stay see each other, and nobody else. */
+  /** Resolves when the remaining members see exactly each other. */
   untilSeen(): Promise<void> {
     const names = (members: ReadonlySet<string>): string => [...members].sort().join();
-    // Some may be told to leave meanwhile.
-    return until('those who stay see each other', () =>
+    // Evaluate the set on every poll, because members may be asked to leave meanwhile.
+    return until('the remaining members see each other', () =>
       this.staying.every(({ present }) => names(present) === names(this.#staying)),
     );
   }
 
-  /** Resolves when each of those who stay has had so many more additions acknowledged. */
+  /** Resolves when every remaining member has `more` further acknowledged additions. */
   untilAcknowledged(more: number): Promise<void> {
     const goals = this.staying.map((member) => [member, member.acknowledged.length + more] as const);
     return until(`${more} more additions by each`, () =>
@@ -57,14 +57,14 @@ export class Trial implements AsyncDisposable {
     await member.ended;
   }
 
-  /** Lets one give away what it keeps, and end. */
+  /** Makes a member drain and exit. */
   async dismiss(member: Member): Promise<void> {
     this.#staying.delete(member.name);
     member.tell('leave');
     await member.ended;
   }
 
-  /** What was acknowledged so far, by anybody, and is not found by all who stay within a while. */
+  /** Returns the acknowledged items that some remaining member still cannot read after a timeout. */
   async missing(): Promise<readonly string[]> {
     const acknowledged = [...this.#members.values()].flatMap((member) => member.acknowledged);
     let missing: readonly string[] = acknowledged;
@@ -73,12 +73,14 @@ export class Trial implements AsyncDisposable {
       missing = acknowledged.filter((item) => !found.every((items) => items.has(item)));
       return missing.length === 0;
     };
-    await until('all find all', isWhole).catch(() => {});
+    await until('every member reads every item', isWhole).catch(() => {});
     return missing;
   }
 
-  /** Who was seen to go by one who stays, and had not gone, or went more than once. */
-  get falselyMissed(): readonly string[] {
+  /**
+   * Lists false departures: members that were reported as gone although they remain, or were reported more than once.
+   */
+  get falseDepartures(): readonly string[] {
     return this.staying.flatMap(({ name, departed }) =>
       departed
         .filter((gone, at) => this.#staying.has(gone) || departed.indexOf(gone) !== at)
@@ -93,8 +95,8 @@ export class Trial implements AsyncDisposable {
   }
 }
 
-/** While all are busy one comes, one goes, the rooms are cut apart, one stands still, and one dies. */
-export async function trouble(trial: Trial, forMs: number): Promise<void> {
+/** Injects faults under load: a join, a graceful leave, a network partition, a paused process and a crash. */
+export async function injectFaults(trial: Trial, forMs: number): Promise<void> {
   const [leaving, dying, paused] = trial.staying as [Member, Member, Member];
   const coming = trial.start(1);
   const gone = trial.dismiss(leaving);
@@ -112,7 +114,7 @@ export async function trouble(trial: Trial, forMs: number): Promise<void> {
 async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
   const begun = performance.now();
   while (!(await isSo())) {
-    if (performance.now() - begun > PATIENCE_MS) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`);
+    if (performance.now() - begun > TIMEOUT_MS) throw new Error(`not within ${TIMEOUT_MS} ms: ${what}`);
     await pause(50);
   }
 }

@@ -25,7 +25,7 @@ const objects = ({ out }: Ended): unknown[] =>
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as unknown);
 
-describe.skipIf(programs === undefined)('the command line shows what applications share on PostgreSQL', () => {
+describe.skipIf(programs === undefined)('the listing commands on PostgreSQL', () => {
   let server: PostgresServer;
   let pool: pg.Pool;
   let url: string;
@@ -40,7 +40,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
   });
   const ask = (...args: string[]): Promise<Ended> => quorate(args, { environment: { QUORATE_ENGINE: url } });
 
-  test('and says what is missing where no application has been, changing nothing', async () => {
+  test('report missing tables without creating them', async () => {
     const { status, out, err } = await ask('locks');
     expect([status, out]).toEqual([1, '']);
     expect(err).toContain('check the database in the URL');
@@ -49,7 +49,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     expect(rows).toEqual([]);
   });
 
-  test('within their --timeout, be that short or long, when tables are locked', async () => {
+  test('respect a short and a long --timeout when tables are locked', async () => {
     await postgres(pool, { schema: 'locked' }).prepare();
     const all = (seconds: string): Promise<Ended[]> =>
       Promise.all(
@@ -64,7 +64,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     expect(await patient).toMatchObject(Array(4).fill({ status: 0 }));
   });
 
-  test.each(['pg', 'postgres', 'postgres-3'])('and leaves no session at a locked table, with %s', async (name) => {
+  test.each(['pg', 'postgres', 'postgres-3'])('leave no session waiting for a table lock, with %s', async (name) => {
     await postgres(pool, { schema: 'locked' }).prepare();
     const [cwd, client] = [await applicationWith(name), await pool.connect()];
     await client.query('begin; lock locked.quorate_record');
@@ -78,7 +78,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     }
   });
 
-  test('and keeps to a lock_timeout that the session has', async () => {
+  test('respect a lock_timeout set for the session', async () => {
     await postgres(pool, { schema: 'locked' }).prepare();
     const client = await pool.connect();
     await client.query('begin; lock locked.quorate_lease');
@@ -88,7 +88,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('lock timeout') });
   });
 
-  test('and ends after its list though the server never says goodbye', async () => {
+  test('exit after printing even if the server never closes the connection', async () => {
     await postgres(pool, { schema: 'parting' }).prepare();
     const sockets: Socket[] = [];
     const link = createServer({ allowHalfOpen: true }, (near) => {
@@ -105,7 +105,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
   });
 
   test.skipIf(pgbouncerProgram() === undefined).each(['postgres', 'postgres-3'])(
-    'many sagas through PgBouncer, with %s',
+    'list many sagas through PgBouncer, with %s',
     async (name) => {
       const shared = postgres(pool, { schema: `of ${name}` });
       await shared.prepare();
@@ -123,11 +123,11 @@ describe.skipIf(programs === undefined)('the command line shows what application
     },
   );
 
-  test('locks, jobs, messages and sagas, for people and for programs', async () => {
+  test('list locks, jobs, messages and sagas as tables and as JSON', async () => {
     const shared = postgres(pool);
     await shared.prepare();
     const { token } = await shared.lock('door').acquire();
-    // At once, or the next run has begun.
+    // Stop the job from its error handler, before the next run can start.
     let stop = (): void => {};
     const job = await shared.job('report', { everyMs: 1000, attemptsMax: 1, onError: () => stop() }, () => {
       throw new Error('no paper');
@@ -165,7 +165,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     await shared.close({ timeoutMs: 1 });
   });
 
-  test('and calls a run abandoned whose lease nobody has', async () => {
+  test('show a run as abandoned if no process holds its lease', async () => {
     const shared = postgres(pool);
     const job = await shared.job('endless', { everyMs: 3_600_000, ttlMs: 600_000 }, () => new Promise(() => {}));
     job.runNow().catch(() => {});
@@ -177,7 +177,7 @@ describe.skipIf(programs === undefined)('the command line shows what application
     await shared.close({ timeoutMs: 1 });
   });
 
-  test('and never repeats a password, whatever is wrong', async () => {
+  test('never print a password in an error', async () => {
     const wrong = [`postgres://postgres:hush@${server.host}:1/x`, 'oracle://a:hush@b/c', 'postgres://a:hush#@b'];
     for (const each of wrong) {
       const { status, out, err } = await quorate(['locks', '--engine', each]);
@@ -190,8 +190,8 @@ describe.skipIf(programs === undefined)('the command line shows what application
 });
 
 const [redisProgram] = redisPrograms();
-describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
-  test('with a password that is no part of any message', async () => {
+describe.skipIf(redisProgram === undefined)('the listing commands on Redis', () => {
+  test('list locks and never print the password', async () => {
     const server = await RedisServer.start(redisProgram!);
     const client = new Redis({ host: server.host, port: server.port });
     try {
@@ -214,19 +214,22 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
     }
   });
 
-  test.each(['ioredis', 'redis'])('a server that accepts and stays silent ends the command, with %s', async (name) => {
-    const cwd = await applicationWith(name);
-    const silent = createServer((socket) => socket.on('error', () => {}).resume());
-    await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
-    const address = `redis://127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const ended = await quorate(['locks', '--timeout', '1', '--engine', address], { cwd });
-    silent.close();
-    expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('no answer') });
-  });
+  test.each(['ioredis', 'redis'])(
+    'time out if the server accepts the connection but never responds, with %s',
+    async (name) => {
+      const cwd = await applicationWith(name);
+      const silent = createServer((socket) => socket.on('error', () => {}).resume());
+      await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
+      const address = `redis://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+      const ended = await quorate(['locks', '--timeout', '1', '--engine', address], { cwd });
+      silent.close();
+      expect(ended).toMatchObject({ status: 1, err: expect.stringContaining('no answer') });
+    },
+  );
 
-  test.each(['ioredis', 'redis'])('from any node of a cluster, in an application that has %s', async (name) => {
+  test.each(['ioredis', 'redis'])('work through any node of a cluster, with %s', async (name) => {
     const cwd = await applicationWith(name);
-    // From Valkey 9 on, a cluster has several databases.
+    // Valkey 9 and later support several databases in cluster mode.
     const db = /^Valkey .*v=(9|\d\d)\./.test(String(execFileSync(redisProgram!, ['--version']))) ? 2 : 0;
     const cluster = await RedisCluster.start(redisProgram!, ...(db === 0 ? [] : ['--cluster-databases', '3']));
     const keyPrefix = 'app:';
@@ -259,7 +262,7 @@ describe.skipIf(redisProgram === undefined)('the same on Redis', () => {
   });
 });
 
-test.each(mysqlPrograms())('a command ends at its --timeout while a table of $name is locked', async (program) => {
+test.each(mysqlPrograms())('a command stops at its --timeout while a table of $name is locked', async (program) => {
   const server = await MysqlServer.start(program);
   const address = `mysql://root@127.0.0.1:${server.port}`;
   const pool = createPool(address);

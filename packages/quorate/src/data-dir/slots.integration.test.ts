@@ -163,9 +163,9 @@ test('warns about a possibly stale slot lock at every start, and merges the slot
   await old.stop();
   writeFileSync(lock, JSON.stringify(holder));
   await (await start()).stop();
-  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  using output = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   await using again = await start();
-  expect(said.mock.calls.join()).toContain(`remove ${lock}`);
+  expect(output.mock.calls.join()).toContain(`remove ${lock}`);
   rmSync(lock);
   await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
@@ -180,21 +180,21 @@ test('warns about a possibly stale entry lock, and merges the slot once it is re
   for (const node of [old, await start()]) await node.stop();
   const lock = join(dataDir, '1', 'door-lock');
   writeFileSync(lock, JSON.stringify(visitor));
-  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  using output = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   await using again = await start();
-  expect(said.mock.calls.join()).toContain(`remove ${lock}`);
+  expect(output.mock.calls.join()).toContain(`remove ${lock}`);
   rmSync(lock);
   await expect.poll(() => again.store('s').keys(), { timeout: 20_000 }).toEqual(['old']);
 });
 
 test('two applications that start together in an empty directory do not wait for each other', async () => {
   const { dataDir, start, old } = await firstOfDirectory();
-  using said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  using output = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const starts = ['a', 'b'].map((cluster) => start({ cluster, dataDir: `${dataDir}-empty`, seeds: [old.address] }));
   const started = (await Promise.allSettled(starts)).filter((each) => each.status === 'fulfilled');
   for (const { value } of started) await value.stop();
   expect(started).not.toEqual([]);
-  expect(said.mock.calls.join()).not.toContain('may miss keys');
+  expect(output.mock.calls.join()).not.toContain('may miss keys');
 });
 
 test('the holder of the newest slot waits for a process that is still reading an older one', async () => {

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { AuditFile } from './audit-file.ts';
 
-const said: string[] = [];
-const log = { debug() {}, info: (m: string) => said.push(m), warn() {}, error: (m: string) => said.push(m) };
+const output: string[] = [];
+const log = { debug() {}, info: (m: string) => output.push(m), warn() {}, error: (m: string) => output.push(m) };
 const options = { log, now: () => 0 };
 const put = { protocol: 'etcd', address: '10.0.0.1', command: 'put', keys: ['a'], revision: 2 } as const;
 const time = '1970-01-01T00:00:00.000Z';
 let directory: string;
 let path: string;
 beforeEach(async () => {
-  said.length = 0;
+  output.length = 0;
   directory = await mkdtemp(join(tmpdir(), 'quorate-audit-'));
   path = join(directory, 'audit.log');
 });
@@ -63,7 +63,7 @@ test('counts dropped entries, logs the failure once, and records the count on re
     { time, lost: 2 },
     { time, ...put, revision: 4 },
   ]);
-  expect(said).toEqual(['the audit log cannot be written', 'the audit log can be written again']);
+  expect(output).toEqual(['the audit log cannot be written', 'the audit log can be written again']);
 });
 
 test('an unwritable file fails at start-up with the name of the setting', async () => {

@@ -23,25 +23,22 @@ test.each([
   [one, other, OTHER_KEY, OTHER_KEY],
   [one, undefined, PLAIN, NO_KEY],
   [undefined, one, NO_KEY, PLAIN],
-])(
-  'processes with mismatched keys do not connect, and both log why',
-  async (known, asking, toKnown, toAsking) => {
-    const said: string[] = [];
-    const spy = vi.spyOn(process.stderr, 'write').mockImplementation((text) => said.push(String(text)) > 0);
-    const saidOf = (address: string): string => said.filter((line) => line.includes(`at=${address}`)).join('');
-    try {
-      await using a = await start(known);
-      await using b = await start(asking, a.address);
-      await vi.waitFor(() => expect(saidOf(b.address)).toMatch(toKnown));
-      await vi.waitFor(() => expect(saidOf(a.address)).toMatch(toAsking));
-      expect([a.members.length, b.members.length]).toEqual([1, 1]);
-      // One warning each. Filter by address, because processes of other tests may still probe these ports.
-      expect([a, b].map(({ address }) => saidOf(address).split('\n').length - 1)).toEqual([1, 1]);
-    } finally {
-      spy.mockRestore();
-    }
-  },
-);
+])('processes with mismatched keys do not connect, and both log why', async (known, asking, toKnown, toAsking) => {
+  const output: string[] = [];
+  const spy = vi.spyOn(process.stderr, 'write').mockImplementation((text) => output.push(String(text)) > 0);
+  const saidOf = (address: string): string => output.filter((line) => line.includes(`at=${address}`)).join('');
+  try {
+    await using a = await start(known);
+    await using b = await start(asking, a.address);
+    await vi.waitFor(() => expect(saidOf(b.address)).toMatch(toKnown));
+    await vi.waitFor(() => expect(saidOf(a.address)).toMatch(toAsking));
+    expect([a.members.length, b.members.length]).toEqual([1, 1]);
+    // One warning each. Filter by address, because processes of other tests may still probe these ports.
+    expect([a, b].map(({ address }) => saidOf(address).split('\n').length - 1)).toEqual([1, 1]);
+  } finally {
+    spy.mockRestore();
+  }
+});
 
 test('a non-loopback host requires a valid key', async () => {
   const beyond = { core: false, host: '0.0.0.0', port: 0, seeds: [], cluster: 'keys' } as const;

@@ -234,7 +234,7 @@ test.each([
   ['has less', true, /^the copy is behind/],
   ['is away', true, /^the copy may be behind, by changes after revision 2/],
   ['has changed other keys', undefined, /^$/],
-])('on stopping, reports whether the copy is behind a source that %s', async (how, isBehind, said) => {
+])('on stopping, reports whether the copy is behind a source that %s', async (how, isBehind, output) => {
   const { source, notices, run } = pair();
   const end = new AbortController();
   const onCaughtUp = (revision: bigint): void => {
@@ -248,7 +248,7 @@ test.each([
   };
   const outcome = await run({ follow: true, signal: end.signal, onCaughtUp });
   expect([outcome.written, outcome.isBehind]).toEqual([1, isBehind]);
-  expect(notices.join()).toMatch(said);
+  expect(notices.join()).toMatch(output);
 });
 
 test('copies keys again if their lease expired only in the target, and renews it at the end', async () => {
@@ -283,7 +283,7 @@ test('restarts a broken watch after a read, and applies only the last change to 
 test.each([
   ['write', /may have been applied after later ones/],
   ['keepAlive', /has not renewed the leases/],
-] as const)('reports an unanswered %s at the end', async (call, said) => {
+] as const)('reports an unanswered %s at the end', async (call, output) => {
   const { source, target, notices, run } = pair();
   source.leases.set(7n, 60);
   source.put('a', '1', 7n);
@@ -294,8 +294,8 @@ test.each([
   expect(await run({ follow: true, signal: end.signal, onCaughtUp: () => end.abort() })).toMatchObject({
     isBehind: true,
   });
-  expect(notices.join()).toMatch(said);
-  if (call === 'keepAlive') await expect(run({ resume: true })).rejects.toThrow(said);
+  expect(notices.join()).toMatch(output);
+  if (call === 'keepAlive') await expect(run({ resume: true })).rejects.toThrow(output);
 });
 
 test('the final renewal skips expired leases and renews the shortest last', async () => {

@@ -13,9 +13,9 @@ test('quantiles are at most 1% above the exact value, and never below it', () =>
       for (const each of micros) latencies.note(each / 1000);
       const sorted = [...micros].sort((a, b) => a - b);
       const exact = sorted[Math.max(1, Math.ceil(share * sorted.length)) - 1]! / 1000;
-      const said = latencies.quantileMs(share);
-      expect(said).toBeGreaterThanOrEqual(exact);
-      expect(said).toBeLessThanOrEqual(exact * 1.01);
+      const output = latencies.quantileMs(share);
+      expect(output).toBeGreaterThanOrEqual(exact);
+      expect(output).toBeLessThanOrEqual(exact * 1.01);
     }),
   );
 });

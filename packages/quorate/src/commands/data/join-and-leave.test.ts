@@ -64,8 +64,8 @@ test('join merges two running processes, and leave drains one of them', async ()
   const settings = { core: false, port: 0, seeds: [], logLevel: 'error' } as const;
   await using here = await startWithoutCore(settings);
   await using there = await startWithoutCore(settings);
-  const said: string[] = [];
-  using _ = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => said.push(String(chunk)) > 0);
+  const output: string[] = [];
+  using _ = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => output.push(String(chunk)) > 0);
   const run = (command: typeof joinCommand, ...words: string[]) => command().parseAsync(words, { from: 'user' });
   const join = [there.address, '--endpoints', here.address];
   await run(joinCommand, ...join, '--dry-run');
@@ -75,7 +75,7 @@ test('join merges two running processes, and leave drains one of them', async ()
   await here.ready({ members: 2 });
   await run(() => leaveCommand('leave'), there.address);
   const plan = `${here.address} and ${there.address} will share data: each group receives the other's data, and stores with the same name are merged\n`;
-  expect(said).toEqual([
+  expect(output).toEqual([
     ...[plan, plan, '2 processes share data\n'],
     'these processes already share data; quorate members lists them\n',
     `${there.address} has no data that other processes lack\n`,
@@ -91,11 +91,11 @@ test('with --json, join and leave each print exactly one JSON document', async (
   await using here = await startWithoutCore(settings);
   await using there = await startWithoutCore(settings);
   await there.store('names').set('ann', 'Ann');
-  const said: string[] = [];
-  using _ = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => said.push(String(chunk)) > 0);
+  const output: string[] = [];
+  using _ = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => output.push(String(chunk)) > 0);
   const run = async (command: typeof joinCommand, ...words: string[]): Promise<unknown> => {
     await command().parseAsync([...words, '--json'], { from: 'user' });
-    return JSON.parse(said.splice(0).join(''));
+    return JSON.parse(output.splice(0).join(''));
   };
   const join = [there.address, '--endpoints', here.address];
   const sides = { ours: [here.address], theirs: [there.address] };

@@ -8,11 +8,11 @@ const directory = mkdtempSync(join(tmpdir(), 'quorate-tell-systemd-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 async function saidWith(environment: NodeJS.ProcessEnv): Promise<string> {
-  let said = '';
+  let output = '';
   await notifySystemd(environment, (text) => {
-    said += text;
+    output += text;
   });
-  return said;
+  return output;
 }
 
 test.skipIf(process.platform === 'win32')('notifies systemd only if NOTIFY_SOCKET is set', async () => {

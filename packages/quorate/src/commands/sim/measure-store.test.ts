@@ -13,7 +13,7 @@ const ASKED: MeasureAsked = {
   json: false,
 };
 
-async function said(asked: MeasureAsked, stopAfter = Number.POSITIVE_INFINITY): Promise<[number, string]> {
+async function output(asked: MeasureAsked, stopAfter = Number.POSITIVE_INFINITY): Promise<[number, string]> {
   const controller = new AbortController();
   const lines: string[] = [];
   let shown = 0;
@@ -25,14 +25,14 @@ async function said(asked: MeasureAsked, stopAfter = Number.POSITIVE_INFINITY): 
 }
 
 test('prints one row per setting, with measured and predicted values', async () => {
-  const [status, text] = await said(ASKED);
+  const [status, text] = await output(ASKED);
   expect(status).toBe(0);
   expect(text).toMatch(/^3\/1\/1 .* 100 % +100 % +\d+\.\d % +\d+\.\d % /m);
   expect(text).toMatch(/^3\/2\/2 .* 100 % +100 % +0 % +0 % /m);
 });
 
 test('prints one JSON line per setting with --json', async () => {
-  const [, text] = await said({ ...ASKED, settings: [parseQuorumSetting('3/2/2')], json: true });
+  const [, text] = await output({ ...ASKED, settings: [parseQuorumSetting('3/2/2')], json: true });
   const line = JSON.parse(text);
   expect(line).toMatchObject({ replicas: 3, answers: 2, copies: 2, fault: 'none', writes: { count: 50 } });
   expect(line.staleness[0]).toMatchObject({ afterMs: 0, reads: 10, stale: 0, predicted: 0 });
@@ -40,7 +40,7 @@ test('prints one JSON line per setting with --json', async () => {
 
 test('prints the completed rows after an interrupt', async () => {
   // The first row takes one simulated second, so the interrupt arrives during the second row.
-  const [status, text] = await said(ASKED, 2);
+  const [status, text] = await output(ASKED, 2);
   expect(status).toBe(130);
   expect(text).toContain('3/1/1 ');
   expect(text).not.toContain('3/2/2 ');
@@ -48,7 +48,7 @@ test('prints the completed rows after an interrupt', async () => {
 });
 
 test('reports an unwritable --svg file before measuring', async () => {
-  await expect(said({ ...ASKED, svg: '/no/such/folder/a.svg' })).rejects.toThrow(/--svg: .* could not be written/);
+  await expect(output({ ...ASKED, svg: '/no/such/folder/a.svg' })).rejects.toThrow(/--svg: .* could not be written/);
 });
 
 test('shows 0 % and 100 % only for exactly 0 and 1', () => {

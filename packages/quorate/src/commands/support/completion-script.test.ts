@@ -26,8 +26,8 @@ describe.skipIf(!existsSync('/bin/bash'))('bash', () => {
     // biome-ignore lint/suspicious/noTemplateCurlyInString: shell syntax
     const last = 'COMP_WORDS=(quorate "$@"); COMP_CWORD=$#; _quorate; echo "${COMPREPLY[*]}"';
     const script = `${completionScript('bash', root)}\n${last}`;
-    const said = execFileSync('/bin/bash', ['-c', script, 'bash', ...typed], { encoding: 'utf8' });
-    expect(said.trim()).toBe(offered.join(' '));
+    const output = execFileSync('/bin/bash', ['-c', script, 'bash', ...typed], { encoding: 'utf8' });
+    expect(output.trim()).toBe(offered.join(' '));
   });
 });
 test('the fish script includes descriptions', () => {
