@@ -1,4 +1,4 @@
-/** Does what the operating guide says, page by page and word for word: see `guide/machines.ts` for what stands for what. */
+/** Runs every command in the operations manual and compares its output. See `guide/machines.ts` for the emulation. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
@@ -17,11 +17,11 @@ const monitoring = page('production/monitoring.md');
 const upgrades = page('production/upgrades.md');
 const backups = page('production/backup-restore.md');
 
-// Machines are loopback addresses of their own, which only Linux has without being asked.
-describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
+// Each machine needs its own loopback address, and only Linux provides those by default.
+describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
   const machines = new Machines();
   afterAll(() => machines[Symbol.asyncDispose]());
-  // So that a quota can be used up, and a busy machine elects nobody without need.
+  // A small quota can be exhausted quickly. Long timeouts avoid spurious elections on a busy machine.
   Object.assign(machines.settings, {
     QUORATE_QUOTA_BYTES: '1MiB',
     QUORATE_ELECTION_TIMEOUT_MS: '1000',
@@ -29,7 +29,7 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
   });
 
   const done = new Set<Block>();
-  /** The blocks below that heading, in order. `then`: what the reader is told to do between the first and the second. */
+  /** Runs the blocks below a heading in order. `then` performs the manual step between the first and second block. */
   async function follow(blocks: readonly Block[], heading: string, then?: () => unknown): Promise<void> {
     const found = blocks.filter((block) => block.heading === heading);
     expect(found.length, `blocks below "${heading}"`).toBeGreaterThan(0);
@@ -42,13 +42,13 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
 
   const data = (machine: string): string => machines.path(machine, 'var/lib/quorate/data');
   const wipe = (machine: string): void => rmSync(data(machine), { recursive: true, force: true });
-  /** Must succeed. */
+  /** Runs commands on a machine, expects them to succeed, and returns their output. */
   async function on(machine: string, commands: string): Promise<string> {
     const { status, said } = await machines.shell(machine, `set -e\n${commands}`);
     expect(status, said).toBe(0);
     return said;
   }
-  /** As a power failure does. */
+  /** Kills a machine's node without a graceful shutdown. */
   const crash = (machine: string): Promise<string> =>
     on(
       machine,
@@ -56,7 +56,7 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
     );
 
   const files = deployment.filter(({ file }) => file !== undefined);
-  /** "On the other machines `name` and `host` are theirs, and the rest is the same." */
+  /** Writes a machine's configuration files, substituting its own `name` and `host`. */
   async function prepare(machine: string, host: string): Promise<void> {
     for (const block of files) {
       const text = block.text
@@ -72,7 +72,7 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
 
   beforeAll(prepareOthers);
 
-  test('setting up', async () => {
+  test('deployment', async () => {
     await follow(deployment, 'systemd');
     await follow(nodes, 'Options');
     await follow(troubleshooting, 'Troubleshooting');
@@ -91,26 +91,26 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
     [nodes, 'Remove a member'],
     [nodes, "Change a member's address"],
     [nodes, 'Transfer leadership'],
-  ])('by day, %#', (blocks, heading) => follow(blocks, heading));
-  test('what is to be watched is measured', async () => {
+  ])('routine task %#', (blocks, heading) => follow(blocks, heading));
+  test('every metric in the alert rules is exported', async () => {
     const rules = monitoring.find(({ language }) => language === 'yaml')!.text;
     const metrics = await on('a', `curl -s http://${machines.address('a')}:7411/metrics`);
     const watched = [...rules.matchAll(/quorate_\w+/g)].map(([name]) => name);
     expect(watched.filter((name) => !metrics.includes(`# HELP ${name.replace(/_bucket$/, '')} `))).toEqual([]);
   });
-  describe('at night', () => {
-    test('nobody leads', async () => {
+  describe('troubleshooting', () => {
+    test('no leader', async () => {
       await crash('b');
       await crash('c');
       await follow(troubleshooting, 'No leader');
     });
-    test('the quota is used up', async () => {
+    test('the quota is exceeded', async () => {
       await on('a', 'quorate member lead a');
       await on('a', 'head -c 400000 /dev/zero > large; for i in 1 2 3; do quorate put logs/$i - < large; done');
       await follow(troubleshooting, 'Quota exceeded');
     });
     test('a disk is full or fails', async () => {
-      // tests/chaos/disk.test.ts has disks that do: this is what such a node leaves behind.
+      // Simulate the crash that a disk failure causes. Real disk failures are tested in disk.test.ts.
       await crash('b');
       await follow(troubleshooting, 'Disk full or failing');
     });
@@ -118,7 +118,7 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
       await crash('b');
       wipe('b');
       await follow(troubleshooting, 'Replace a disk');
-      // It is one of the nodes of which "A node does not vote" says that they say so.
+      // A node with an empty disk must log that it does not vote yet, as "A node does not vote" states.
       await on('b', "until journalctl -u quorate | grep 'no data.*neither vote'; do sleep 0.1; done");
     });
     test('a node does not vote', async () => {
@@ -156,9 +156,9 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
       await on('a', 'quorate member remove c');
       await follow(troubleshooting, 'Rejoin a removed node');
     });
-    test('clients are refused', () => follow(troubleshooting, 'Clients are rejected'));
+    test('clients are rejected', () => follow(troubleshooting, 'Clients are rejected'));
     test('writes are slow', () => follow(troubleshooting, 'Slow writes'));
-    test('nobody releases a lock', async () => {
+    test('a lock is never released', async () => {
       const holder = machines.shell('b', 'exec quorate lock jobs/nightly');
       await on('a', 'until quorate lock jobs/nightly --show; do :; done');
       const next = machines.shell('c', 'exec quorate lock jobs/nightly -- echo mine');
@@ -166,11 +166,11 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
       expect((await holder).said).toContain('no longer held');
       expect((await next).said).toBe('mine\n');
     });
-    test('all of it is taken back to a copy', async () => {
+    test('backup and restore', async () => {
       await follow(backups, 'Back up');
       await follow(backups, 'Restore');
     });
-    test('a majority is gone for good', async () => {
+    test('quorum is permanently lost', async () => {
       await prepareOthers();
       await on('a', 'quorate member lead a');
       for (const machine of ['b', 'c']) {
@@ -179,22 +179,22 @@ describe.skipIf(process.platform !== 'linux')('the operating guide', () => {
       }
       await follow(troubleshooting, 'Recover from quorum loss');
     });
-    test('a member is gone for good', async () => {
+    test('a member is permanently lost', async () => {
       await crash('c');
       wipe('c');
-      // "Prepare the new machine like the others."
+      // The page tells the reader to set up the new machine like the others.
       await prepare('d', '10.0.0.4');
       await follow(troubleshooting, 'Replace a lost member');
     });
   });
 
-  test('a page that shows something else than what happens is found out', async () => {
+  test('output that differs from the page fails the test', async () => {
     const block = { ...monitoring[0]!, machines: ['a'], text: 'echo 3 deleted; false' };
     await machines.carryOut({ ...block, output: '12 deleted' });
     await expect(machines.carryOut({ ...block, output: '3 kept' })).rejects.toThrow(/monitoring.md:/);
     await expect(machines.carryOut({ ...block, output: undefined })).rejects.toThrow(/status 1/);
   });
-  test('there is no command in the guide that was not tried', () => {
+  test('every code block in the manual was run', () => {
     const all = [troubleshooting, deployment, nodes, client, monitoring, upgrades, backups].flat();
     expect(all.filter((block) => !done.has(block)).map(({ place }) => place)).toEqual([]);
   });

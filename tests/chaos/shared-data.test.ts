@@ -27,13 +27,13 @@ for (let i = 1; ; i++) {
 }
 `;
 
-/** Starts one process, and calls `output` with each line of its output. */
-function run(name: string, port: number, ports: readonly number[], output: (line: string) => void): ChildProcess {
+/** Starts one process, and calls `onLine` with each line of its output. */
+function run(name: string, port: number, ports: readonly number[], onLine: (line: string) => void): ChildProcess {
   const seeds = ports.map((each) => `127.0.0.1:${each}`).join();
   const args = ['--input-type=module', '--eval', PROGRAM, name, String(port), seeds, directory];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   running.add(child);
-  createInterface(child.stdout).on('line', output);
+  createInterface(child.stdout).on('line', onLine);
   return child;
 }
 
@@ -51,13 +51,13 @@ async function round(nth: number, count: number): Promise<{ found: string[][]; a
       (port, at) =>
         new Promise<void>((resolve) => {
           let lines = 0;
-          const output = (line: string): void => {
+          const onLine = (line: string): void => {
             lines += 1;
             if (lines === 1) found.push(JSON.parse(line));
             else acknowledged.push(line);
             if (lines > count) resolve();
           };
-          children.push(run(`${nth}${'abc'[at]}`, port, ports, output));
+          children.push(run(`${nth}${'abc'[at]}`, port, ports, onLine));
         }),
     ),
   );

@@ -89,7 +89,7 @@ export class Machines implements AsyncDisposable {
     const login = existsSync(profile) ? readFileSync(profile, 'utf8') : '';
     const path = [standIns, dirname(process.execPath), process.env['PATH']].join(delimiter);
     const env = { HOME: here, PATH: path, MACHINE: here, SCRIPT: script, ...this.settings };
-    // No `set -e` or `pipefail`: pages also show the output of commands that fail.
+    // Redirect standard error for the whole shell, because pages show errors from any program in a pipeline.
     const child = spawn('bash', ['-c', `exec 2>&1\n${login}\n${commands}`], { cwd: here, env });
     let said = '';
     child.stdout.on('data', (chunk: Buffer) => {

@@ -82,7 +82,10 @@ export async function measureStore(asked: MeasureAsked, output: Output, signal: 
   return all.length < count ? INTERRUPTED : 0;
 }
 
-/** Runs one measurement. Calls `shouldContinue` after each simulated second, and returns undefined if it resolves with false. */
+/**
+ * Runs one measurement. Calls `shouldContinue` after each simulated second, and returns undefined if it resolves with
+ * false.
+ */
 async function measure(
   { seed, nodes, seconds, latencyMs }: MeasureAsked,
   setting: QuorumSetting,
