@@ -20,6 +20,25 @@ export function proseLines(text) {
 }
 
 /**
+ * Replaces the target of every link and link definition outside code.
+ *
+ * @param {string} text
+ * @param {(link: string) => string} replace
+ */
+export function mapLinks(text, replace) {
+  const lines = text.split('\n');
+  forEachLine(text, (line, number, isCode) => {
+    if (isCode) return;
+    // The first alternative consumes inline code, so that nothing inside it is taken for a link.
+    lines[number - 1] = line.replace(
+      /(`+)(?:(?!\1).)+\1|(\]\(|^ {0,3}\[[^\]]+\]: *)([^)\s]+)/g,
+      (match, ticks, before, link) => (ticks === undefined ? before + replace(link) : match),
+    );
+  });
+  return lines.join('\n');
+}
+
+/**
  * @param {string} text
  * @returns {Fence[]}
  */
@@ -57,8 +76,8 @@ export function headingsOf(text) {
   return anchors;
 }
 
-/** @param {string} heading */
-const slugOf = (heading) =>
+/** Returns the anchor that GitHub gives a heading. @param {string} heading */
+export const slugOf = (heading) =>
   heading
     .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
     .toLowerCase()

@@ -99,7 +99,7 @@ function dotted(node) {
 }
 
 /** @param {Node} node */
-const isPrivate = (node) => node['key']?.type === 'PrivateIdentifier' || node['accessibility'] === 'private';
+export const isPrivate = (node) => node['key']?.type === 'PrivateIdentifier' || node['accessibility'] === 'private';
 
 const LINE_MAX = 120;
 

@@ -31,7 +31,7 @@ export function pagesOf(repo, read) {
  * @param {Repo} repo
  * @param {string} name
  */
-function entriesOf(repo, name) {
+export function entriesOf(repo, name) {
   const whole = name === 'quorate' ? name : `@quorate/${name}`;
   return repo.paths.flatMap((path) => {
     const subpath = new RegExp(`^packages/${name}/src/(?:(.+)/)?index\\.ts$`).exec(path);

@@ -20,14 +20,7 @@ import { namesUsed, readDeclarations, textOf } from './declarations.js';
  * @returns {Surface[]}
  */
 export function surfacesOf(entries, read) {
-  /** @type {Map<string, Declarations>} */
-  const files = new Map();
-  /** @param {string} path */
-  const file = (path) => {
-    const known = files.get(path) ?? readDeclarations(path, read(path));
-    files.set(path, known);
-    return known;
-  };
+  const file = declarationFiles(read);
   const offered = [...entries].map(([specifier, path]) => ({ specifier, ...exportsOf(file, path) }));
   const visible = new Set(offered.flatMap(({ places }) => places.map(keyOf)));
   return offered.map(({ specifier, places, texts }) => ({
@@ -37,8 +30,24 @@ export function surfacesOf(entries, read) {
   }));
 }
 
+/**
+ * Returns a function that parses each declaration file once.
+ *
+ * @param {(path: string) => string} read
+ * @returns {(path: string) => Declarations}
+ */
+export function declarationFiles(read) {
+  /** @type {Map<string, Declarations>} */
+  const files = new Map();
+  return (path) => {
+    const known = files.get(path) ?? readDeclarations(path, read(path));
+    files.set(path, known);
+    return known;
+  };
+}
+
 /** @param {Place} place */
-const keyOf = ({ path, name }) => `${path}#${name}`;
+export const keyOf = ({ path, name }) => `${path}#${name}`;
 
 /** @param {string} a @param {string} b */
 const byName = (a, b) => (a < b ? -1 : a > b ? 1 : 0);
@@ -82,7 +91,7 @@ const textsOf = (file, { path, name }) =>
  * @param {string} name
  * @returns {Place | { readonly specifier: string, readonly name: string }}
  */
-function resolve(file, path, name) {
+export function resolve(file, path, name) {
   const origin = file(path).exported.get(name);
   if (origin === undefined) throw new Error(`${path} exports no ${name}; build anew`);
   if (typeof origin !== 'string') return follow(file, path, origin.from, origin.name);
@@ -112,7 +121,7 @@ function follow(file, path, from, name) {
  * @param {ReadonlySet<string>} visible
  * @returns {Place[]}
  */
-function usedBy(file, places, visible) {
+export function usedBy(file, places, visible) {
   /** @type {Map<string, Place>} */
   const used = new Map();
   const open = [...places];
