@@ -2,8 +2,8 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { ClientPlaces, FIRST_CLIENTS, type Log } from '@quorate/env';
 import { type Credentials, hasDescriptorFor, SecurePort } from '@quorate/env/node';
-import { IDLE_TIMEOUT_MS, PROBED } from '../http/idle.ts';
-import { sayRarely } from '../http/say-rarely.ts';
+import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from '../http/idle.ts';
+import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
 import { PREFACE } from './h2/protocol.ts';
 
 /** Takes a connection with the bytes already read from it. */
@@ -58,10 +58,10 @@ function describeForeign(head: Buffer): string {
 export async function listen(options: PortOptions): Promise<Port> {
   const undecided = new Set<Socket>();
   const places = new ClientPlaces(options.connectionsMax);
-  const tell = sayRarely(options.log);
+  const tell = rateLimitedWarning(options.log);
   const take = (socket: Socket): void => sniff(socket, undecided, options);
   const secure = options.credentials && new SecurePort(options.credentials, { protocols: PROTOCOLS, take });
-  const server: Server = createServer({ noDelay: true, ...PROBED }, (socket) => {
+  const server: Server = createServer({ noDelay: true, ...TCP_KEEP_ALIVE }, (socket) => {
     const address = socket.remoteAddress ?? '';
     const objection = hasDescriptorFor(places.taken < FIRST_CLIENTS ? 'first' : 'client', socket)
       ? places.objectionTo(address)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { formatMetrics } from './metrics.ts';
 
-test('texts are escaped and numbers written as Prometheus reads them', () => {
+test('help, labels and numbers follow the Prometheus text format', () => {
   const samples = [
     { labels: { path: 'C:\\data', said: '"no"\n' }, value: Number.POSITIVE_INFINITY },
     { labels: {}, value: Number.NaN },
@@ -19,7 +19,7 @@ test('texts are escaped and numbers written as Prometheus reads them', () => {
   );
 });
 
-test('families of one name are one family, wherever they stand', () => {
+test('families with the same name are merged', () => {
   const queue = (shard: string) =>
     ({ name: 'queue', help: 'Waiting.', type: 'gauge', samples: [{ labels: { shard }, value: 1 }] }) as const;
   const other = { name: 'other', help: 'Else.', type: 'counter', samples: [{ value: 2 }] } as const;
@@ -35,7 +35,7 @@ test('families of one name are one family, wherever they stand', () => {
   ]);
 });
 
-test('a name that would cost the whole page is refused', () => {
+test('invalid metric and label names are rejected', () => {
   const family = (name: string, label: string) =>
     ({ name, help: '', type: 'gauge', samples: [{ labels: { [label]: 'x' }, value: 1 }] }) as const;
   expect(() => formatMetrics([family('queue-length', 'shard')])).toThrow(/"queue-length"/);

@@ -1,6 +1,6 @@
 import type { Histogram } from '@quorate/env';
 
-/** One Prometheus metric family: text format 0.0.4. */
+/** One Prometheus metric family, for text format 0.0.4. */
 export interface Metric {
   readonly name: string;
   readonly help: string;
@@ -8,12 +8,12 @@ export interface Metric {
   readonly samples: readonly {
     readonly labels?: Readonly<Record<string, string>>;
     readonly value: number;
-    /** Of a histogram: behind the name. */
+    /** Appended to the family's name for the samples of a histogram. */
     readonly suffix?: '_bucket' | '_sum' | '_count';
   }[];
 }
 
-/** A family of histograms, one for each set of labels. */
+/** Builds a histogram family with cumulative buckets, from one histogram per set of labels. */
 export function histogramMetric(
   name: string,
   help: string,
@@ -35,16 +35,17 @@ export function histogramMetric(
 
 const escapeHelp = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 const escapeLabel = (value: string): string => escapeHelp(value).replaceAll('"', '\\"');
-/** As Go reads it. */
+/** Formats a number as Prometheus parses it, with `+Inf` and `-Inf`. */
 const numberText = (value: number): string =>
   Math.abs(value) === Number.POSITIVE_INFINITY ? `${value > 0 ? '+' : '-'}Inf` : String(value);
 
 const NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
-/** Prometheus gives up a whole page for one name that is none. */
+/** Validates a name, because Prometheus discards the whole scrape if one name is invalid. */
 function expectName(what: string, name: string, pattern: RegExp): void {
-  if (!pattern.test(name)) throw new TypeError(`${what} "${name}" is not one for Prometheus: ${pattern.source}`);
+  if (!pattern.test(name))
+    throw new TypeError(`${what} "${name}" is not valid for Prometheus: it must match ${pattern.source}`);
 }
 
 function sampleLine(name: string, labels: Readonly<Record<string, string>>, value: number): string {
@@ -56,9 +57,10 @@ function sampleLine(name: string, labels: Readonly<Record<string, string>>, valu
 }
 
 /**
- * The families as one text page. Those of one name become one family, with the first one's help and type, as the format has it. Linear in the number of
- * samples.
- * @throws TypeError for names of metrics and labels that Prometheus does not take.
+ * Formats metric families in the Prometheus text format, in time linear in the number of samples. Families with the
+ * same name are merged, and keep the help and type of the first.
+ *
+ * @throws TypeError if a metric or label name is invalid.
  */
 export function formatMetrics(metrics: readonly Metric[]): string {
   const families = new Map<string, string[]>();

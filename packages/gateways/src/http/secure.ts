@@ -1,13 +1,16 @@
-/** TLS in front of an HTTP server. */
+/** TLS for an HTTP server. */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Credentials, callerOf, SecurePort } from '@quorate/env/node';
 import { pathOf } from './target.ts';
 
-/** Asked by programs that keep a node running, and have no certificate: the answers tell nothing that is stored. */
+/**
+ * Health probes need no client certificate, because orchestrators often have none and the responses contain no stored
+ * data.
+ */
 const PROBES: readonly string[] = ['/health', '/ready', '/livez', '/readyz'];
 
-/** From now on the server speaks TLS where it listens. Listeners of `connection` that are added later hear of the sockets as they are accepted. */
+/** Makes the server accept TLS on its port. `connection` listeners that are added later receive the raw sockets. */
 export function secure(server: Server, credentials: Credentials): Disposable {
   const own = server.listeners('connection');
   server.removeAllListeners('connection');
@@ -19,7 +22,7 @@ export function secure(server: Server, credentials: Credentials): Disposable {
   return port;
 }
 
-/** Why this request must not be answered, as far as its connection tells. */
+/** Returns why the request's connection is not authorised, or undefined if it is. */
 export function objectionTo(request: IncomingMessage): string | undefined {
   const caller = callerOf(request.socket);
   if (caller?.objection === undefined) return undefined;

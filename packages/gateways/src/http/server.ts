@@ -1,48 +1,50 @@
-/** A node's HTTP face: liveness, readiness, status and metrics, for people, probes and Prometheus. Reads only. */
+/** A node's HTTP port: liveness, readiness, status, Prometheus metrics and, optionally, the dashboard. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Audit, Core } from '@quorate/cluster/core';
 import { ClientPlaces, type Log } from '@quorate/env';
 import { type Credentials, hasDescriptorFor } from '@quorate/env/node';
 import { answerProbe } from '../etcd/http1/probes.ts';
-import { IDLE_TIMEOUT_MS, PROBED } from './idle.ts';
+import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from './idle.ts';
 import { type LiveOptions, LivePages } from './live/live-pages.ts';
 import { formatMetrics, type Metric } from './metrics.ts';
-import { sayRarely } from './say-rarely.ts';
+import { rateLimitedWarning } from './rate-limited-warning.ts';
 import { secure } from './secure.ts';
 import { checkSites, guard, Sites } from './sites.ts';
 import { coreMetrics, isAnnounced, measuredMetrics, nodeStatus } from './status.ts';
 import { pathOf } from './target.ts';
 
+/** Options of {@link startHttpGateway}. */
 export interface HttpGatewayOptions {
   readonly host: string;
-  /** 0 lets the system choose. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number;
   readonly log: Log;
-  /** Further metric families, read anew for every scrape. */
+  /** Returns additional metric families. Called for every scrape. */
   readonly metrics?: () => readonly Metric[];
-  /** Whether more of the node is still to be started: it is not ready then. */
+  /** Returns true while other parts of the node are starting, which makes `/ready` fail. */
   readonly isStarting?: () => boolean;
-  /** Why else the node is not ready. */
+  /** Returns additional reasons for `/ready` to fail. */
   readonly objections?: () => readonly string[];
-  /** What else `/ready` says, without failing for it. */
+  /** Returns warnings that `/ready` lists without failing. */
   readonly warnings?: () => readonly string[];
-  /** Origins and host names whose pages may use this port, besides its own. `*`: all. */
+  /** Other origins and host names whose web pages may call this port. `*` allows all. */
   readonly allowedSites?: readonly string[];
-  /** Where etcd clients are told to connect: the node is ready once the members' list says so. */
+  /** The URL advertised to etcd clients. The node is not ready until the member list contains it. */
   readonly clientUrl?: string | undefined;
-  /** Pages that show the running cluster to people. Default: none. */
+  /** Enables the dashboard. Default: disabled. */
   readonly live?: LiveOptions | undefined;
-  /** TLS is spoken, and clients have to show a certificate, except where they only ask how the node is. */
+  /** Enables TLS. Clients must present a certificate, except for health probes. */
   readonly credentials?: Credentials | undefined;
-  /** Nodes speak TLS with each other. Default false. */
+  /** Whether connections between nodes use TLS. Default: false. */
   readonly hasSecurePeers?: boolean | undefined;
-  /** Hears what the pages change, and who is not let in. */
+  /** Receives changes made through the dashboard, and failed logins. */
   readonly audit?: Audit | undefined;
-  /** Connections at the same time. Default 10,000. */
+  /** The maximum number of concurrent connections. Default: 10,000. */
   readonly connectionsMax?: number | undefined;
 }
 
+/** A running HTTP port. `close` also closes its open connections. */
 export interface HttpGateway {
   readonly address: { readonly host: string; readonly port: number };
   close(): Promise<void>;
@@ -62,7 +64,10 @@ const json = (value: unknown, status = 200): Page => ({
 
 const paths = ['/health', '/ready', '/status', '/metrics'];
 
-/** Ready: knows a leader, holds a sound log, and has its data but for what is in flight. An alarm is said, but is none of the node's failings. */
+/**
+ * Builds the response of `/ready`. A node is ready if it knows a leader, has an intact log and has caught up. Alarms
+ * are only warnings, because they affect the whole cluster.
+ */
 function readiness(core: Core, { clientUrl, isStarting, objections, warnings: more }: HttpGatewayOptions): Page {
   const { raft, alarms, removed } = core.status;
   const reasons = [...(objections?.() ?? [])];
@@ -71,20 +76,21 @@ function readiness(core: Core, { clientUrl, isStarting, objections, warnings: mo
   if (raft.leader === undefined) reasons.push('no leader is known');
   if (raft.damaged) reasons.push('the log is damaged and being repaired from peers');
   if (raft.leader !== undefined && core.isCurrent === false) reasons.push('catching up with the log');
-  if (raft.leader !== undefined && !isAnnounced(core, clientUrl)) reasons.push('etcd clients are not told of it yet');
+  if (raft.leader !== undefined && !isAnnounced(core, clientUrl))
+    reasons.push('the etcd client URL is not in the member list yet');
   const warnings = alarms.map(({ alarm, memberId }) => `alarm ${alarm} is raised by member ${memberId}`);
   warnings.push(...(more?.() ?? []));
   return json({ ready: reasons.length === 0, reasons, warnings }, reasons.length === 0 ? 200 : 503);
 }
 
-/** The node's own metrics come in any case. */
+/** Formats all metrics. If the additional ones fail, the node's own are still served. */
 function metricsText(core: Core, { metrics, log }: HttpGatewayOptions): string {
   const own = [...coreMetrics(nodeStatus(core, process.pid)), ...measuredMetrics(core)];
   if (metrics === undefined) return formatMetrics(own);
   try {
     return formatMetrics([...own, ...metrics()]);
   } catch (error) {
-    log.error('http: further metrics are left out', { error: String(error) });
+    log.error('http: additional metrics failed and were omitted', { error: String(error) });
     return formatMetrics(own);
   }
 }
@@ -100,7 +106,7 @@ function page(path: string, core: Core, options: HttpGatewayOptions): Page {
     case '/metrics':
       return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', body: metricsText(core, options) };
     default:
-      return text(`nothing at ${path}: try ${paths.join(', ')}\n`, 404);
+      return text(`${path} not found: try ${paths.join(', ')}\n`, 404);
   }
 }
 
@@ -110,9 +116,10 @@ function answer(request: IncomingMessage, response: ServerResponse, core: Core, 
   let shown: Page;
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
-    shown = text(`${request.method ?? 'this method'} is not served here: use GET\n`, 405);
+    shown = text(`${request.method ?? 'this method'} is not allowed: use GET\n`, 405);
   } else {
-    // Where etcd's --listen-metrics-urls leads, and Kubernetes asks there.
+    // Also serve etcd's probe paths, because Kubernetes manifests for etcd probe its metrics port
+    // (--listen-metrics-urls).
     if (answerProbe(core, request, response)) return;
     shown = page(pathOf(request.url ?? '/'), core, options);
   }
@@ -124,7 +131,7 @@ function send({ method }: IncomingMessage, response: ServerResponse, { status, t
   response.end(method === 'HEAD' ? undefined : body);
 }
 
-/** To what is not a request, or not a whole one. */
+/** Builds the raw HTTP response to a malformed or incomplete request. */
 function refusal(error: NodeJS.ErrnoException): string {
   const status =
     error.code === 'HPE_HEADER_OVERFLOW'
@@ -137,18 +144,18 @@ function refusal(error: NodeJS.ErrnoException): string {
   return `HTTP/1.1 ${status}\r\nconnection: close\r\n${head}\r\n\r\n${body}`;
 }
 
-/** Rejects when the address cannot be bound, with an error that names it. */
+/** Starts a node's HTTP port. Rejects with an error that names the address if it cannot be bound. */
 export async function startHttpGateway(core: Core, options: HttpGatewayOptions): Promise<HttpGateway> {
   checkSites(options.allowedSites);
   const live = options.live === undefined ? undefined : new LivePages(core, options.live, options);
   let sites: Sites;
-  const server = createServer(PROBED, (request, response) => {
+  const server = createServer(TCP_KEEP_ALIVE, (request, response) => {
     const refuse = (status: number, reason: string): void => send(request, response, text(`${reason}\n`, status));
     if (guard(sites, request, response, refuse)) return;
     if (live?.answer(pathOf(request.url ?? '/'), request, response) !== true) answer(request, response, core, options);
   });
   const places = new ClientPlaces(options.connectionsMax);
-  const tell = sayRarely(options.log);
+  const warn = rateLimitedWarning(options.log);
   const secured = options.credentials && secure(server, options.credentials);
   server.on('connection', (socket) => {
     const address = socket.remoteAddress ?? '';
@@ -161,7 +168,7 @@ export async function startHttpGateway(core: Core, options: HttpGatewayOptions):
       return;
     }
     socket.destroy();
-    tell(`http: clients are turned away, ${objection}`);
+    warn(`http: refusing connections, ${objection}`);
   });
   server.requestTimeout = 10_000;
   server.keepAliveTimeout = IDLE_TIMEOUT_MS;

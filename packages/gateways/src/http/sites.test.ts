@@ -19,7 +19,7 @@ describe('a port that listens on loopback', () => {
     { host: '127.0.0.1:7412', origin: 'http://127.0.0.1:7412' },
     { host: '127.0.0.1:7412', origin: 'http://localhost:7412' },
     { host: '[::1]:7412', origin: 'http://[::1]:7412' },
-  ])('answers %j', (headers) => expect(answered(sites, headers)).toBe(true));
+  ])('allows %j', (headers) => expect(answered(sites, headers)).toBe(true));
 
   test.each([
     { host: 'pages.example:7412' },
@@ -36,12 +36,12 @@ describe('a port that listens on loopback', () => {
     { host: '127.0.0.1:7412', origin: '' },
   ])('refuses %j', (headers) => expect(answered(sites, headers)).toBe(false));
 
-  test.each(['::1', '::ffff:127.0.0.1', '127.0.0.5'])('may be at %s', (address) => {
+  test.each(['::1', '::ffff:127.0.0.1', '127.0.0.5'])('also checks Host when bound to %s', (address) => {
     expect(answered(new Sites(address), { host: 'pages.example' })).toBe(false);
   });
 });
 
-test('a port that others can reach has names that it does not know, and refuses pages of other sites all the same', () => {
+test('a public port accepts any Host, but still refuses foreign origins', () => {
   for (const address of ['0.0.0.0', '::', '10.0.0.7']) {
     const sites = new Sites(address);
     expect(answered(sites, { host: 'quorate.svc:7412' })).toBe(true);
@@ -50,7 +50,7 @@ test('a port that others can reach has names that it does not know, and refuses 
   }
 });
 
-describe('what is allowed', () => {
+describe('allowedSites', () => {
   const allowed = (site: string, headers: IncomingHttpHeaders): boolean =>
     answered(new Sites('127.0.0.1', [site]), { host: '127.0.0.1:7412', ...headers });
   test.each([
@@ -66,7 +66,7 @@ describe('what is allowed', () => {
     ['*', { host: 'any.example', origin: 'http://other.example' }, true],
   ])('%s: %j', (site, headers, expected) => expect(allowed(site, headers)).toBe(expected));
 
-  test('something that names no site is refused', () => {
+  test('invalid entries are rejected', () => {
     expect(['https://a.example/path', 'a b', '', 'http://', 'user@a'].filter(isSite)).toEqual([]);
     expect(() => new Sites('::1', ['a/b'])).toThrow('allowedSites: expected an origin, a host name or *, got "a/b"');
   });

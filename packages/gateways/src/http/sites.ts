@@ -1,7 +1,9 @@
 /**
- * Which web pages may use an HTTP port. A browser sends a plain POST for any page without asking first, and says only where the page is from
- * (`Origin`) and by which name it found the server (`Host`). The second matters where only this machine can connect: a name that its owner lets
- * lead to 127.0.0.1 makes his page look like one of this server.
+ * Decides which web pages may call an HTTP port.
+ *
+ * A browser lets any page send a simple POST without a preflight, so the server checks the `Origin` header. A port on
+ * loopback also checks `Host`, against DNS rebinding: an attacker's name that resolves to 127.0.0.1 would make the
+ * attacker's page look same-origin.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
@@ -14,27 +16,34 @@ const LOOPBACK = /^(?:(?:.+\.)?localhost|\[::1\]|127(?:\.\d{1,3}){3})$/;
 
 /** `https://app.example:8443` → `app.example:8443` */
 const hostOf = (origin: string): string => ORIGIN.exec(origin)?.[1] ?? origin;
-/** `app.example:8443` → `app.example`; undefined when it is no host. */
+/** `app.example:8443` → `app.example`. Undefined if the text is not a host. */
 const nameOf = (host: string): string | undefined => HOST.exec(host)?.[1];
 
-/** Whether a list of allowed sites can hold this: an origin like `https://app.example:8443`, a host with or without a port, or `*` for all. */
+/**
+ * Whether `text` is a valid entry of `allowedSites`: an origin such as `https://app.example:8443`, a host with or
+ * without a port, or `*`.
+ */
 export const isSite = (text: string): boolean => nameOf(hostOf(text.toLowerCase())) !== undefined;
 
-/** @throws TypeError naming the first that is no site. */
+/**
+ * Validates `allowedSites`.
+ *
+ * @throws TypeError that names the first invalid entry.
+ */
 export function checkSites(allowed: readonly string[] = []): void {
   const wrong = allowed.find((site) => !isSite(site));
   if (wrong !== undefined) throw new TypeError(`allowedSites: expected an origin, a host name or *, got "${wrong}"`);
 }
 
-/** The sites that may use one port. */
+/** The origin and host checks of one port. */
 export class Sites {
   readonly #onLoopback: boolean;
   readonly #all: boolean;
-  /** Origins, hosts and names, as they were given. */
+  /** The configured origins, hosts and names, in lower case. */
   readonly #allowed: ReadonlySet<string>;
   readonly #allowedNames: ReadonlySet<string>;
 
-  /** `address` is where the port listens. */
+  /** `address` is the address that the port is bound to. */
   constructor(address: string, allowed: readonly string[] = []) {
     checkSites(allowed);
     const sites = allowed.map((site) => site.toLowerCase());
@@ -44,25 +53,25 @@ export class Sites {
     this.#allowedNames = new Set(sites.map((site) => nameOf(hostOf(site))!));
   }
 
-  /** Why this request is not to be answered; undefined when it is. */
+  /** Returns why the request must be refused, or undefined if it is allowed. */
   refusal({ headers }: IncomingMessage): string | undefined {
     if (this.#all) return undefined;
     const host = headers.host?.toLowerCase() ?? '';
-    // Only a program leaves it out.
+    // Browsers always send `Host`, so a request without it does not come from a web page.
     if (this.#onLoopback && host !== '' && !this.#isOwn(nameOf(host)))
-      return `"${headers.host}" is not a name of this server, which listens for this machine alone: ${ADVICE}`;
+      return `host "${headers.host}" is not allowed on a loopback port: ${ADVICE}`;
     const { origin } = headers;
     if (origin === undefined || isSame(hostOf(origin.toLowerCase()), host) || this.allows(origin)) return undefined;
-    return `pages of ${origin} may not use this server: ${ADVICE}`;
+    return `requests from the origin ${origin} are not allowed: ${ADVICE}`;
   }
 
-  /** An address cannot be made to lead elsewhere, as a name can. */
+  /** Whether a `Host` name is safe. IP addresses are, because DNS rebinding needs a name. */
   #isOwn(name: string | undefined): boolean {
     if (name === undefined) return false;
     return LOOPBACK.test(name) || isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0 || this.#allowedNames.has(name);
   }
 
-  /** Whether the setting names a page's origin. */
+  /** Whether `allowedSites` includes this origin. */
   allows(origin: string): boolean {
     const site = origin.toLowerCase();
     const host = hostOf(site);
@@ -70,9 +79,9 @@ export class Sites {
   }
 }
 
-const ADVICE = 'the setting allowedSites can name it';
+const ADVICE = 'add it to allowedSites';
 
-/** By each of its names, one port of this machine is the same place. */
+/** Compares two hosts, treating all loopback names with the same port as equal. */
 function isSame(one: string, other: string): boolean {
   if (one === other) return true;
   const [name = '', otherName = ''] = [nameOf(one), nameOf(other)];
@@ -80,8 +89,8 @@ function isSame(one: string, other: string): boolean {
 }
 
 /**
- * Answers a request that must not go further: a malformed one, one without the certificate that is asked for, and one that `sites` refuse, by `refuse`, and a browser's question whether a page may send
- * one.
+ * Handles the requests that must not reach a route, and returns true for them. It passes malformed requests, missing
+ * certificates and disallowed sites to `refuse`, and answers CORS preflights itself.
  */
 export function guard(
   sites: Sites,

@@ -1,17 +1,17 @@
 import type { Core, CoreStatus } from '@quorate/cluster/core';
 import { histogramMetric, type Metric } from './metrics.ts';
 
-/** What `/status` answers and `quorate status` shows. */
+/** The response of `/status`, which `quorate status` displays. */
 export interface NodeStatus {
   readonly name: string;
   readonly version: string;
   readonly pid: number;
   readonly clusterId: number;
   readonly memberId: number;
-  /** Raft's, or `learner`, or `removed` when it is no member any more. */
+  /** The node's Raft role, or `learner`, or `removed` if it is no longer a member. */
   readonly role: string;
   readonly term: number;
-  /** The leader's name, or its id when the name is not known yet; null while there is none. */
+  /** The leader's name, or its id if the name is not known yet. Null without a leader. */
   readonly leader: string | null;
   readonly leaderId: number | null;
   readonly commitIndex: number;
@@ -30,7 +30,7 @@ export interface NodeStatus {
     readonly peerAddress: string;
     readonly clientUrls: readonly string[];
     readonly isLearner: boolean;
-    /** On the leader: how many entries of its log the member is not known to hold. */
+    /** How many of the leader's log entries the member has not acknowledged. Null unless this node is the leader. */
     readonly lag: number | null;
   }[];
 }
@@ -40,6 +40,7 @@ function roleOf({ removed, raft, memberId }: CoreStatus): string {
   return raft.configuration.learners.some((id) => Number(id) === memberId) ? 'learner' : raft.role;
 }
 
+/** Builds the response of `/status` from the core's state. */
 export function nodeStatus(core: Pick<Core, 'status' | 'members'>, pid: number): NodeStatus {
   const { raft, ...status }: CoreStatus = core.status;
   const matchOf = new Map(raft.progress.map((peer) => [Number(peer.id), peer.matchIndex]));
@@ -79,7 +80,10 @@ export function nodeStatus(core: Pick<Core, 'status' | 'members'>, pid: number):
   };
 }
 
-/** Whether the members' list sends clients to that URL of this member: it is replicated some time after the start, and clients that find none give up. */
+/**
+ * Whether the member list contains this member's client URL. It is replicated some time after startup, and until then
+ * clients that read the list cannot find the member.
+ */
 export function isAnnounced(core: Core, clientUrl: string | undefined): boolean {
   if (clientUrl === undefined) return true;
   const { memberId } = core.status;
@@ -93,7 +97,7 @@ const gauge = (name: string, help: string, value: number): Metric => ({
   samples: [{ value }],
 });
 
-/** The core's own families; names end in their unit. */
+/** Returns the metric families of the consensus core. Names end in their unit. */
 export function coreMetrics(status: NodeStatus): Metric[] {
   return [
     gauge('quorate_core_is_leader', '1 on the leader, else 0.', status.role === 'leader' ? 1 : 0),
@@ -116,9 +120,9 @@ export function coreMetrics(status: NodeStatus): Metric[] {
     },
     {
       name: 'quorate_core_member_lag_entries',
-      help: 'On the leader: entries a member is not known to hold.',
+      help: 'On the leader: log entries that a member has not acknowledged.',
       type: 'gauge',
-      // One that has not started yet may have no name.
+      // A member that has never started has no name.
       samples: status.members.flatMap(({ id, name, lag }) =>
         lag === null ? [] : [{ labels: { member: name === '' ? String(id) : name }, value: lag }],
       ),
@@ -126,18 +130,18 @@ export function coreMetrics(status: NodeStatus): Metric[] {
   ];
 }
 
-/** How the node's disk and its ways to the others fare, where that is known. */
+/** Returns the disk and peer network metrics, if the core measures them. */
 export function measuredMetrics({ measured, members }: Pick<Core, 'measured' | 'members'>): Metric[] {
   if (measured === undefined) return [];
   const nameOf = (id: number): string => members.find((member) => member.id === id)?.name || String(id);
   const others = measured.members.map((member) => ({ ...member, labels: { member: nameOf(member.id) } }));
   return [
-    histogramMetric('quorate_core_log_write_seconds', 'From a write to the log until it is on the disk.', [
+    histogramMetric('quorate_core_log_write_seconds', 'Time from a log write until it is on disk.', [
       { histogram: measured.logWrites },
     ]),
     histogramMetric(
       'quorate_core_member_round_trip_seconds',
-      'From a question to another member to its answer.',
+      'Round-trip time to another member.',
       others.map(({ labels, roundTrips }) => ({ labels, histogram: roundTrips })),
     ),
     {

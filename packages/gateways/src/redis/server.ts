@@ -11,7 +11,7 @@ import {
   FIRST_CLIENTS,
 } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
-import { sayRarely } from '../http/say-rarely.ts';
+import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
 import { Consistent } from './consistent/consistent.ts';
 import { binaryOf, Keyspace } from './keyspace.ts';
 import { Login } from './login.ts';
@@ -57,7 +57,7 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
   const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
   const gate = new Port({ env, node, keyspace, copies, connectionsMax, audit, consistent });
   await gate.expiry.reviewed;
-  const tell = sayRarely(env.log);
+  const tell = rateLimitedWarning(env.log);
   const listener = await env.net.listen({ host, port }, (connection) => {
     const { host: from } = connection.remote;
     const objection = connection.caller?.objection;

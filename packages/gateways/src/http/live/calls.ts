@@ -1,4 +1,4 @@
-/** etcd's JSON calls, for the page that shows the cluster: from its own port, since a page may not use another one. */
+/** Serves etcd's JSON API on the HTTP port, because the dashboard may only call its own origin. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Audit, Core } from '@quorate/cluster/core';
 import type { Log } from '@quorate/env';
@@ -16,7 +16,7 @@ import { maintenanceService } from '../../etcd/services/maintenance.ts';
 import { watchService } from '../../etcd/services/watch.ts';
 import { toGrpcError } from '../../etcd/translate/errors.ts';
 
-/** Whatever is not here may change something. */
+/** The read-only calls. Every other call is treated as a write. */
 const READS: ReadonlySet<string> = new Set([
   '/v3/kv/range',
   '/v3/watch',
@@ -41,7 +41,7 @@ function methodsOf(core: Core, hasSecurePeers: boolean | undefined): ReadonlyMap
 interface LiveCallsOptions {
   readonly log: Log;
   readonly audit?: Audit | undefined;
-  /** Nodes speak TLS with each other. */
+  /** Whether connections between nodes use TLS. */
   readonly hasSecurePeers?: boolean | undefined;
 }
 
@@ -68,7 +68,7 @@ export class LiveCalls {
 
   answer(path: string, request: IncomingMessage, response: ServerResponse): void {
     const method = this.#options.methods.get(JSON_ROUTES.get(path)!)!;
-    // A watch may be silent for long.
+    // Disable the socket timeout, because a watch may have no events for a long time.
     if (method.kind === 'stream') request.socket.setTimeout(0);
     serveJson(request, response, method, this.#options);
   }

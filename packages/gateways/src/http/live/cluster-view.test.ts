@@ -38,7 +38,7 @@ const leading = {
   ],
 } as unknown as CoreStatus['raft'];
 
-test('the leader says who lags, and a member that gives no answer keeps what it said last', async () => {
+test('lag comes from the leader, and an unreachable member keeps its last status', async () => {
   let nowMs = 0;
   let isThere = true;
   const ask = async ({ id }: MemberStatus): Promise<CoreStatus> => {
@@ -55,13 +55,13 @@ test('the leader says who lags, and a member that gives no answer keeps what it 
   ]);
   expect(first.members[2]?.said?.pagesUrl).toBe('http://n3/');
   isThere = false;
-  // Everybody who looks within a second gets the same answer.
+  // The status is cached for about a second.
   expect((await view.read()).members[2]?.problem).toBeNull();
   nowMs += 1000;
   expect((await view.read()).members[2]).toMatchObject({ problem: 'nothing listens there', said: { revision: 5 } });
 });
 
-test('a leader of an earlier term, who has not heard of the next one, is none', async () => {
+test('a leader of an earlier term is not reported as the leader', async () => {
   const core = { status: status(1, { ...leading, leader: 1 } as never), members } as unknown as Core;
   const view = new ClusterView(
     core,

@@ -1,34 +1,36 @@
-/** What every member says of itself, gathered by one of them: a page may only ask the node that it came from. */
+/** Collects the status of all members on one node, because the dashboard may only call the node that serves it. */
 import type { Core, CoreStatus, MemberStatus } from '@quorate/cluster/core';
 import { nodeStatus } from '../status.ts';
-import { LatestAnswers } from './latest-answers.ts';
+import { StatusCache } from './status-cache.ts';
 
-/** What `/cluster` answers. */
+/** The response of `/cluster`. */
 export interface ClusterStatus {
   readonly clusterId: number;
-  /** The member that answers. */
+  /** The id of the member that served the response. */
   readonly answeredBy: number;
-  /** As most of those know it that have been heard; null while there is none. */
+  /** The leader of the highest term that any reachable member reports, or null if there is none. */
   readonly leaderId: number | null;
   readonly term: number;
   readonly alarms: readonly { readonly alarm: string; readonly memberId: number }[];
   readonly members: readonly MemberView[];
 }
 
+/** One member in the response of `/cluster`. */
 export interface MemberView {
   readonly id: number;
   readonly name: string;
   readonly peerAddress: string;
   readonly isLearner: boolean;
-  /** On the leader's word: how many entries of its log the member is not known to hold; null while nobody leads. */
+  /** How many of the leader's log entries the member has not acknowledged. Null without a leader. */
   readonly lag: number | null;
-  /** What it said last; null when it has not answered yet. */
-  readonly said: SaidByMember | null;
-  /** Why there is no newer answer; null when there is. */
+  /** The member's last reported status, or null if it has never responded. */
+  readonly said: MemberReport | null;
+  /** Why the member's status is stale, or null if it is current. */
   readonly problem: string | null;
 }
 
-export interface SaidByMember {
+/** The status that a member reports about itself. */
+export interface MemberReport {
   readonly role: string;
   readonly version: string;
   readonly term: number;
@@ -38,26 +40,26 @@ export interface SaidByMember {
   readonly sizeBytes: number;
   readonly quotaBytes: number;
   readonly damaged: boolean;
-  /** Since it was started: how many times a leader has become known to it. */
+  /** How many times the member has learned of a new leader since it started. */
   readonly leaderChanges: number | null;
-  /** Where this page is too, should the present node go. */
+  /** The URL of the member's own dashboard, which is offered if this node becomes unreachable. */
   readonly pagesUrl: string | null;
   /** The member's request counters; null if it does not report them. */
   readonly requests: NonNullable<CoreStatus['requests']> | null;
 }
 
-/** Asks one member for its status. Rejects with why there is no answer. */
+/** Requests one member's status. Rejects if the member does not respond. */
 export type AskMember = (member: MemberStatus) => Promise<CoreStatus>;
 
 export class ClusterView {
   readonly #core: Core;
   readonly #ask: AskMember;
-  readonly #answers: LatestAnswers<number, CoreStatus>;
+  readonly #answers: StatusCache<number, CoreStatus>;
 
   constructor(core: Core, ask: AskMember, nowMs: () => number) {
     this.#core = core;
     this.#ask = ask;
-    this.#answers = new LatestAnswers(nowMs);
+    this.#answers = new StatusCache(nowMs);
   }
 
   async read(): Promise<ClusterStatus> {
@@ -93,21 +95,23 @@ export class ClusterView {
         peerAddress,
         isLearner,
         lag: lags.find((one) => one.id === id)?.lag ?? null,
-        said: saidBy(said.get(id), members),
+        said: reportOf(said.get(id), members),
         problem: problems.get(id) ?? null,
       })),
     };
   }
 }
 
-/** Of the latest term that anybody knows: before, another one may have led who does not know better yet. */
+/**
+ * Returns the highest reported term and its leader. A leader of an earlier term may not know yet that it was replaced.
+ */
 export function leaderOf(heard: readonly CoreStatus[]): { readonly term: number; readonly leaderId: number | null } {
   const term = Math.max(0, ...heard.map(({ raft }) => raft.term));
   const known = heard.find(({ raft }) => raft.term === term && raft.leader !== undefined);
   return { term, leaderId: known === undefined ? null : Number(known.raft.leader) };
 }
 
-function saidBy(status: CoreStatus | undefined, members: readonly MemberStatus[]): SaidByMember | null {
+function reportOf(status: CoreStatus | undefined, members: readonly MemberStatus[]): MemberReport | null {
   if (status === undefined) return null;
   const { role, version, term, appliedIndex, revision, ...rest } = nodeStatus({ status, members }, 0);
   const { compactRevision, sizeBytes, quotaBytes, damaged } = rest;

@@ -1,6 +1,6 @@
 import type { Answers, Question } from '@quorate/cluster/store';
 import { expect, test } from 'vitest';
-import { DataView, type SaidOfData } from './data-view.ts';
+import { type DataProcessReport, DataView } from './data-view.ts';
 
 const siblings = [{ store: 'colours', key: 'ann', values: ['"red"', '"blue"'] }];
 const members = ['a', 'b', 'c', 'd'].map((name) => ({
@@ -20,12 +20,12 @@ const answers = {
 
 const node = { ask: <Q extends Question>({ ask }: Q): Answers[Q['ask']] => answers[ask as Q['ask']] };
 
-test('what all processes say is put together, and those that give no answer say why', async () => {
+test('the statuses of all processes are combined, with a reason for each unreachable one', async () => {
   const asked: string[] = [];
-  const askOther = async (address: string): Promise<SaidOfData> => {
+  const askOther = async (address: string): Promise<DataProcessReport> => {
     asked.push(address);
     if (address === 'c:1') throw new Error('nothing listens there');
-    return { siblings, figures: { differences: 7 } as SaidOfData['figures'] };
+    return { siblings, figures: { differences: 7 } as DataProcessReport['figures'] };
   };
   const view = new DataView({ node, askOther }, () => 0);
   const seen = await view.read(true);
@@ -36,7 +36,7 @@ test('what all processes say is put together, and those that give no answer say 
     ['c:1', undefined, 'nothing listens there'],
     ['d:1', undefined, null],
   ]);
-  // Several processes have the same key.
+  // Siblings that several replicas report are listed once.
   expect([seen.siblings, seen.partitions.length]).toEqual([siblings, 1]);
   expect((await view.read(false)).siblings).toBeNull();
 });

@@ -1,55 +1,56 @@
-/** What the processes that share data say of themselves, gathered by one of them. */
+/** Collects the status of all processes that host replicated stores. */
 import type { Answers, DataFigures, Question, SeenMember, SeenPartition, SeenSiblings } from '@quorate/cluster/store';
-import { LatestAnswers } from './latest-answers.ts';
+import { StatusCache } from './status-cache.ts';
 
-/** What `/data` answers. */
+/** The response of `/data`. */
 export interface DataStatus {
-  /** As the process knows them that answers. */
+  /** The processes known to the node that served the response. */
   readonly processes: readonly DataProcess[];
-  /** Of stores with `replicas`; none where there is no such store. */
+  /** The partitions of stores that set `replicas`. Empty if there is no such store. */
   readonly partitions: readonly SeenPartition[];
-  /** Some of the keys that hold several values, because they were set at once. Null for callers who may not read all keys. */
+  /** Up to 100 keys with concurrent values. Null if the caller may not read all keys. */
   readonly siblings: readonly SeenSiblings[] | null;
 }
 
+/** One process in the response of `/data`. */
 export interface DataProcess extends Pick<SeenMember, 'address' | 'state' | 'sinceMs' | 'isSelf'> {
-  /** Null when it has not answered yet. */
+  /** The process's counters, or null if it has never responded. */
   readonly figures: DataFigures | null;
-  /** Why there is no newer answer; null when there is. */
+  /** Why the counters are stale, or null if they are current. */
   readonly problem: string | null;
 }
 
-/** What one process says. */
-export interface SaidOfData {
+/** The status that one process reports for the dashboard. */
+export interface DataProcessReport {
   readonly figures: DataFigures;
   readonly siblings: readonly SeenSiblings[];
 }
 
-/** The process in this node that shares data, and the way to the others. */
+/** The dashboard's access to this node's replicated stores, and to the other processes. */
 export interface LiveData {
   readonly node: { ask<Q extends Question>(question: Q): Answers[Q['ask']] };
-  /** Rejects with why there is no answer. */
-  askOther(address: string): Promise<SaidOfData>;
+  /** Requests another process's status. Rejects if it does not respond. */
+  askOther(address: string): Promise<DataProcessReport>;
 }
 
-/** Of more only that they are there: each is asked over a connection of its own. */
-const ASKED_MAX = 30;
+/** At most this many processes are queried, because each needs a connection. The rest are listed without counters. */
+const QUERIED_MAX = 30;
 const SIBLINGS_MAX = 100;
 
 export class DataView {
   readonly #data: LiveData;
-  readonly #answers: LatestAnswers<string, SaidOfData>;
+  readonly #answers: StatusCache<string, DataProcessReport>;
 
   constructor(data: LiveData, nowMs: () => number) {
     this.#data = data;
-    this.#answers = new LatestAnswers(nowMs);
+    this.#answers = new StatusCache(nowMs);
   }
 
   async read(mayReadKeys: boolean): Promise<DataStatus> {
     const { node } = this.#data;
     const members = node.ask({ ask: 'members' });
     const there = members.filter(({ state, isSelf }) => !isSelf && (state === 'alive' || state === 'suspect'));
-    const asked = there.slice(0, ASKED_MAX).map(({ address }) => address);
+    const asked = there.slice(0, QUERIED_MAX).map(({ address }) => address);
     await this.#answers.refresh(asked, (address) => this.#data.askOther(address));
     const own = { figures: node.ask({ ask: 'figures' }), siblings: node.ask({ ask: 'siblings' }) };
     const processes = members.map(({ address, state, sinceMs, isSelf }): DataProcess => {
@@ -63,12 +64,12 @@ export class DataView {
     return {
       processes,
       partitions: node.ask({ ask: 'ring' }).partitions,
-      siblings: mayReadKeys ? onceEach(siblings).slice(0, SIBLINGS_MAX) : null,
+      siblings: mayReadKeys ? deduplicate(siblings).slice(0, SIBLINGS_MAX) : null,
     };
   }
 }
 
-/** Several processes have the same. */
-function onceEach(siblings: readonly SeenSiblings[]): readonly SeenSiblings[] {
+/** Removes duplicates, because every replica of a key reports its siblings. */
+function deduplicate(siblings: readonly SeenSiblings[]): readonly SeenSiblings[] {
   return [...new Map(siblings.map((each) => [JSON.stringify([each.store, each.key]), each])).values()];
 }

@@ -1,18 +1,19 @@
 import type { IncomingMessage } from 'node:http';
 
-/** Room for two of the longest keys that there can be. */
+/** Large enough for two keys of the maximum length. */
 const BODY_MAX_BYTES = 5_000_000;
 
 /**
- * The JSON object that a request brings.
- * @throws TypeError for anything else.
+ * Reads a request's body as a JSON object.
+ *
+ * @throws TypeError if the body is too long or is not a JSON object.
  */
 export async function bodyOf(request: IncomingMessage): Promise<Readonly<Record<string, unknown>>> {
   let text = '';
   request.setEncoding('utf8');
   for await (const chunk of request) {
     text += chunk as string;
-    if (text.length > BODY_MAX_BYTES) throw new TypeError('the body is too long');
+    if (text.length > BODY_MAX_BYTES) throw new TypeError(`request body: expected at most ${BODY_MAX_BYTES} bytes`);
   }
   let body: unknown;
   try {
@@ -21,6 +22,6 @@ export async function bodyOf(request: IncomingMessage): Promise<Readonly<Record<
     body = undefined;
   }
   if (typeof body !== 'object' || body === null || Array.isArray(body))
-    throw new TypeError('the body: expected a JSON object');
+    throw new TypeError('request body: expected a JSON object');
   return body as Record<string, unknown>;
 }

@@ -2,7 +2,7 @@ import type { Core, KeyValue, RangeRequest } from '@quorate/cluster/core';
 import { expect, test } from 'vitest';
 import { type KeyRow, readKeyLevel } from './key-level.ts';
 
-/** Keeps keys, and counts how many of them it was asked to look at. */
+/** A fake key space that counts the keys it returns. */
 class Keys {
   readonly #keys: readonly string[];
   looked = 0;
@@ -28,18 +28,18 @@ async function level(keys: Keys, under: string, rowsMax = 100, from?: Uint8Array
   return readKeyLevel(keys as unknown as Core, { under: bytes(under), from, rowsMax, revision: 0 });
 }
 
-test('a level has its keys, and its folders with how much is in them', async () => {
+test('a level lists its keys, and its folders with their key counts', async () => {
   const keys = new Keys(['a', 'jobs', 'jobs/', 'jobs/1', 'jobs/2/x', 'jobs/2/y', 'jobs0', 'z/\xff']);
   const top = await level(keys, '');
   expect(top.rows.map(shown)).toEqual(['a', 'jobs', 'jobs/ (4)', 'jobs0', 'z/ (1)']);
   expect([top.count, top.next]).toEqual([8, undefined]);
   expect((await level(keys, 'jobs/')).rows.map(shown)).toEqual(['jobs/', 'jobs/1', 'jobs/2/ (2)']);
-  // Not only a folder: whatever the keys begin with.
+  // The prefix need not end at a folder boundary.
   expect((await level(keys, 'jobs')).rows.map(shown)).toEqual(['jobs', 'jobs/ (4)', 'jobs0']);
   expect((await level(keys, 'none')).rows).toEqual([]);
 });
 
-test('its pages together are the whole, whatever their size', async () => {
+test('pagination yields every row once, for any page size', async () => {
   const names = Array.from({ length: 90 }, (_, i) => `k${i % 9}${i % 2 === 0 ? '/' : ''}${i}`);
   const keys = new Keys(names);
   const whole = (await level(keys, 'k', 1000)).rows.map(shown);
@@ -56,7 +56,7 @@ test('its pages together are the whole, whatever their size', async () => {
   }
 });
 
-test('what lies in folders is not read', async () => {
+test('the contents of folders are skipped, not read', async () => {
   const keys = new Keys(Array.from({ length: 20_000 }, (_, i) => `big${i % 4}/${i}`));
   expect((await level(keys, '')).rows.map(shown)).toEqual(
     ['big0/', 'big1/', 'big2/', 'big3/'].map((name) => `${name} (5000)`),
@@ -64,7 +64,7 @@ test('what lies in folders is not read', async () => {
   expect(keys.looked).toBeLessThan(500);
 });
 
-test('a page that begins before its level has no keys of others', async () => {
+test('a page that starts before the prefix contains only keys with the prefix', async () => {
   const keys = new Keys(['a', 'a/1', 'b/1']);
   for (const from of ['', 'a']) expect((await level(keys, 'b/', 100, bytes(from))).rows.map(shown)).toEqual(['b/1']);
 });

@@ -1,35 +1,38 @@
-/** One level of the keys, as a tree whose folders end with `/`. Each row costs a few steps down the key tree, however many keys are below it. */
+/**
+ * Lists one level of the key space, treating `/` as a folder separator. Each row costs a few tree lookups, however many
+ * keys its folder holds.
+ */
 import { prefixEnd } from '@quorate/cluster/client';
 import type { Core, KeyValue, RangeRequest, RangeResponse } from '@quorate/cluster/core';
 
 export interface KeyLevelRequest {
-  /** What the keys begin with: a folder's name with its `/`, or any other bytes. */
+  /** The key prefix: a folder's name with its trailing `/`, or any other bytes. */
   readonly under: Uint8Array;
-  /** The first key that is looked at: `next` of the page before. */
+  /** The first key to consider: the `next` of the previous page. */
   readonly from?: Uint8Array | undefined;
   readonly rowsMax: number;
-  /** 0 for the present. */
+  /** The revision to read, or 0 for the latest. */
   readonly revision: number;
 }
 
 export type KeyRow =
   | ({ readonly kind: 'key' } & Omit<KeyValue, 'value'>)
-  /** `count`: of all keys below. */
+  /** `count` includes the keys in subfolders. */
   | { readonly kind: 'folder'; readonly prefix: Uint8Array; readonly count: number };
 
 export interface KeyLevel {
   readonly revision: number;
-  /** Of all keys that begin so. */
+  /** The total number of keys with the prefix. */
   readonly count: number;
   readonly rows: readonly KeyRow[];
-  /** Where the next page begins; undefined at the end. */
+  /** The start of the next page, or undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
 
 const SLASH = 0x2f;
-/** Keys that are read at once: what lies in a folder is skipped. */
+/** Keys per read. It is small, because keys inside a folder are discarded. */
 const READ_MAX = 32;
-/** From the first key, or to the last one. */
+/** A zero byte, which as the start of a range means the first key. */
 const OPEN: Uint8Array = Uint8Array.of(0);
 
 type Read = (request: Omit<RangeRequest, 'kind'>) => Promise<RangeResponse>;
@@ -54,7 +57,7 @@ export async function readKeyLevel(core: Pick<Core, 'range'>, request: KeyLevelR
     let folder: Uint8Array | undefined;
     for (const kv of kvs) {
       if (folder !== undefined && beginsWith(kv.key, folder)) continue;
-      // What was read is good for this turn only.
+      // Copy the key, because the response's buffers are valid only until the next `await`.
       const key = new Uint8Array(kv.key);
       const slash = key.indexOf(SLASH, under.length);
       if (slash < 0) {
@@ -65,7 +68,7 @@ export async function readKeyLevel(core: Pick<Core, 'range'>, request: KeyLevelR
       } else {
         folder = key.slice(0, slash + 1);
         const row = folderRow(folder);
-        // Should it fail, that is said when all are awaited, and not before.
+        // Avoid an unhandled rejection. The error surfaces when all rows are awaited.
         row.catch(() => {});
         rows.push(row);
         next = prefixEnd(folder);
@@ -73,7 +76,7 @@ export async function readKeyLevel(core: Pick<Core, 'range'>, request: KeyLevelR
     }
     from = more ? next : undefined;
   }
-  // A folder may be the last of its level.
+  // Check that keys remain, because the last folder may have contained all the rest.
   const isRest = from !== undefined && (await read({ key: from, rangeEnd, countOnly: true })).count > 0;
   return { revision: all.revision, count: all.count, rows: await Promise.all(rows), next: isRest ? from : undefined };
 }
@@ -83,7 +86,7 @@ const beginsWith = (key: Uint8Array, prefix: Uint8Array): boolean =>
 
 const startOf = (prefix: Uint8Array): Uint8Array => (prefix.length === 0 ? OPEN : prefix);
 
-/** The next key that there can be. */
+/** Returns the smallest key greater than `key`. */
 function after(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);

@@ -6,13 +6,17 @@ const ROWS = 100;
 const ROWS_MAX = 1000;
 const BASE64URL = /^[\w-]*$/;
 
-/** What comes by query is text, and what comes as JSON may be anything. */
+/** Values are strings in a query string, and may have any type in a JSON body. */
 export type KeysQuery = { readonly [name in 'under' | 'from' | 'rows' | 'revision']?: unknown };
 
 /**
- * What `/keys` answers: one level of the keys, a page at a time. Keys are base64url, in the query and in the answer: `under` what they begin with, `from` the
- * `next` of the page before, `rows` at most so many, `revision` for the state as of then.
- * @throws TypeError naming what cannot be used.
+ * Returns the response of `/keys`: one page of one level of the key space. Keys are base64url in both the query and the
+ * response.
+ *
+ * `under` is the prefix, `from` the `next` of the previous page, `rows` the page size (default 100, at most 1,000), and
+ * `revision` the revision to read (default: the latest).
+ *
+ * @throws TypeError that names the invalid parameter.
  */
 export async function keysPage(core: Pick<Core, 'range'>, query: KeysQuery): Promise<unknown> {
   const { from = null } = query;

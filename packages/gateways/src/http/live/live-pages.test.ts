@@ -22,7 +22,7 @@ afterAll(async () => {
 
 const PUT = { method: 'POST', body: JSON.stringify({ key: 'YQ==', value: 'YQ==' }) };
 
-test('a person is led to the page, and a program hears what it always did', async () => {
+test('the root redirects browsers to the dashboard, and lists the routes for other clients', async () => {
   const person = await fetch(url, { headers: { accept: 'text/html,*/*' } });
   expect([person.url, await person.text()]).toEqual([`${url}/lab/live.html`, '<p>here']);
   const program = await fetch(url);
@@ -31,20 +31,23 @@ test('a person is led to the page, and a program hears what it always did', asyn
   expect((await fetch(`${url}/health`, { method: 'POST' })).status).toBe(405);
 });
 
-test('this machine may change something, unless the request comes from elsewhere by way of it', async () => {
+test('local requests may write, unless they come through a proxy or from another site', async () => {
   expect((await fetch(`${url}/v3/kv/put`, PUT)).status).toBe(200);
   expect(fake.writes).toHaveLength(1);
   for (const headers of [{ 'x-forwarded-for': '10.0.0.7' }, { forwarded: 'for=10.0.0.7' }, { via: '1.1 proxy' }]) {
     const refused = await fetch(`${url}/v3/kv/put`, { ...PUT, headers });
-    expect([refused.status, await refused.text()]).toEqual([403, expect.stringContaining('no users')]);
-    // It may look.
+    expect([refused.status, await refused.text()]).toEqual([
+      403,
+      expect.stringContaining('authentication is disabled'),
+    ]);
+    // Reads are still allowed.
     expect((await fetch(`${url}/v3/kv/range`, { ...PUT, headers })).status).toBe(200);
   }
   expect((await fetch(`${url}/v3/kv/put`, { ...PUT, headers: { origin: 'http://pages.example' } })).status).toBe(403);
   expect(fake.writes).toHaveLength(1);
 });
 
-test('what cannot be used is refused with a reason', async () => {
+test('invalid requests are rejected with a reason', async () => {
   const said = async (path: string): Promise<unknown[]> => {
     const response = await fetch(`${url}/${path}`);
     return [response.status, await response.text()];
@@ -61,6 +64,6 @@ test('what cannot be used is refused with a reason', async () => {
     ]);
   }
   expect(await said('members')).toEqual([405, expect.any(String)]);
-  expect(await said('v3/kv/put')).toEqual([405, expect.stringContaining('takes POST, not GET')]);
+  expect(await said('v3/kv/put')).toEqual([405, expect.stringContaining('accepts POST, not GET')]);
   expect(await said('v3/auth/user/list')).toEqual([404, expect.any(String)]);
 });

@@ -1,12 +1,12 @@
-/** The pages for people on a node's HTTP port, with what they ask for. Programs find here what they always did. */
+/** Serves the dashboard, the lab and the dashboard's API on a node's HTTP port. Other routes are left to the caller. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ClientEnv } from '@quorate/cluster/client';
 import { type Audit, type AuditEntry, type Core, CoreError } from '@quorate/cluster/core';
 import type { Log } from '@quorate/env';
 import { queryOf } from '../target.ts';
+import { Backups, type ToFile } from './backups.ts';
 import { LiveCalls } from './calls.ts';
 import { ClusterView } from './cluster-view.ts';
-import { Copies, type ToFile } from './copies.ts';
 import { DataView, type LiveData } from './data-view.ts';
 import { bodyOf } from './json-body.ts';
 import { keysPage } from './keys-page.ts';
@@ -15,22 +15,26 @@ import { locksPage } from './locks-page.ts';
 import { LoginNeeded, Logins } from './logins.ts';
 import { changeMembers } from './member-changes.ts';
 import { MemberConnections } from './members.ts';
-import { WhoMayWrite } from './who-may-write.ts';
+import { WritePolicy } from './write-policy.ts';
 
-/** A file of the site, with the headers that it wants. */
+/** A static file of the dashboard, with its response headers. */
 export interface SiteFile {
   readonly body: Uint8Array;
   readonly headers: Readonly<Record<string, string>>;
 }
 
+/** What the HTTP port needs to serve the dashboard. */
 export interface LiveOptions {
-  /** By which the other members are asked how they are. */
+  /** The environment for the connections that query the other members' status. */
   readonly env: ClientEnv;
-  /** Undefined for a name that the site has not. Rejects when there is no site. */
+  /** Reads a file of the site. Resolves to undefined if there is no such file, and rejects if the site is missing. */
   readonly file: (name: string) => Promise<SiteFile | undefined>;
-  /** Of nodes that share data. Asked when somebody looks: it may begin later than the pages. */
+  /**
+   * Returns the node's replicated stores, if it has any. Called per request, because they may start after the HTTP
+   * port.
+   */
   readonly data?: () => LiveData | undefined;
-  /** Makes the file of a copy of the state's stream. Default: the stream as it is. */
+  /** Converts the snapshot stream to a backup file. Default: the stream is sent unchanged. */
   readonly copyToFile?: ToFile;
 }
 
@@ -45,7 +49,7 @@ type Respond = (request: IncomingMessage, response: ServerResponse) => Promise<v
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const SITE = '/lab/';
-/** As seen from `/` and from `/lab`, wherever a proxy may have put them. */
+/** The redirect target for `/` and `/lab`. It is relative, so that it works behind a proxy with a path prefix. */
 const ENTRY = 'lab/live.html';
 
 export class LivePages implements AsyncDisposable {
@@ -53,8 +57,8 @@ export class LivePages implements AsyncDisposable {
   readonly #file: LiveOptions['file'];
   readonly #members: MemberConnections;
   readonly #calls: LiveCalls;
-  readonly #writers: WhoMayWrite;
-  readonly #copies: Copies;
+  readonly #writers: WritePolicy;
+  readonly #backups: Backups;
   readonly #audit: Audit | undefined;
   #dataView: DataView | undefined;
   readonly #reads: ReadonlyMap<string, Respond>;
@@ -71,8 +75,8 @@ export class LivePages implements AsyncDisposable {
     this.#file = file;
     this.#members = new MemberConnections(env, core.status.clusterId);
     this.#calls = new LiveCalls(core, port);
-    this.#writers = new WhoMayWrite(port.allowedSites);
-    this.#copies = new Copies(core, copyToFile);
+    this.#writers = new WritePolicy(port.allowedSites);
+    this.#backups = new Backups(core, copyToFile);
     const view = new ClusterView(
       core,
       (member) => this.#members.status(member),
@@ -84,7 +88,7 @@ export class LivePages implements AsyncDisposable {
         json(async (request) => {
           const readOnly = this.#writers.refusal(request, this.#logins.areNeeded) ?? null;
           const hasSecurePeers = port.hasSecurePeers === true;
-          return { readOnly, hasSecurePeers, copy: this.#copies.last, ...(await view.read()) };
+          return { readOnly, hasSecurePeers, copy: this.#backups.last, ...(await view.read()) };
         }),
       ],
       [
@@ -97,7 +101,7 @@ export class LivePages implements AsyncDisposable {
       ['/copy', (request, response) => this.#copy(request, response)],
     ]);
     this.#posts = new Map([
-      // A key may be longer than an address can be.
+      // Also accept POST, because a key may be too long for a URL.
       [
         '/keys',
         { isRead: true, respond: json(async (request) => keysPage(await coreFor(request), await bodyOf(request))) },
@@ -106,7 +110,7 @@ export class LivePages implements AsyncDisposable {
     ]);
   }
 
-  /** False for what is not here. */
+  /** Handles a request if it is for one of the dashboard's routes. Returns false otherwise. */
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const post = this.#posts.get(path);
     const isCall = this.#calls.has(path);
@@ -120,14 +124,14 @@ export class LivePages implements AsyncDisposable {
     }
     if (isCall || (post !== undefined && !this.#reads.has(path))) {
       response.setHeader('allow', 'POST');
-      refuse(request, response, 405, `${path} takes POST, not ${request.method}`);
+      refuse(request, response, 405, `${path} accepts POST, not ${request.method}`);
       return true;
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return false;
     const read = this.#reads.get(path);
     if (read !== undefined) void read(request, response);
     else if (path.startsWith(SITE)) void this.#page(path.slice(SITE.length) || 'index.html', request, response);
-    else if (path === SITE.slice(0, -1) || (path === '/' && isPerson(request)))
+    else if (path === SITE.slice(0, -1) || (path === '/' && acceptsHtml(request)))
       response.writeHead(302, { location: ENTRY }).end();
     else return false;
     return true;
@@ -135,7 +139,7 @@ export class LivePages implements AsyncDisposable {
 
   async #call(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
-      if (this.#logins.areNeeded) await this.#logins.introduce(request);
+      if (this.#logins.areNeeded) await this.#logins.attachToken(request);
       this.#calls.answer(path, request, response);
     } catch (error) {
       refuseFor(request, response, error as Error);
@@ -144,7 +148,7 @@ export class LivePages implements AsyncDisposable {
 
   async #readData(request: IncomingMessage, data: () => LiveData | undefined): Promise<unknown> {
     const found = data();
-    if (found === undefined) throw new TypeError('this node shares no data without a leader: it has no dataPort');
+    if (found === undefined) throw new TypeError('this node hosts no replicated stores: set dataPort to enable them');
     this.#dataView ??= new DataView(found, () => performance.now());
     const { users } = await this.#logins.coreFor(request);
     const mayReadKeys = users?.enabled !== true || users.objectionToReading(ALL_KEYS) === undefined;
@@ -152,20 +156,26 @@ export class LivePages implements AsyncDisposable {
   }
 
   async #copy(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // A picture in somebody else's page could ask for it, too.
+    // Refuse cross-site requests, because another site could trigger a backup with an image tag.
     if (request.headers['sec-fetch-site'] === 'cross-site')
-      return refuse(request, response, 403, 'open the page of this node, and save a copy there');
+      return refuse(
+        request,
+        response,
+        403,
+        'cross-site request refused: download the backup from this node’s dashboard',
+      );
     if (request.method === 'HEAD') return void response.writeHead(200).end();
-    if (this.#copies.isBusy) return refuse(request, response, 429, 'another copy is being made: wait for its end');
+    if (this.#backups.isBusy)
+      return refuse(request, response, 429, 'another backup is in progress: retry when it has finished');
     let core: Core;
     try {
       const entered = await this.#logins.enter(request);
       core = entered.core;
-      this.#tell(request, entered.user, { command: 'snapshot' });
+      this.#record(request, entered.user, { command: 'snapshot' });
     } catch (error) {
       return refuseFor(request, response, error as Error);
     }
-    await this.#copies.send(response, core);
+    await this.#backups.send(response, core);
   }
 
   async #changeMembers(request: IncomingMessage): Promise<unknown> {
@@ -177,25 +187,31 @@ export class LivePages implements AsyncDisposable {
     };
     try {
       const answer = await changeMembers(core, { change, id, name, ...more });
-      this.#tell(request, user, what);
+      this.#record(request, user, what);
       return answer;
     } catch (error) {
-      this.#tell(request, user, { ...what, error: (error as Error).message });
+      this.#record(request, user, { ...what, error: (error as Error).message });
       throw error;
     }
   }
 
-  #tell({ socket }: IncomingMessage, user: string | undefined, what: Omit<AuditEntry, 'protocol' | 'address'>): void {
+  #record({ socket }: IncomingMessage, user: string | undefined, what: Omit<AuditEntry, 'protocol' | 'address'>): void {
     this.#audit?.({ protocol: 'page', address: socket.remoteAddress ?? '', user, ...what });
   }
 
   async #page(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
       const file = await this.#file(name);
-      if (file === undefined) send(request, response, 404, TEXT_TYPE, 'There is no such page here.\n');
+      if (file === undefined) send(request, response, 404, TEXT_TYPE, 'Page not found.\n');
       else send(request, response, 200, file.headers, file.body);
     } catch (error) {
-      send(request, response, 404, TEXT_TYPE, `This node has no pages: ${(error as Error).message}\n`);
+      send(
+        request,
+        response,
+        404,
+        TEXT_TYPE,
+        `The dashboard is not available on this node: ${(error as Error).message}\n`,
+      );
     }
   }
 
@@ -204,9 +220,9 @@ export class LivePages implements AsyncDisposable {
   }
 }
 
-const isPerson = ({ headers }: IncomingMessage): boolean => headers.accept?.includes('text/html') === true;
+const acceptsHtml = ({ headers }: IncomingMessage): boolean => headers.accept?.includes('text/html') === true;
 
-const ASK_FOR_NAME = 'Basic realm="Quorate", charset="UTF-8"';
+const BASIC_CHALLENGE = 'Basic realm="Quorate", charset="UTF-8"';
 const JSON_TYPE = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 const TEXT_TYPE = { 'content-type': 'text/plain; charset=utf-8' };
 
@@ -216,16 +232,16 @@ function refuse(request: IncomingMessage, response: ServerResponse, status: numb
 
 function refuseFor(request: IncomingMessage, response: ServerResponse, error: Error): void {
   if (error instanceof LoginNeeded) {
-    response.setHeader('www-authenticate', ASK_FOR_NAME);
+    response.setHeader('www-authenticate', BASIC_CHALLENGE);
     return refuse(request, response, 401, error.message);
   }
-  // The page takes a status below 500 to say that nothing was done.
-  const isAsked =
+  // The dashboard treats a status below 500 as proof that the request had no effect.
+  const isClientError =
     error instanceof TypeError || (error instanceof CoreError && !error.retryable && error.outcome !== 'unknown');
-  refuse(request, response, isAsked ? 400 : 503, error.message);
+  refuse(request, response, isClientError ? 400 : 503, error.message);
 }
 
-/** Answers with what `work` resolves with, or with its reasons. */
+/** Wraps `work` in a handler that sends its result, or its error message, as JSON. */
 function json(work: (request: IncomingMessage) => Promise<unknown>): Respond {
   return async (request, response) => {
     try {

@@ -54,7 +54,7 @@ async function status(path: string, login?: string, body?: object): Promise<numb
   return response.status;
 }
 
-test('a browser is asked for a name, and gets what that user may have', async () => {
+test("the dashboard requires a login, and applies the user's permissions", async () => {
   const put = { key: 'YQ==', value: 'YQ==' };
   for (const [path, body] of [
     ['/keys'],
@@ -78,6 +78,6 @@ test('a browser is asked for a name, and gets what that user may have', async ()
   for (const open of ['/health', '/ready', '/status', '/metrics', '/cluster']) expect(await status(open)).toBe(200);
 });
 
-test('the page is told that a new member needs certificates', async () => {
+test('/cluster reports that peers use TLS', async () => {
   expect(await (await fetch(`${url}/cluster`)).json()).toMatchObject({ hasSecurePeers: true });
 });

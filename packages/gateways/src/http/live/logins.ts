@@ -4,51 +4,54 @@ import { callerOf } from '@quorate/env/node';
 
 const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
 
-/** To be answered with what makes a browser ask for a name and a password. */
+/** Results in status 401, which makes a browser prompt for a user name and password. */
 export class LoginNeeded extends Error {}
 
-/** Who looks at the pages: by name and password, as browsers ask for them, or by certificate. */
+/** Authenticates dashboard requests by HTTP Basic authentication, token or client certificate. */
 export class Logins {
   readonly #core: Core;
   readonly #audit: Audit | undefined;
 
-  /** `audit` hears of names and passwords that are not let in. */
+  /** Failed logins are reported to `audit`. */
   constructor(core: Core, audit?: Audit | undefined) {
     this.#audit = audit;
     this.#core = core;
   }
 
-  /** Names count. */
+  /** Whether authentication is enabled. */
   get areNeeded(): boolean {
     return this.#core.users?.enabled === true;
   }
 
-  /** The core for whoever asks. Rejects with `LoginNeeded`. */
+  /**
+   * Returns the core with the requesting user's permissions. Rejects with `LoginNeeded` if the credentials are missing
+   * or wrong.
+   */
   async coreFor(request: IncomingMessage): Promise<Core> {
     return (await this.enter(request)).core;
   }
 
-  /** The same with the user's name, where names count. */
+  /** Like `coreFor`, but also returns the user's name if authentication is enabled. */
   async enter(request: IncomingMessage): Promise<{ readonly core: Core; readonly user: string | undefined }> {
     const { users } = this.#core;
     if (users === undefined) return { core: this.#core, user: undefined };
-    const who = users.enabled ? await this.#whoAsks(request) : undefined;
+    const who = users.enabled ? await this.#authenticate(request) : undefined;
     return { core: users.as(who), user: typeof who === 'string' ? who : who?.name };
   }
 
-  /** Puts a token in the place of a password, where etcd's calls look for one. Rejects with `LoginNeeded`. */
-  async introduce(request: IncomingMessage): Promise<void> {
-    const who = await this.#whoAsks(request);
+  /** Authenticates the request, and sets the `token` header that etcd's API expects. Rejects with `LoginNeeded`. */
+  async attachToken(request: IncomingMessage): Promise<void> {
+    const who = await this.#authenticate(request);
     if (who !== undefined && typeof who !== 'string') request.headers['token'] = this.#core.users!.tokenFor(who);
   }
 
-  async #whoAsks({ headers, socket }: IncomingMessage): Promise<Who> {
+  async #authenticate({ headers, socket }: IncomingMessage): Promise<Who> {
     const users = this.#core.users!;
     const { authorization } = headers;
     if (authorization === undefined) {
       const certificate = callerOf(socket)?.commonName;
       if (certificate !== undefined) return certificate;
-      throw new LoginNeeded('this cluster has users: a name and a password are needed');
+      throw new LoginNeeded('authentication is enabled: log in with a user name and password');
     }
     const [, encoded] = BASIC.exec(authorization) ?? [];
     if (encoded === undefined) return users.callerOf(authorization);

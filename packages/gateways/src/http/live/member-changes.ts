@@ -1,20 +1,21 @@
-/** Changes of who belongs to the cluster, and of who leads it, from any member. */
+/** Membership changes and leadership transfers, which any member accepts. */
 import { findAddress } from '@quorate/cluster/client';
 import type { Core } from '@quorate/cluster/core';
 
-/** A change takes several rounds, and perhaps disks that are slow. */
+/** Generous, because a change takes several round trips and disk syncs. */
 const TIMEOUT_MS = 20_000;
 
 /**
- * What a POST to `/members` does: `{"change": "lead", "id": 7}`, `remove` and `promote` likewise, and `{"change": "add", "name": "d", "address": "10.0.0.4:7410"}`, as a
- * member without a vote.
- * @throws TypeError naming what cannot be used.
+ * Handles `POST /members`. The body is `{"change": "lead", "id": 7}`, the same with `remove` or `promote`, or
+ * `{"change": "add", "name": "d", "address": "10.0.0.4:7410"}`, which adds a learner.
+ *
+ * @throws TypeError that names the invalid field.
  */
 export async function changeMembers(core: Core, asked: Readonly<Record<string, unknown>>): Promise<unknown> {
   const { change, id, name, address } = asked;
   const options = { timeoutMs: TIMEOUT_MS };
   if (change === 'add') {
-    if (typeof name !== 'string' || name.trim() === '') throw new TypeError('name: expected a text that is not empty');
+    if (typeof name !== 'string' || name.trim() === '') throw new TypeError('name: expected a non-empty string');
     if (typeof address !== 'string' || findAddress(address) === undefined)
       throw new TypeError(`address: expected host:port, got ${JSON.stringify(address)}`);
     return core.addMember({ name, peerAddress: address, clientUrls: [] }, { ...options, learner: true });

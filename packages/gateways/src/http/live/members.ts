@@ -1,6 +1,6 @@
 import { Client, type ClientEnv, type CoreStatus, type MemberStatus } from '@quorate/cluster/client';
 
-/** A page that is closed asks no more, and its connections to the members go. */
+/** A connection is closed after this long without use, such as after the dashboard was closed. */
 const UNUSED_MS = 10_000;
 const TIMEOUT_MS = 1200;
 
@@ -10,7 +10,7 @@ interface Connected {
   unused: NodeJS.Timeout;
 }
 
-/** Connections to single members, as long as somebody wants to know how they are. */
+/** Keeps one connection to each member while the dashboard polls its status. */
 export class MemberConnections implements AsyncDisposable {
   readonly #env: ClientEnv;
   readonly #clusterId: number;
@@ -31,9 +31,9 @@ export class MemberConnections implements AsyncDisposable {
       throw error;
     }
     if (status.memberId === id) return status;
-    // The client has gone on to another member.
+    // The client has failed over to another member, so this one is unreachable.
     void this.#close(id);
-    throw new Error(`nothing answers at ${peerAddress}`);
+    throw new Error(`no response from ${peerAddress}`);
   }
 
   #connected(id: number, address: string): Connected {

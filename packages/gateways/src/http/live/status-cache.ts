@@ -1,10 +1,12 @@
-/** What others say of themselves, asked again and again while somebody wants to know: each answer is kept until there is a newer one. */
+/**
+ * Caches the latest status of each peer. Peers are queried on demand, and a status is kept until a newer one arrives.
+ */
 
-/** Nobody is asked again before. */
+/** The minimum interval between two requests to one peer. */
 const FRESH_MS = 900;
-/** An answer does not wait longer for those that may be gone: what they say comes with the next one. */
-const PATIENCE_MS = 250;
-/** Who owes an answer for this long counts as one that gives none. */
+/** How long `refresh` waits for slow peers. Later responses are cached for the next call. */
+const WAIT_MS = 250;
+/** A peer whose request has been pending for this long is reported as not responding. */
 const SILENT_MS = 1500;
 
 interface Asked<T> {
@@ -14,7 +16,7 @@ interface Asked<T> {
   pending: Promise<void> | undefined;
 }
 
-export class LatestAnswers<K, T> {
+export class StatusCache<K, T> {
   readonly #nowMs: () => number;
   readonly #asked: Map<K, Asked<T>> = new Map();
 
@@ -22,38 +24,41 @@ export class LatestAnswers<K, T> {
     this.#nowMs = nowMs;
   }
 
-  /** Forgets all that are not among them. `ask` rejects with why there is no answer. */
-  async refresh(who: readonly K[], ask: (whom: K) => Promise<T>): Promise<void> {
+  /**
+   * Queries the peers whose status is stale, and forgets peers that are not listed. A rejection of `ask` is recorded as
+   * the peer's problem.
+   */
+  async refresh(who: readonly K[], ask: (peer: K) => Promise<T>): Promise<void> {
     for (const known of this.#asked.keys()) if (!who.includes(known)) this.#asked.delete(known);
     const awaited = who.flatMap((one) => this.#refresh(one, ask).pending ?? []);
-    if (awaited.length > 0) await Promise.race([Promise.all(awaited), pause(PATIENCE_MS)]);
+    if (awaited.length > 0) await Promise.race([Promise.all(awaited), pause(WAIT_MS)]);
   }
 
-  /** The last answer. */
-  said(whom: K): T | undefined {
-    return this.#asked.get(whom)?.said;
+  /** Returns a peer's last response. */
+  said(peer: K): T | undefined {
+    return this.#asked.get(peer)?.said;
   }
 
-  /** Why there is no newer one. */
-  problem(whom: K): string | undefined {
-    const asked = this.#asked.get(whom);
+  /** Returns why a peer's status is stale, or undefined if it is current. */
+  problem(peer: K): string | undefined {
+    const asked = this.#asked.get(peer);
     if (asked === undefined) return undefined;
     const isSilent = asked.pending !== undefined && this.#nowMs() - asked.askedAtMs > SILENT_MS;
-    return asked.problem ?? (isSilent ? 'does not answer' : undefined);
+    return asked.problem ?? (isSilent ? 'not responding' : undefined);
   }
 
-  #refresh(whom: K, ask: (whom: K) => Promise<T>): Asked<T> {
+  #refresh(peer: K, ask: (peer: K) => Promise<T>): Asked<T> {
     const nowMs = this.#nowMs();
-    const asked = this.#asked.get(whom) ?? {
+    const asked = this.#asked.get(peer) ?? {
       said: undefined,
       problem: undefined,
       askedAtMs: Number.NEGATIVE_INFINITY,
       pending: undefined,
     };
-    this.#asked.set(whom, asked);
+    this.#asked.set(peer, asked);
     if (asked.pending !== undefined || nowMs - asked.askedAtMs < FRESH_MS) return asked;
     asked.askedAtMs = nowMs;
-    asked.pending = ask(whom).then(
+    asked.pending = ask(peer).then(
       (said) => {
         asked.said = said;
         asked.problem = undefined;

@@ -1,7 +1,9 @@
 import type { Log } from '@quorate/env';
 
-/** For what callers can bring about at will: logs it the first time, and then whenever it has happened ten times as often. */
-export function sayRarely(log: Log): (message: string) => void {
+/**
+ * Returns a function that logs a warning on its 1st, 10th, 100th call and so on, so that clients cannot flood the log.
+ */
+export function rateLimitedWarning(log: Log): (message: string) => void {
   let turnedAway = 0;
   let toldAt = 1;
   return (message) => {

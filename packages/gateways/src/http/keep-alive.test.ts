@@ -9,11 +9,11 @@ import { startHttpGateway } from './server.ts';
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 const at = { host: '127.0.0.1', port: 0, log };
 const TABLE = '/proc/net/tcp';
-/** The system's name for a timer that probes a silent connection, and its unit. */
+/** The code of the keep-alive timer in /proc/net/tcp, and the unit of its value. */
 const PROBE = '02';
 const TICKS_PER_SECOND = 100;
 
-/** In how many seconds the server's end of the connection is probed for the first time; undefined when it never is. */
+/** Returns the seconds until the server's first keep-alive probe, or undefined if keep-alive is off. */
 function probedIn(server: number, client: number): number | undefined {
   const port = (of: number): string => `:${of.toString(16).toUpperCase().padStart(4, '0')}`;
   for (const line of readFileSync(TABLE, 'utf8').split('\n')) {
@@ -28,7 +28,7 @@ function probedIn(server: number, client: number): number | undefined {
 test.runIf(existsSync(TABLE)).each([
   ['etcd', () => startEtcdGateway(trivialCore(), at)],
   ['HTTP', () => startHttpGateway({} as Core, at)],
-] as const)('a client on the %s port that falls silent is soon asked whether it is there', async (_, start) => {
+] as const)('the %s port sends keep-alive probes within a minute', async (_, start) => {
   const gateway = await start();
   const socket = await new Promise<Socket>((resolve) => {
     const opened = connect(gateway.address, () => {

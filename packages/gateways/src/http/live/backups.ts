@@ -1,45 +1,48 @@
-/** Copies of the whole state, for whoever opens `/copy`: straight from the cluster to the file, and how far that has come. */
+/** Streams backups for `/copy`, and tracks their progress. */
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type Core, CoreError } from '@quorate/cluster/core';
 
-export interface CopyStatus {
+export interface BackupStatus {
   readonly sentBytes: number;
-  /** About so many in all: what the data take in memory. */
+  /** An estimate of the total: the size of the data in memory. */
   readonly ofBytes: number;
   readonly state: 'running' | 'done' | 'failed';
-  /** Why it failed. */
+  /** Why the backup failed, or null. */
   readonly problem: string | null;
 }
 
-/** Makes a file of the state's stream, which says of itself whether it is whole. */
+/** Converts the snapshot stream to the backup file format, which can be checked for completeness. */
 export type ToFile = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
-export class Copies {
+export class Backups {
   readonly #core: Core;
   readonly #toFile: ToFile;
-  /** The last one that was begun; null before. */
-  last: CopyStatus | null = null;
+  /** The most recently started backup, or null if there has been none. */
+  last: BackupStatus | null = null;
 
   constructor(core: Core, toFile: ToFile) {
     this.#core = core;
     this.#toFile = toFile;
   }
 
-  /** One at a time: each costs the memory of what changes meanwhile. */
+  /**
+   * True while a backup runs. Only one may run at a time, because each retains the old versions of keys that change
+   * meanwhile.
+   */
   get isBusy(): boolean {
     return this.last?.state === 'running';
   }
 
-  /** `core`: as whoever asks may use it. */
+  /** Streams a backup to the response. `core` carries the permissions of the requesting user. */
   async send(response: ServerResponse, core: Core = this.#core): Promise<void> {
     const { name, revision, sizeBytes: ofBytes } = this.#core.status;
-    const copy = { sentBytes: 0, ofBytes, state: 'running' as CopyStatus['state'], problem: null as string | null };
+    const copy = { sentBytes: 0, ofBytes, state: 'running' as BackupStatus['state'], problem: null as string | null };
     this.last = copy;
     const chunks = this.#toFile(core.snapshot())[Symbol.asyncIterator]();
     try {
-      // Nothing is promised before there is something.
+      // Read the first chunk before sending headers, so that an early failure still gets an error status.
       let next = await chunks.next();
       const file = `${name.replace(/[^\w.-]/g, '_')}-${revision}.snapshot`;
       response.writeHead(200, {
